@@ -41,6 +41,13 @@ export {
 export { keySplit, ownKey, type TaskKey, taskKey, type WireKey, wireKey } from "./key.js";
 export { fieldLimits, smallFrameBytes, type WireLimits, wireLimits } from "./limits.js";
 export {
+  type Columns,
+  computeTasks,
+  keysInMemory,
+  messagesInColumns,
+  tasksFinished,
+} from "./messages/columns.js";
+export {
   type ConstraintSpec,
   type NativeGraph,
   type NativeRunSpec,

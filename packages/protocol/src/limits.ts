@@ -59,6 +59,9 @@ export const keyDepthMax = 32;
 /** Frames up to this size are gathered into one compact buffer per message. */
 export const smallFrameBytes = 64 * KiB;
 
+/** Arguments and results up to this size are copied into columns; larger ones gain nothing by it. */
+export const columnValueBytes = KiB;
+
 /** Bytes of a broadcast NumPy array when written out; it travels as a single element. */
 export const broadcastBytesMax = GiB;
 

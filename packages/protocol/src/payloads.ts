@@ -54,8 +54,9 @@ abstract class Payload {
 
   /** Bytes of the frames, without the header. */
   get nbytes(): number {
+    const { frames } = this;
     let sum = 0;
-    for (const frame of this.frames) sum += frame.byteLength;
+    for (let i = 0; i < frames.length; i++) sum += frames[i]!.length;
     return sum;
   }
 }
@@ -81,9 +82,9 @@ export class Serialized extends Payload {
    */
   static acme(
     frames: readonly Uint8Array[],
-    fields: Readonly<Record<string, unknown>> = {},
+    fields?: Readonly<Record<string, unknown>>,
   ): Serialized {
-    if (Object.keys(fields).length > 0) {
+    if (fields !== undefined) {
       return new Serialized({ serializer: "acme", ...fields }, frames);
     }
     return new Serialized(acmeHeader(frames.length), frames);
@@ -91,7 +92,12 @@ export class Serialized extends Payload {
 
   /** True if acme's own value codec made this payload. */
   get isAcme(): boolean {
-    return this.header.get("serializer") === "acme";
+    return this.loneFrame !== undefined || this.header.get("serializer") === "acme";
+  }
+
+  /** The only frame of one that {@link Serialized.acme} has made without fields; else undefined. */
+  get loneFrame(): Uint8Array | undefined {
+    return this.headerBytes === acmeHeaders[1] ? this.frames[0] : undefined;
   }
 }
 

@@ -6,6 +6,7 @@ import {
   acmeProtocol,
   type ClientId,
   type ClientToScheduler,
+  keysInMemory,
   type SchedulerToClient,
   schedulerToClient,
   type WireMap,
@@ -75,7 +76,7 @@ export class SchedulerLink {
         client,
         reply: false,
         versions: isDask ? {} : hostVersions(),
-        ...(isDask ? {} : { acme: acmeProtocol }),
+        ...(isDask ? {} : { acme: acmeProtocol, columns: true }),
       });
       await registered.promise;
       return link;
@@ -139,6 +140,10 @@ export class SchedulerLink {
   #receive(batch: readonly WireMap[], options: LinkOptions): void {
     const messages: SchedulerToClient[] = [];
     for (const each of batch) {
+      if (each.get("op") === keysInMemory.op) {
+        keysInMemory.unfold(each, messages);
+        continue;
+      }
       const message = schedulerToClient.read(each);
       // A scheduler of a later version may say more than this client knows.
       if (message.op === null) continue;

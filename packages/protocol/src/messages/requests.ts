@@ -62,7 +62,13 @@ const closeOptions = {
 const schedulerRequests = {
   /** → the cluster's self-description; `n_workers` −1 lists all workers, 0 none. */
   identity: { n_workers: optional(integer) },
-  "register-client": { client: name, versions: optional(anything), acme: optional(integer) },
+  "register-client": {
+    client: name,
+    versions: optional(anything),
+    acme: optional(integer),
+    /** Ours: it reads messages in columns. */
+    columns: optional(bool),
+  },
   "register-worker": {
     address: name,
     status: workerStatus,
@@ -85,6 +91,8 @@ const schedulerRequests = {
     running: optional(mapOf(key, count)),
     /** Ours: how many workers its last scheduler had; 0 at first. */
     workers: optional(count),
+    /** Ours: it reads messages in columns, and answers them in kind. */
+    columns: optional(bool),
   },
   register_nanny: { address: name },
   heartbeat_worker: {

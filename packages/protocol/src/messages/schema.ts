@@ -131,8 +131,10 @@ export function integerIn(min: number, max: number): PlainField<number> {
     const value = plainNumber(given);
     return Number.isSafeInteger(value) && min <= Number(value) && Number(value) <= max;
   };
-  const read = (value: unknown, path: string): number =>
-    is(value) ? (plainNumber(value) as number) : refuse(path, wanted, value);
+  const read = (value: unknown, path: string): number => {
+    if (typeof value === "number" && value % 1 === 0 && min <= value && value <= max) return value;
+    return is(value) ? (plainNumber(value) as number) : refuse(path, wanted, value);
+  };
   return Object.assign(read, { is, shape: { type: "integer", min, max } as const });
 }
 
@@ -154,8 +156,10 @@ function numberIn(min: number, max: number): PlainField<number> {
   const is = (value: unknown): boolean =>
     isNumber(value) && min <= Number(value) && Number(value) <= max;
   const wanted = max === Number.MAX_VALUE ? "a finite number" : `a number from ${min} to ${max}`;
-  const read = (value: unknown, path: string): number =>
-    is(value) ? Number(value) : refuse(path, wanted, value);
+  const read = (value: unknown, path: string): number => {
+    if (typeof value === "number" && min <= value && value <= max) return value;
+    return is(value) ? Number(value) : refuse(path, wanted, value);
+  };
   return Object.assign(read, { is, shape: { type: "number", min, max } as const });
 }
 

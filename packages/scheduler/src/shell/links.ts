@@ -3,13 +3,17 @@
 import { connect } from "node:net";
 import { type Connection, type OnLog, parseAddress, Stream } from "@acme/comm";
 import {
+  type Columns,
   clientToScheduler,
+  computeTasks,
   isAcmeError,
+  keysInMemory,
   type MessageReader,
   type PayloadHeader,
   plainErrorFields,
   Serialized,
   taskKey,
+  tasksFinished,
   type UnknownOp,
   type WireKey,
   type WireMap,
@@ -31,7 +35,10 @@ interface LinksOptions {
 }
 
 /** Who is at the other end: a worker by the address it serves, or a client. */
-export type Peer = { kind: "worker"; address: string } | { kind: "client"; isPython: boolean };
+export type Peer = ({ kind: "worker"; address: string } | { kind: "client"; isPython: boolean }) & {
+  /** Dask's peers and earlier releases of ours do not. */
+  readsColumns?: boolean | undefined;
+};
 
 interface OpenLink {
   peer: Peer;
@@ -85,8 +92,10 @@ export class Links {
       open.stream.send(messages.map((message) => this.#forPython(message)));
     } else {
       const ms = mayWaitMs(messages);
-      if (ms > 0) open.stream.pushLate(messages, ms);
-      else open.stream.send(messages);
+      const columns = open.peer.kind === "worker" ? computeTasks : keysInMemory;
+      const written = open.peer.readsColumns ? columns.fold(messages) : messages;
+      if (ms > 0) open.stream.pushLate(written, ms);
+      else open.stream.send(written);
     }
     if (!open.backlogged && open.stream.writableLength > shellLimits.backlogBytes) {
       void this.#reportBacklog(link, open);
@@ -134,7 +143,7 @@ export class Links {
   #receive(link: Link, kind: "worker" | "client", batch: WireMap[]): void {
     try {
       if (kind === "worker") {
-        const messages = this.#read(workerToScheduler, batch, link);
+        const messages = this.#read(workerToScheduler, batch, link, tasksFinished);
         this.#options.post({ type: "worker-messages", link, messages });
       } else {
         const messages = this.#read(clientToScheduler, batch, link);
@@ -153,9 +162,13 @@ export class Links {
     }
   }
 
-  #read<M>(reader: MessageReader<M>, batch: WireMap[], link: Link): M[] {
+  #read<M>(reader: MessageReader<M>, batch: WireMap[], link: Link, columns?: Columns<M>): M[] {
     const messages: M[] = [];
     for (const map of batch) {
+      if (columns !== undefined && map.get("op") === columns.op) {
+        columns.unfold(map, messages);
+        continue;
+      }
       const message = this.#readOne(reader, map, link);
       if (message === null) continue;
       if ((message as UnknownOp).op !== null) messages.push(message as M);

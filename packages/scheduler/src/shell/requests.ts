@@ -279,6 +279,7 @@ function registerWorker(
   const requestId = openWhenAnswered(shell, link, context, {
     kind: "worker",
     address: registration.address,
+    readsColumns: registration.columns,
   });
   shell.post({ type: "worker-registered", requestId, link, registration });
   return null;
@@ -286,12 +287,13 @@ function registerWorker(
 
 function registerClient(
   shell: ShellContext,
-  { client, acme, versions }: Registration<"register-client">,
+  { client, acme, versions, columns }: Registration<"register-client">,
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();
   const requestId = openWhenAnswered(shell, link, context, {
     kind: "client",
+    readsColumns: columns,
     isPython: (acme ?? 0) === 0,
   });
   shell.post({

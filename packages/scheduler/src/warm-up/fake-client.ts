@@ -1,7 +1,7 @@
 // A client that has graphs computed, one after another, and lets go of their results. It knows the
 // messages of a client; it neither packs functions nor reads values.
 import { type Connection, connect, Stream } from "@acme/comm";
-import { acmeProtocol, type WireMap } from "@acme/protocol";
+import { acmeProtocol, keysInMemory, type WireMap } from "@acme/protocol";
 import type { WarmUpGraph } from "./graphs.js";
 
 interface Run {
@@ -26,7 +26,7 @@ export class FakeClient {
 
   static async connect(scheduler: string): Promise<FakeClient> {
     const connection = await connect(scheduler);
-    const own = { client: "Client-warm-up", versions: {}, acme: acmeProtocol };
+    const own = { client: "Client-warm-up", versions: {}, acme: acmeProtocol, columns: true };
     connection.send({ op: "register-client", reply: false, ...own });
     await connection.read();
     return new FakeClient(connection);
@@ -52,6 +52,8 @@ export class FakeClient {
     const { missing, resolve } = this.#run;
     for (const message of batch) {
       if (message.get("op") === "key-in-memory") missing.delete(message.get("key"));
+      if (message.get("op") !== keysInMemory.op) continue;
+      for (const key of message.get("keys") as unknown[]) missing.delete(key);
     }
     if (missing.size === 0) resolve();
   }

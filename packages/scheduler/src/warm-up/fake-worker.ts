@@ -1,7 +1,13 @@
 // A worker that computes nothing: it says at once that each task is done. It knows the messages of
 // a worker, and no more of a cluster.
 import { type Connection, connect, Stream } from "@acme/comm";
-import { acmeProtocol, Serialized, type WireMap } from "@acme/protocol";
+import {
+  acmeProtocol,
+  computeTasks,
+  Serialized,
+  tasksFinished,
+  type WireMap,
+} from "@acme/protocol";
 
 const result = Serialized.acme([new Uint8Array(8)]);
 
@@ -38,6 +44,7 @@ function work(connection: Connection, name: string): void {
 function answers(message: WireMap, held: Set<unknown>): object[] {
   const op = message.get("op");
   if (op === "free-keys") for (const key of message.get("keys") as unknown[]) held.delete(key);
+  if (op === computeTasks.op) return [allFinished(message, held)];
   if (op !== "compute-task") return [];
   const key = message.get("key");
   const stimulus_id = message.get("stimulus_id");
@@ -47,6 +54,23 @@ function answers(message: WireMap, held: Set<unknown>): object[] {
   for (const each of [key, ...fetched]) held.add(each);
   const done = finished(message);
   return fetched.length === 0 ? [done] : [{ op: "add-keys", keys: fetched, stimulus_id }, done];
+}
+
+function allFinished(tasks: WireMap, held: Set<unknown>): object {
+  const keys = tasks.get("keys") as unknown[];
+  for (const key of keys) held.add(key);
+  const times = keys.map(() => Date.now() / 1000);
+  return {
+    op: tasksFinished.op,
+    keys,
+    lengths: tasks.get("lengths"),
+    values: tasks.get("values"),
+    run_ids: tasks.get("run_ids"),
+    starts: times,
+    stops: times,
+    typename: "number",
+    stimulus_id: tasks.get("stimulus_id"),
+  };
 }
 
 function finished(task: WireMap): object {
@@ -87,5 +111,6 @@ function registration(name: string): object {
     extra: { lang: "js", acme: acmeProtocol },
     stimulus_id: name,
     server_id: name,
+    columns: true,
   };
 }

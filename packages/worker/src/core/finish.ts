@@ -1,6 +1,6 @@
 // The end of an order: a value, an error, or nothing. What it means depends on whether the task
 // is still wanted; what is reported carries the run id of the latest request.
-import { assertNever, type Serialized } from "@acme/protocol";
+import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForOthers } from "./only-python.js";
 import { answerSteals, takeFromSlot, useResources } from "./slots.js";
@@ -124,8 +124,8 @@ function keepResult(core: Core, task: Task, order: Order, outcome: OkOutcome): v
 /** Reports a task in memory, with the run id it was last asked for. */
 export function sendFinished(core: Core, task: Task, inline: Serialized | undefined): void {
   const { finished } = task;
-  const message = {
-    op: "task-finished" as const,
+  const message: Extract<WorkerToScheduler, { op: "task-finished" }> = {
+    op: "task-finished",
     key: task.wire,
     run_id: task.runId,
     nbytes: task.nbytes,
@@ -136,7 +136,8 @@ export function sendFinished(core: Core, task: Task, inline: Serialized | undefi
     startstops: finished === null ? [] : startstops(core, task, finished),
     stimulus_id: core.stimulusId,
   };
-  send(core, inline !== undefined && core.state.acme ? { ...message, result: inline } : message);
+  if (inline !== undefined && core.state.acme) message.result = inline;
+  send(core, message);
 }
 
 function sendErred(core: Core, task: Task, order: Order, outcome: FailedOutcome): void {

@@ -50,7 +50,7 @@ export function registrationOf(
     extra: { lang: "js", ...(isAcme ? { acme: acmeProtocol } : {}) },
     stimulus_id: `worker-connect-${nowS}`,
     server_id: self.serverId,
-    ...(isAcme ? before : {}),
+    ...(isAcme ? { ...before, columns: true } : {}),
   };
 }
 

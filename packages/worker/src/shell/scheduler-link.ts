@@ -5,9 +5,11 @@ import { type Connection, connect, type OnLog, type Security, Stream } from "@ac
 import {
   AcmeError,
   acmeProtocol,
+  computeTasks,
   isAcmeError,
   type SchedulerToWorker,
   schedulerToWorker,
+  tasksFinished,
   type WireMap,
   type WireValue,
   type WorkerToScheduler,
@@ -58,6 +60,8 @@ export class SchedulerLink {
   #stream: Stream | undefined;
   #link = 0;
   #address = "";
+  /** The scheduler of this link has written in columns, so it reads them; earlier releases do not. */
+  #hasColumns = false;
 
   constructor(options: SchedulerLinkOptions) {
     this.#options = options;
@@ -84,8 +88,10 @@ export class SchedulerLink {
 
   /** @param mayWaitMs - so long may they wait for others to go along with them */
   send(messages: readonly WorkerToScheduler[], mayWaitMs: number): void {
-    if (mayWaitMs > 0) this.#stream?.pushLate(messages, mayWaitMs);
-    else this.#stream?.send(messages);
+    if (messages.length === 0) return;
+    const written = this.#hasColumns ? tasksFinished.fold(messages) : messages;
+    if (mayWaitMs > 0) this.#stream?.pushLate(written, mayWaitMs);
+    else this.#stream?.send(written);
   }
 
   /** Drops the connection, which makes the worker register anew. */
@@ -161,6 +167,7 @@ export class SchedulerLink {
 
   #open(connection: Connection, reply: WireMap): void {
     this.#link += 1;
+    this.#hasColumns = false;
     const link = this.#link;
     const seconds = reply.get("heartbeat-interval");
     const workers = reply.get("workers");
@@ -206,6 +213,11 @@ export class SchedulerLink {
     const messages: SchedulerToWorker[] = [];
     try {
       for (const map of batch) {
+        if (map.get("op") === computeTasks.op) {
+          this.#hasColumns = true;
+          computeTasks.unfold(map, messages);
+          continue;
+        }
         const message = schedulerToWorker.read(map);
         if (message.op !== null) messages.push(message);
         else this.#log("unknown-op", `ignored unknown op ${JSON.stringify(message.name)}`);

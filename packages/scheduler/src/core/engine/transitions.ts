@@ -187,17 +187,12 @@ function reportInMemory(
   worker: WorkerState,
   { type, result, nbytes }: TaskFinished,
 ): void {
-  const plain: KeyInMemory = { op: "key-in-memory", key: task.wire };
-  if (type !== null) plain.type = type;
-  if (nbytes >= coreLimits.locatedBytes) plain.workers = [worker.address];
-  let full: KeyInMemory | null = null;
   for (const client of each(task.whoWants)) {
-    if (result !== undefined && takesInline(turn, client, result.nbytes)) {
-      full ??= { ...plain, result };
-      toClient(turn, client, full);
-    } else {
-      toClient(turn, client, plain);
-    }
+    const message: KeyInMemory = { op: "key-in-memory", key: task.wire };
+    if (type !== null) message.type = type;
+    if (nbytes >= coreLimits.locatedBytes) message.workers = [worker.address];
+    if (result !== undefined && takesInline(turn, client, result.nbytes)) message.result = result;
+    toClient(turn, client, message);
   }
 }
 

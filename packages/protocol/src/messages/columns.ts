@@ -1,0 +1,275 @@
+// The three messages that every task causes, written for many tasks at once: what a row of them has in
+// common stands once, the rest in a list per field. Only a way of writing between our own peers: cores
+// make and get dask's messages, and whatever is not the plain case travels as it is.
+import { WireFormatError } from "../errors.js";
+import { columnValueBytes } from "../limits.js";
+import { Serialized } from "../payloads.js";
+import type { WireMap } from "../wire-codec.js";
+import type { NativeRunSpec } from "./native-graph.js";
+import { bytes, count, key, list, type MessageOf, messageReader, name, number } from "./schema.js";
+import type { SchedulerToClient, SchedulerToWorker, WorkerToScheduler } from "./streams.js";
+
+/** Of each task a key and one small value, its arguments or its result: all values end to end. */
+const keysAndValues = { keys: list(key), lengths: list(count), values: bytes };
+
+const columnMessages = {
+  "compute-tasks": {
+    ...keysAndValues,
+    run_ids: list(count),
+    /** The first part of all priorities, and the second of each. */
+    priority: number,
+    orders: list(number),
+    template: name,
+    stimulus_id: name,
+  },
+  "tasks-finished": {
+    ...keysAndValues,
+    run_ids: list(count),
+    starts: list(number),
+    stops: list(number),
+    typename: name,
+    stimulus_id: name,
+  },
+  "keys-in-memory": keysAndValues,
+};
+
+export const messagesInColumns = messageReader(columnMessages);
+
+type Table = MessageOf<typeof columnMessages>;
+type Of<Message, Op> = Extract<Message, { op: Op }>;
+
+/**
+ * How the most frequent message of one direction is written in columns.
+ *
+ * @example
+ * ```ts
+ * stream.send(keysInMemory.fold(messages));
+ * // At the other end:
+ * if (map.get("op") === keysInMemory.op) keysInMemory.unfold(map, messages);
+ * ```
+ */
+export interface Columns<Message> {
+  readonly op: string;
+  /** The same messages in the same order, with each row of like ones as one. */
+  fold(messages: readonly { readonly op: string }[]): object[];
+  /**
+   * Appends the messages that one of this op stands for.
+   *
+   * @throws WireFormatError or LimitError, before anything is appended
+   */
+  unfold(map: WireMap, into: Message[]): void;
+}
+
+interface Layout<Message extends { op: string }, Folded extends Table> {
+  readonly single: Message["op"];
+  readonly op: Folded["op"];
+  /** Undefined: the message says more than columns can. */
+  valueOf(message: Message): Uint8Array | undefined;
+  /** Empty columns for messages like this one. */
+  begin(message: Message): Folded;
+  /** Adds all but its key and value; false: it is not like the others. */
+  add(table: Folded, message: Message): boolean;
+  row(table: Folded, at: number, value: Uint8Array): Message;
+}
+
+function columns<Message extends { op: string; key: Table["keys"][0] }, Folded extends Table>(
+  layout: Layout<Message, Folded>,
+): Columns<Message> {
+  /** @returns where the row of like messages ends that begins at `from`; there, if it is empty */
+  function foldRow(messages: readonly { op: string }[], from: number, into: object[]): number {
+    const values: Uint8Array[] = [];
+    let table: Folded | undefined;
+    for (let at = from; at < messages.length; at++) {
+      const message = messages[at] as Message;
+      const value = message.op === layout.single ? layout.valueOf(message) : undefined;
+      if (value === undefined || value.length > columnValueBytes) break;
+      table ??= layout.begin(message);
+      if (!layout.add(table, message)) break;
+      table.keys.push(message.key);
+      table.lengths.push(value.length);
+      values.push(value);
+    }
+    if (table === undefined || values.length === 0) return from;
+    table.values = joined(values, sum(table.lengths));
+    into.push(table);
+    return from + values.length;
+  }
+  return {
+    op: layout.op,
+    fold(messages) {
+      const folded: object[] = [];
+      for (let at = 0; at < messages.length; ) {
+        const end = foldRow(messages, at, folded);
+        if (end === at) folded.push(messages[at++]!);
+        else at = end;
+      }
+      return folded;
+    },
+    unfold(map, into) {
+      const table = checked(messagesInColumns.read(map) as Folded);
+      const { lengths, values } = table;
+      for (let at = 0, start = 0; at < lengths.length; at++) {
+        const end = start + lengths[at]!;
+        into.push(layout.row(table, at, lengths.length > 1 ? values.subarray(start, end) : values));
+        start = end;
+      }
+    },
+  };
+}
+
+function checked<Folded extends Table>(table: Folded): Folded {
+  const { op, keys, lengths, values } = table;
+  if (Object.values(table).some((one) => Array.isArray(one) && one.length !== keys.length)) {
+    throw new WireFormatError(`the lists of ${op} differ in length`);
+  }
+  if (sum(lengths) === values.length) return table;
+  throw new WireFormatError(`${op} has ${values.length} bytes of values, not ${sum(lengths)}`);
+}
+
+const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
+
+function joined(values: readonly Uint8Array[], length: number): Uint8Array {
+  if (values.length === 1) return values[0]!;
+  const all = new Uint8Array(length);
+  for (let i = 0, at = 0; i < values.length; at += values[i++]!.length) all.set(values[i]!, at);
+  return all;
+}
+
+// Shared, since nobody changes a message.
+const nothing = new Map<never, never>();
+const noBytes = new Uint8Array(0);
+
+const isEmpty = (map: unknown): boolean => map instanceof Map && map.size === 0;
+
+/** Calls of one function of ours that need no inputs and ask nothing of their worker. */
+export const computeTasks: Columns<SchedulerToWorker> = columns<
+  Of<SchedulerToWorker, "compute-task">,
+  Of<Table, "compute-tasks">
+>({
+  single: "compute-task",
+  op: "compute-tasks",
+  valueOf(message) {
+    const spec = message.run_spec;
+    const isPlain =
+      "template" in spec &&
+      spec.buffers === undefined &&
+      spec.isolate === undefined &&
+      message.priority.length === 2 &&
+      message.who_has.size + message.nbytes.size === 0 &&
+      message.resource_restrictions === null &&
+      message.span_id === null &&
+      !message.actor &&
+      isEmpty(message.annotations);
+    return isPlain ? spec.items : undefined;
+  },
+  begin: ({ priority, run_spec, stimulus_id }) => ({
+    op: "compute-tasks",
+    keys: [],
+    lengths: [],
+    values: noBytes,
+    run_ids: [],
+    priority: priority[0]!,
+    orders: [],
+    template: (run_spec as NativeRunSpec).template,
+    stimulus_id,
+  }),
+  add(table, { priority, run_spec, stimulus_id, run_id }) {
+    if ((run_spec as NativeRunSpec).template !== table.template) return false;
+    if (priority[0] !== table.priority || stimulus_id !== table.stimulus_id) return false;
+    table.run_ids.push(run_id);
+    table.orders.push(priority[1]!);
+    return true;
+  },
+  row: (table, at, items) => ({
+    op: "compute-task",
+    key: table.keys[at]!,
+    run_id: table.run_ids[at]!,
+    priority: [table.priority, table.orders[at]!],
+    stimulus_id: table.stimulus_id,
+    who_has: nothing,
+    nbytes: nothing,
+    run_spec: { template: table.template, items },
+    resource_restrictions: null,
+    actor: false,
+    annotations: nothing,
+    span_id: null,
+  }),
+});
+
+/** Tasks that waited for nothing, with small results of one type. */
+export const tasksFinished: Columns<WorkerToScheduler> = columns<
+  Of<WorkerToScheduler, "task-finished">,
+  Of<Table, "tasks-finished">
+>({
+  single: "task-finished",
+  op: "tasks-finished",
+  valueOf({ result, nbytes, type, thread, metadata, startstops }) {
+    const value = result?.loneFrame;
+    const isPlain =
+      value?.length === nbytes &&
+      type === null &&
+      thread == null &&
+      isEmpty(metadata) &&
+      startstops.length === 1 &&
+      startstops[0]!.size === 3 &&
+      startstops[0]!.get("action") === "compute";
+    return isPlain ? value : undefined;
+  },
+  begin: ({ typename, stimulus_id }) => ({
+    op: "tasks-finished",
+    keys: [],
+    lengths: [],
+    values: noBytes,
+    run_ids: [],
+    starts: [],
+    stops: [],
+    typename,
+    stimulus_id,
+  }),
+  add(table, { typename, stimulus_id, run_id, startstops }) {
+    const start = startstops[0]!.get("start") as number;
+    const stop = startstops[0]!.get("stop") as number;
+    if (typename !== table.typename || stimulus_id !== table.stimulus_id) return false;
+    // Code of users may have replaced the clock of its thread.
+    if (!Number.isFinite(start + stop)) return false;
+    table.run_ids.push(run_id);
+    table.starts.push(start);
+    table.stops.push(stop);
+    return true;
+  },
+  row: (table, at, value) => ({
+    op: "task-finished",
+    key: table.keys[at]!,
+    run_id: table.run_ids[at]!,
+    nbytes: value.length,
+    type: null,
+    typename: table.typename,
+    metadata: nothing,
+    startstops: [
+      new Map<string, unknown>()
+        .set("action", "compute")
+        .set("start", table.starts[at])
+        .set("stop", table.stops[at]),
+    ],
+    stimulus_id: table.stimulus_id,
+    result: Serialized.acme([value]),
+  }),
+});
+
+/** Small results that go along. */
+export const keysInMemory: Columns<SchedulerToClient> = columns<
+  Of<SchedulerToClient, "key-in-memory">,
+  Of<Table, "keys-in-memory">
+>({
+  single: "key-in-memory",
+  op: "keys-in-memory",
+  valueOf: ({ type, workers, result }) =>
+    type === undefined && workers === undefined ? result?.loneFrame : undefined,
+  begin: () => ({ op: "keys-in-memory", keys: [], lengths: [], values: noBytes }),
+  add: () => true,
+  row: ({ keys }, at, value) => ({
+    op: "key-in-memory",
+    key: keys[at]!,
+    result: Serialized.acme([value]),
+  }),
+});
