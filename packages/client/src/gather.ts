@@ -35,17 +35,16 @@ async function gatherNow(
   checkOptions(gatherNames, options);
   const { errors = "raise" } = options;
   refuseOther("errors", errors, ["raise", "skip"]);
-  const found = new Set<Future>();
-  rebuild(nested, 0, (future) => void found.add(future));
+  const values = new Map<Future, unknown>();
+  rebuild(nested, 0, (future) => void values.set(future, undefined));
   const futures: Future[] = [];
   const records: FutureRecord[] = [];
-  for (const future of found) {
+  for (const future of values.keys()) {
     const record = future.record ?? (await future.posted().catch(onFailed));
     if (record === undefined) continue;
     futures.push(future);
     records.push(record);
   }
-  const values = new Map<Future, unknown>();
   await collect(session, records, {
     value: (index, value) => void values.set(futures[index] as Future, value),
     failed: (_index, error) => onFailed(error),

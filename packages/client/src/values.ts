@@ -27,14 +27,19 @@ export function valueOfRecord(session: ValueSource, record: FutureRecord): Promi
 
 /** Has the waiter told, now or later. */
 export function askForValue(session: ValueSource, record: FutureRecord, waiter: ValueWaiter): void {
+  if (startWaiting(session, record, waiter)) session.want([record]);
+}
+
+/** @returns whether the value is still to be asked for */
+function startWaiting(session: ValueSource, record: FutureRecord, waiter: ValueWaiter): boolean {
   if (record.status === "error" || record.status === "cancelled") {
     waiter.failed();
-    return;
+    return false;
   }
   // Nobody would fetch it any more.
   session.assertOpen();
   if (!record.isSettled) session.waits();
-  if (record.addWaiter(waiter)) session.want([record]);
+  return record.addWaiter(waiter);
 }
 
 /** Why there is no value; for a record that is not finished. */
@@ -90,10 +95,10 @@ export function collect(
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
     const collection = new Collection(collector, records.length, { resolve, reject });
-    for (let index = 0; index < records.length; index++) {
-      const record = records[index] as FutureRecord;
-      askForValue(session, record, new Place(collection, record, index));
-    }
+    const unasked = records.filter((record, index) =>
+      startWaiting(session, record, new Place(collection, record, index)),
+    );
+    if (unasked.length > 0) session.want(unasked);
   });
 }
 

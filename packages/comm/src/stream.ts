@@ -84,8 +84,12 @@ export class Stream implements Flushable {
   /** Sends messages now, behind what was pushed; all of them, or throws and sends none. */
   send(messages: readonly (WireValue | object)[]): void {
     if (!this.isOpen || messages.length === 0) return;
-    this.#add(encodeMessage(messages as readonly WireValue[]), messages.length);
-    this.flush();
+    const frames = encodeMessage(messages as readonly WireValue[]);
+    if (this.#pending.count === 0) this.#hand(() => this.connection.writeEncoded(frames));
+    else {
+      this.#add(frames, messages.length);
+      this.flush();
+    }
   }
 
   /**

@@ -6,7 +6,6 @@ import { smallFrameBytes, type WireLimits, wireLimits } from "./limits.js";
 
 const wordBytes = 8;
 const runBytesMax = 2 ** 20;
-const high = 2 ** 32;
 
 /**
  * The bytes that go before the frames of one message on tcp and tls. Write the header, then each
@@ -23,7 +22,6 @@ const high = 2 ** 32;
  */
 export function frameHeader(frames: readonly Uint8Array[]): Uint8Array {
   const header = new Uint8Array(wordBytes * (frames.length + 2));
-  const view = new DataView(header.buffer);
   // What dask reads first has one piece of memory. A large frame is read into its own, which begins
   // where arrays should and is free as soon as nobody needs that frame.
   let following = wordBytes * (frames.length + 1);
@@ -32,16 +30,17 @@ export function frameHeader(frames: readonly Uint8Array[]): Uint8Array {
     const length = frames[i]!.byteLength;
     isFirst &&= i === 0 || length <= smallFrameBytes;
     if (isFirst) following += length;
-    setWord(view, wordBytes * (i + 2), length);
+    setWord(header, wordBytes * (i + 2), length);
   }
-  setWord(view, 0, following);
-  setWord(view, wordBytes, frames.length);
+  setWord(header, 0, following);
+  setWord(header, wordBytes, frames.length);
   return header;
 }
 
-function setWord(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % high, true);
-  view.setUint32(at + 4, Math.floor(value / high), true);
+// Into zeros. A DataView would make V8 move a small header out of its heap first.
+function setWord(bytes: Uint8Array, start: number, value: number): void {
+  for (let at = start, rest = value; rest > 0; rest = Math.floor(rest / 256))
+    bytes[at++] = rest % 256;
 }
 
 /** Options of a {@link FrameParser}. */

@@ -5,6 +5,7 @@ export {
   type CallTemplate,
   type EncodedTemplate,
   encodeItems,
+  encodePrimitive,
   encodeTemplate,
   encodeValue,
   encodeValues,

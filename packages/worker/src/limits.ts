@@ -15,7 +15,7 @@ export const workerLimits = Object.freeze({
   /** Behind a running order that is known to take no longer, the next one may wait in its slot. */
   nextHandOverMs: 100,
   /** Orders handed over to one slot. */
-  handOverCount: 64,
+  handOverCount: 256,
   /** A running order is overdue when it takes this much longer than its tasks did so far. */
   overdueMs: 10,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
@@ -86,12 +86,14 @@ export const exitCodes = Object.freeze({ asked: 0, mistake: 70, schedulerLost: 7
 export const execLimits = Object.freeze({
   /** Frames of at least this many bytes live in memory of their own, shared between threads. */
   sharedFrameBytes: 64 * KiB,
+  /** Small frames of a batch are copied to the other thread up to so many bytes, else moved. */
+  copiedBatchBytes: 4 * KiB,
   /** So much of the next tasks' inputs is copied at a time while others run. */
   copyAheadBytes: 16 * MiB,
   /** Values up to this many bytes travel with the message that reports them. */
   inlineBytes: 64 * KiB,
   /** Orders that one thread may hold; more wait here. */
-  cells: 128,
+  cells: 512,
   /** Bytes of one cell: the state of an order and, when it fits, its result. */
   cellBytes: KiB,
   /** Between the AbortSignal of a cancelled task and the end of its executor. */

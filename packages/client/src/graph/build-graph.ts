@@ -146,11 +146,17 @@ interface GraphUpdates {
 /** @param batches - every call after those it needs */
 export function planUpdates(batches: readonly CallBatch[]): GraphUpdates {
   const parts = cut(batches);
-  const heldOfPart = parts.length === 1 ? [new Set<TaskKey>()] : findHeld(parts);
+  const heldOfPart =
+    parts.length === 1 || batches.every(({ desired }) => desired)
+      ? parts.map(() => new Set<TaskKey>())
+      : findHeld(parts);
   const updates = parts.map((part, i) => {
     const held = heldOfPart[i] as Set<TaskKey>;
-    const desired = part.flatMap((batch) => (batch.desired ? batch.keys : []));
-    return { graph: buildGraph(part, held), desired: [...desired, ...held] };
+    // flatMap takes ten times as long for each key.
+    const desired: TaskKey[] = [];
+    for (const batch of part) if (batch.desired) for (const key of batch.keys) desired.push(key);
+    for (const key of held) desired.push(key);
+    return { graph: buildGraph(part, held), desired };
   });
   return { updates, held: heldOfPart.flatMap((held) => [...held]) };
 }
@@ -271,6 +277,7 @@ class DependencyIndex {
 
   /** Indices of the keys met inside a value, each once. */
   of(value: PackedValue): number[] {
+    if (value.refs.length === 0) return [];
     const found = new Set<number>();
     for (const ref of value.refs) found.add(this.#indexOf(taskKey(ref)));
     return [...found];

@@ -33,7 +33,9 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
     );
   }
   const length = lists[0]?.length ?? 0;
-  return Array.from({ length }, (_, i) => lists.map((list) => list[i]));
+  const rows: unknown[][] = [];
+  for (let i = 0; i < length; i++) rows.push(lists.map((list) => list[i]));
+  return rows;
 }
 
 export function mapKeys(
@@ -93,8 +95,11 @@ export const uniqueKey = (name: string): TaskKey => taskKey(`${name}-${randomUUI
 
 /** Keys of a list of calls that no other list has. */
 export function uniqueKeys(name: string, count: number): TaskKey[] {
-  const prefix = `${name}-${randomUUID()}`;
-  return Array.from({ length: count }, (_, i) => taskKey(`${prefix}-${i}`));
+  // Joined, since V8 would go through the many pieces of a sum again for each key.
+  const prefix = [name, randomUUID(), ""].join("-");
+  const keys: TaskKey[] = [];
+  for (let i = 0; i < count; i++) keys.push(taskKey(prefix + i));
+  return keys;
 }
 
 /** Keys of one graph become those of one computation of it. */

@@ -41,14 +41,16 @@ export async function packCalls(
     return named;
   };
   for (;;) {
-    const names: NameRemote = Object.assign(nameInTime.bind(null), { isDask, snapshot });
-    const { waitFor, ...packed } =
+    const names = (value: RemoteValue) => nameInTime(value);
+    names.isDask = isDask;
+    names.snapshot = snapshot;
+    const { waitFor, template, items, warnings } =
       python !== undefined
         ? packPython({ ...python, keywords: taken.keywords }, taken.calls, names)
         : isDask
           ? packByName(taken.calls, names)
           : await packNative(taken.calls, names, makeTemplate);
-    if (waitFor.length === 0) return packed;
+    if (waitFor.length === 0) return { template, items, warnings };
     await Promise.all(waitFor);
   }
 }
@@ -101,7 +103,9 @@ export type MakeTemplate = (parts: TemplateParts, name: NameRemote) => Promise<M
 
 async function makeTemplate(parts: TemplateParts, name: NameRemote): Promise<MadeTemplate> {
   const names = new ReferenceNames(name);
-  const args = [...Array.from({ length: parts.own }, (_, i) => item(i)), ...parts.shared];
+  const args: unknown[] = [];
+  for (let i = 0; i < parts.own; i++) args.push(item(i));
+  for (const value of parts.shared) args.push(value);
   const template = await encodeTemplate({ fn: parts.fn, args }, names);
   return { template, waitFor: names.waitFor };
 }

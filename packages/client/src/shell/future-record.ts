@@ -19,6 +19,9 @@ export interface ValueWaiter {
   failed(): void;
 }
 
+/** An empty list that gets its first item takes room for seventeen, in each record of a map. */
+const nobody: readonly ValueWaiter[] = [];
+
 export class FutureRecord {
   readonly key: TaskKey;
   /** Another record of the same key. */
@@ -36,7 +39,7 @@ export class FutureRecord {
   givenUp: Error | null = null;
   /** Why its value could not be brought, when that was the last thing that happened. */
   lostBecause: string | null = null;
-  #waiters: ValueWaiter[] = [];
+  #waiters: readonly ValueWaiter[] = nobody;
   #watchers: Set<() => void> | null = null;
 
   constructor(key: TaskKey) {
@@ -59,7 +62,10 @@ export class FutureRecord {
 
   /** @returns true if it is the first, so that the value must be asked for */
   addWaiter(waiter: ValueWaiter): boolean {
-    return this.#waiters.push(waiter) === 1;
+    const isFirst = this.#waiters === nobody;
+    if (isFirst) this.#waiters = [waiter];
+    else (this.#waiters as ValueWaiter[]).push(waiter);
+    return isFirst;
   }
 
   /** Calls back after each change of status; returns how to stop it. */
@@ -100,9 +106,9 @@ export class FutureRecord {
     for (const waiter of this.#takeWaiters()) waiter.failed();
   }
 
-  #takeWaiters(): ValueWaiter[] {
+  #takeWaiters(): readonly ValueWaiter[] {
     const waiters = this.#waiters;
-    this.#waiters = [];
+    this.#waiters = nobody;
     return waiters;
   }
 }
@@ -166,7 +172,7 @@ export class FutureRecords {
   /** @param isShared - the bytes are somebody else's as well */
   deliver(key: TaskKey, value: Serialized | null, message: string, isShared: boolean): void {
     const records = this.#of(key);
-    const several = records.filter((record) => record.hasWaiters).length > 1;
+    const several = records.length > 1 && records.filter((record) => record.hasWaiters).length > 1;
     for (const record of records) record.deliver(value, message, isShared || several);
   }
 
@@ -180,9 +186,10 @@ export class FutureRecords {
 
   /** A list of its own, since whoever is told may release. */
   #of(key: TaskKey): FutureRecord[] {
-    const records: FutureRecord[] = [];
-    let record = this.#first.get(key) ?? null;
-    for (; record !== null; record = record.next) records.push(record);
+    const first = this.#first.get(key);
+    if (first === undefined) return [];
+    const records = [first];
+    for (let record = first.next; record !== null; record = record.next) records.push(record);
     return records;
   }
 }

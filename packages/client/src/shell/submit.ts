@@ -24,7 +24,8 @@ export function nameFutures(session: Session): NameRemote {
       `${value.describe()} has no meaning here: compute it with the graph it belongs to`,
     );
   };
-  return Object.assign(name, { isDask: session.isDask });
+  name.isDask = session.isDask;
+  return name;
 }
 
 /** @param keys - null: named by content */
@@ -36,7 +37,7 @@ export function submitCalls(
 ): Submission {
   return submitBatches(session, calls.rows.length, keys, options, async () => {
     void lookForTeams(session, options.ranks);
-    const made = { ...calls, ranks: options.ranks };
+    const made = options.ranks === undefined ? calls : { ...calls, ranks: options.ranks };
     const { template, items, warnings } = await packCalls(made, nameFutures(session));
     for (const { code, message } of warnings) session.warnOnce(code, message);
     return [batchOf(template, items, keys ?? contentKeys(template, items), options)];

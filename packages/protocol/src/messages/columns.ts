@@ -119,8 +119,10 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
 
 function checked<Folded extends Table>(table: Folded): Folded {
   const { op, keys, lengths, values } = table;
-  if (Object.values(table).some((one) => Array.isArray(one) && one.length !== keys.length)) {
-    throw new WireFormatError(`the lists of ${op} differ in length`);
+  for (const field in table) {
+    const column = table[field];
+    if (!Array.isArray(column) || column.length === keys.length) continue;
+    throw new WireFormatError(`${op} has ${column.length} ${field} for ${keys.length} keys`);
   }
   if (sum(lengths) === values.length) return table;
   throw new WireFormatError(`${op} has ${values.length} bytes of values, not ${sum(lengths)}`);

@@ -13,7 +13,9 @@ export const coreLimits = Object.freeze({
   /** A task known to be shorter may have the next one wait behind it, so that no slot is idle. */
   nextInFlightMs: 100,
   /** Tasks that one slot may hold under way, however short they are. */
-  inFlightPerSlot: 128,
+  inFlightPerSlot: 512,
+  /** The same of Python, whose workers spend far more on a task than the time that they tell. */
+  inFlightPerPythonSlot: 128,
   /** While more are queued, a worker gets short ones together until it has as much to do. */
   manyQueued: 256,
   togetherMs: 2.5,

@@ -2,7 +2,7 @@
 // arguments that stay the same, is one template; what each has of its own, and results, are values:
 // plain data is packed as it is, all else goes through the graph walk.
 import type { Description } from "../functions/describe.js";
-import { type PackedFunction, packFunction } from "../functions/pack-function.js";
+import { type PackedFunction, packedBefore, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
 import { isPromise } from "../maybe-promise.js";
 import type { NeededModules } from "../modules/versions.js";
@@ -10,7 +10,7 @@ import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { registeredClasses, type SentClasses, type StoredEncoding } from "../values/classes.js";
 import { hashFrames, mark, packHeader, tag } from "../values/document.js";
 import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js";
-import { PlainCheck } from "../values/plain.js";
+import { isPlainPrimitive, PlainCheck } from "../values/plain.js";
 
 /** What all tasks of a call share. */
 export interface CallTemplate {
@@ -49,10 +49,12 @@ export async function encodeTemplate(
   template: CallTemplate,
   options: EncodeOptions = {},
 ): Promise<EncodedTemplate> {
+  const items = itemsOnly(template.args);
+  const before = items === undefined ? undefined : encodedBefore(template.fn, items);
+  if (before !== undefined) return before;
   // Both begin at once, so that both see the values of this moment.
   const packing = packFunction(template.fn, options);
   const registering = encodeClasses();
-  const items = itemsOnly(template.args);
   if (items === undefined) {
     const sharing = encodeShared(template.args, options);
     return joined(...(await Promise.all([packing, sharing, registering])));
@@ -68,6 +70,12 @@ export async function encodeTemplate(
 
 /** By what they are made of: a packing that comes a second time is that of a function without state. */
 const ofItems = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
+
+/** Of a function without state, and with nothing else that could have changed. */
+function encodedBefore(fn: CallTemplate["fn"], items: string): EncodedTemplate | undefined {
+  const packed = registeredClasses().length === 0 ? packedBefore(fn) : undefined;
+  return packed && ofItems.get(packed)?.get(items);
+}
 
 /** Arguments that say nothing but which item they are, as one text. */
 function itemsOnly(args: readonly unknown[]): string | undefined {
@@ -220,6 +228,19 @@ export async function encodeValues(
     encoded[index] = encoder.finish(warnings);
   }
   return encoded;
+}
+
+/**
+ * What {@link encodeValue} gives for a number, a text or the like, without a promise.
+ *
+ * @returns undefined for objects, and for whatever msgpack does not keep exactly
+ * @example
+ * ```ts
+ * const { frames } = encodePrimitive(result) ?? (await encodeValue(result));
+ * ```
+ */
+export function encodePrimitive(value: unknown): EncodedValue | undefined {
+  return isPlainPrimitive(value) ? plainValue(value) : undefined;
 }
 
 /**

@@ -19,8 +19,16 @@ export function isWellFormed(text: string): boolean {
   return (text as unknown as WellFormed).isWellFormed();
 }
 
+/** True for what is no object, and comes back from msgpack as it was. */
+export function isPlainPrimitive(value: unknown): boolean {
+  if (typeof value === "number") return value !== 0 || 1 / value > 0;
+  if (typeof value === "string") return isWellFormed(value);
+  return typeof value === "boolean" || value === undefined || value === null;
+}
+
 /** Reusable check: one instance keeps its set of seen containers between values of a batch. */
 export class PlainCheck {
+  /** Below the root, which is most often the only one. A cycle through it is seen one turn later. */
   readonly #seen = new Set<object>();
 
   /** True when `value` is a tree of plain data; shared or cyclic data is not a tree. */
@@ -31,25 +39,14 @@ export class PlainCheck {
   }
 
   #plain(value: unknown, depth: number): boolean {
-    switch (typeof value) {
-      case "number":
-        return value !== 0 || 1 / value > 0;
-      case "string":
-        return isWellFormed(value);
-      case "boolean":
-      case "undefined":
-        return true;
-      case "object":
-        return value === null || this.#plainContainer(value, depth);
-      default:
-        return false;
-    }
+    const isObject = typeof value === "object" && value !== null;
+    return isObject ? this.#plainContainer(value, depth) : isPlainPrimitive(value);
   }
 
   #plainContainer(value: object, depth: number): boolean {
     if (depth >= serializeLimits.inlineDepth || this.#seen.has(value)) return false;
     if (isProxy(value)) return false;
-    this.#seen.add(value);
+    if (depth > 0) this.#seen.add(value);
     const prototype = getPrototypeOf(value);
     if (prototype === objectPrototype) return this.#plainObject(value, depth);
     if (prototype === arrayPrototype && Array.isArray(value)) return this.#plainArray(value, depth);

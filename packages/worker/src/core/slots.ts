@@ -132,7 +132,8 @@ function furtherSlots(core: Core, first: SlotState, count: number): number[] {
 
 /** @param share - 1 takes what the order needs, -1 gives it back */
 export function useResources({ state }: Core, { computation }: Order, share: 1 | -1): void {
-  for (const [name, amount] of computation.resources ?? []) {
+  if (computation.resources === null) return;
+  for (const [name, amount] of computation.resources) {
     state.available.set(name, (state.available.get(name) ?? 0) - share * amount);
   }
 }

@@ -1,7 +1,6 @@
 // All that a worker core knows, and what is handed around during one step. Plain data and no rules;
 // read it from outside through view.ts. Corresponds to WorkerState of dask's worker state machine.
 import {
-  ownKey,
   type TaskKey,
   taskKey,
   type WireKey,
@@ -259,9 +258,8 @@ export function obtainTask(core: Core, wire: WireKey): Task {
   const key: TaskKey = taskKey(wire);
   let task = core.state.tasks.get(key);
   if (task === undefined) {
-    const own = ownKey(key);
-    task = new Task(own, wireKey(own));
-    core.state.tasks.set(own, task);
+    task = new Task(key, wireKey(key));
+    core.state.tasks.set(key, task);
   }
   return task;
 }

@@ -74,8 +74,8 @@ describe("handing over", () => {
     const bench = new Bench(1);
     bench.step(fromScheduler(0, computeTask("first")));
     bench.step({ type: "executed", orderId: 1, outcome: okOutcome(1, 0) });
-    const many = Array.from({ length: 100 }, (_, i) => computeTask(`k${i}`));
-    expect(executes(bench.step(fromScheduler(0, ...many)))).toHaveLength(64);
+    const many = Array.from({ length: 292 }, (_, i) => computeTask(`k${i}`));
+    expect(executes(bench.step(fromScheduler(0, ...many)))).toHaveLength(256);
     expect(taskCounts(bench.state).ready).toBe(36);
   });
 

@@ -47,7 +47,8 @@ function edges(...states: TaskState[]): ReadonlySet<TaskState> {
 /** Moves a task along one edge of the table. */
 export function move(core: Core, task: Task, to: TaskState): void {
   const from = task.state;
-  assert(transitionTable[from].has(to), `no edge from ${from} to ${to} for ${task.key}`);
+  if (!transitionTable[from].has(to))
+    assert(false, `no edge from ${from} to ${to} for ${task.key}`);
   onLeave[from]?.(core, task, to);
   tell(core.state.story, task, to, core);
   task.state = to;

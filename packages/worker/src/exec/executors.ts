@@ -197,7 +197,7 @@ export class Executors {
         return new TaskRefusedError(key, `its function ${runSpec.template} was never sent here`);
       }
       template = known;
-      frames = [runSpec.items, ...(runSpec.buffers?.frames ?? [])];
+      frames = runSpec.buffers ? [runSpec.items, ...runSpec.buffers.frames] : [runSpec.items];
     } else if (runSpec instanceof Pickled) {
       frames = [runSpec.headerBytes, ...runSpec.frames];
     } else return new TaskRefusedError(key, "its run spec is of a kind that is not known here");

@@ -12,6 +12,7 @@ import {
   WireFormatError,
 } from "@acme/protocol";
 import type { OrderId } from "../core/events.js";
+import { execLimits } from "../limits.js";
 
 /** How the frames of a value are to be read. */
 export const valueForms = Object.freeze({
@@ -40,8 +41,8 @@ export function formed(payload: Serialized | Pickled): FormedValue {
 
 /** Puts a payload together again. */
 export function payloadOf({ form, frames }: FormedValue): Serialized | Pickled {
-  const [header, ...payload] = frames;
-  if (form === valueForms.acme || header === undefined) return Serialized.acme(frames);
+  if (form === valueForms.acme || frames.length === 0) return Serialized.acme(frames);
+  const [header, ...payload] = frames as [Uint8Array, ...Uint8Array[]];
   return form === valueForms.pickled
     ? new Pickled(header, payload)
     : new Serialized(header, payload);
@@ -135,6 +136,16 @@ export interface Batch {
   large: Uint8Array[];
 }
 
+/** A run in a batch: most messages are one, and names of fields would be most of what it costs. */
+type RunRow = [
+  orderId: OrderId,
+  cell: number,
+  key: string,
+  template: TemplateNumber,
+  inputs: readonly number[],
+  frames: number[],
+];
+
 /** Stands for the length of a large frame. */
 const isLarge = -1;
 
@@ -143,6 +154,12 @@ export function isBatch(message: unknown): message is Batch {
   if (typeof message !== "object" || message === null) return false;
   const { text, bytes, large } = message as Partial<Batch>;
   return typeof text === "string" && bytes instanceof Uint8Array && Array.isArray(large);
+}
+
+/** Memory of a batch that moves to the other thread; so little is copied sooner than it is moved. */
+export function movedWith({ bytes, large }: Batch): ArrayBuffer[] | undefined {
+  if (large.length === 0 && bytes.length <= execLimits.copiedBatchBytes) return undefined;
+  return [bytes, ...large].flatMap(({ buffer }) => (buffer instanceof ArrayBuffer ? [buffer] : []));
 }
 
 /** How a large frame leaves: shared with another thread, or as it is through a pipe. */
@@ -184,7 +201,10 @@ export class BatchWriter {
       // Nobody here needs the large frames of such an input any more: they leave as they are.
       const share = message.type === "input" && message.own ? passFrame : this.#share;
       const frames = message.frames.map((frame) => this.#place(frame, share));
-      this.#messages.push({ ...message, frames });
+      if (message.type === "run") {
+        const { orderId, cell, key, template, inputs } = message;
+        this.#messages.push([orderId, cell, key, template, inputs, frames] satisfies RunRow);
+      } else this.#messages.push({ ...message, frames });
     }
   }
 
@@ -230,11 +250,12 @@ export function readBatch<Message extends Command | Report>(batch: Batch): Messa
     assert(at <= bytes.byteLength, "a batch has too few bytes");
     return bytes.subarray(at - length, at);
   };
-  const messages = JSON.parse(text) as { frames?: unknown[] }[];
-  for (const message of messages) {
-    if (message.frames !== undefined) message.frames = (message.frames as number[]).map(frameOf);
-  }
-  return messages as unknown as Message[];
+  const messageOf = (one: RunRow | { frames?: number[] }): object => {
+    if (!Array.isArray(one)) return one.frames ? { ...one, frames: one.frames.map(frameOf) } : one;
+    const { 0: orderId, 1: cell, 2: key, 3: template, 4: inputs, 5: lengths } = one;
+    return { type: "run", orderId, cell, key, template, inputs, frames: lengths.map(frameOf) };
+  };
+  return JSON.parse(text).map(messageOf);
 }
 
 /** Where frames are written to; both ends of a pipe hold a socket. */

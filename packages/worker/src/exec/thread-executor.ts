@@ -3,7 +3,7 @@
 import type { Worker } from "node:worker_threads";
 import { bell, Cells, collect, type ThreadData } from "./cells.js";
 import { type ExecContext, Executor } from "./executor.js";
-import { type Batch, isBatch, shareFrame } from "./messages.js";
+import { type Batch, isBatch, movedWith, shareFrame } from "./messages.js";
 import type { Inspected, ThreadInspector } from "./profile/inspection.js";
 import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./run.js";
 import { entryFiles, type SlotEnvironment, startThread } from "./start.js";
@@ -42,10 +42,7 @@ export class ThreadExecutor extends Executor {
   }
 
   protected post(batch: Batch): void {
-    const given = batch.large.flatMap(({ buffer }) =>
-      buffer instanceof ArrayBuffer ? [buffer] : [],
-    );
-    this.#worker.postMessage(batch, [batch.bytes.buffer as ArrayBuffer, ...given]);
+    this.#worker.postMessage(batch, movedWith(batch));
   }
 
   protected terminate(): void {

@@ -6,7 +6,14 @@ import { getReadyToCall } from "@acme/serialize";
 import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
-import { type Batch, BatchWriter, isBatch, type Report, shareFrame } from "./messages.js";
+import {
+  type Batch,
+  BatchWriter,
+  isBatch,
+  movedWith,
+  type Report,
+  shareFrame,
+} from "./messages.js";
 
 const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
@@ -21,7 +28,7 @@ let unrung = false;
 function tell(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
   const batch = writer.take();
-  port?.postMessage(batch, [batch.bytes.buffer as ArrayBuffer]);
+  port?.postMessage(batch, movedWith(batch));
   garbage.moved(largeBytes(batch));
 }
 

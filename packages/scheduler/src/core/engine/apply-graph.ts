@@ -55,6 +55,7 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
       const failure = failed?.get(index);
       if (failure !== undefined && task.state === "released") noteFailure(task, failure);
     };
+    if (failed === undefined && !again && submitting_task === undefined) return plan;
     const fill = failed === undefined ? plan.fill : fillFailed;
     return { ...plan, fill, isAgain: again, ...submittedBy(submitting_task) };
   });

@@ -11,7 +11,7 @@ it("tells few workers of many short tasks, while as many wait", () => {
   const found = firstShares({ workers, keys: named("f", 1_000), expectedMs: { f: 0.01 } });
   expect(found.reduce((sum, count) => sum + count, 0)).toBe(1_000);
   // Until 256 are left; those are for everybody.
-  expect(found.filter((count) => count === 32)).toHaveLength(23);
+  expect(found.filter((count) => count === 125)).toHaveLength(5);
   expect(found).toHaveLength(workers);
 });
 

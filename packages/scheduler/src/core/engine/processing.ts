@@ -5,6 +5,7 @@ import { assert } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { each, has } from "./collections.js";
 import {
+  isNative,
   type Processing,
   type Task,
   type TaskPrefix,
@@ -110,6 +111,8 @@ const nextUs = coreLimits.nextInFlightMs * 1000;
 
 const leastLoadUs = Math.ceil(slotUs / coreLimits.inFlightPerSlot);
 
+const leastPythonLoadUs = Math.ceil(slotUs / coreLimits.inFlightPerPythonSlot);
+
 /** Takes the measured times of a finished task into the average of its prefix. */
 export function measure(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]): void {
   for (const one of startstops) {
@@ -148,7 +151,8 @@ export function loadUs(task: Task): number {
   const known = task.group.prefix.durationUs;
   const slots = task.constraint.spec.slots ?? 1;
   if (known < 0 || known >= nextUs) return slots * slotUs;
-  return slots * Math.min(slotUs / 2, Math.max(leastLoadUs, known));
+  const leastUs = isNative(task) ? leastLoadUs : leastPythonLoadUs;
+  return slots * Math.min(slotUs / 2, Math.max(leastUs, known));
 }
 
 export const bytesOf = (task: Task): number =>

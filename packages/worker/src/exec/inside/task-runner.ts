@@ -1,6 +1,7 @@
 // Runs tasks one after the other inside an executor, thread or child process alike. The one place
 // where user code is called, and what that code may ask about the task it runs in. Knows neither
 // what carries its messages nor the scheduler.
+import { performance } from "node:perf_hooks";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeCall } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
@@ -83,7 +84,6 @@ export class TaskRunner {
   /** No run is started any more. */
   #closed = false;
   #clockMs = 0;
-  #yieldedMs = 0;
   #rungMs = 0;
 
   constructor(port: RunnerPort) {
@@ -149,16 +149,26 @@ export class TaskRunner {
 
   async #drain(): Promise<void> {
     this.#draining = true;
-    this.#yieldedMs = performance.now();
-    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) {
-      if (!this.#port.claim(next.command.cell)) continue;
-      this.#ringBefore(next.command);
-      await this.#run(next);
-      const nowMs = performance.now();
-      if (nowMs - this.#yieldedMs < this.#port.limits.yieldMs) continue;
+    let nowMs = performance.now();
+    let yieldedMs = nowMs;
+    for (let run = this.#queue.shift(); run !== undefined; run = this.#queue.shift()) {
+      if (!this.#port.claim(run.command.cell)) continue;
+      this.#ringBefore(run.command, nowMs);
+      run.startMs = this.#clockMs + nowMs;
+      this.#running = run;
+      let report: Report | undefined;
+      try {
+        report = await this.#call(run);
+      } catch (error) {
+        report = this.#threw(run, error);
+      }
+      if (report && !run.ended) this.#port.ended(this.#end(run, report), run.command.cell);
+      nowMs = performance.now();
+      if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
       this.#ring(nowMs);
       await new Promise((resolve) => setImmediate(resolve));
-      this.#yieldedMs = performance.now();
+      nowMs = performance.now();
+      yieldedMs = nowMs;
     }
     this.#draining = false;
     this.#port.ring();
@@ -167,10 +177,9 @@ export class TaskRunner {
   // Each ring wakes the control thread and becomes a message to the scheduler: too much for each of
   // many quick tasks. Should one of them take long all the same, the control thread looks by
   // itself.
-  #ringBefore(command: RunCommand): void {
+  #ringBefore(command: RunCommand, nowMs: number): void {
     const { quickMs, ringLaterMs } = this.#port.limits;
     const expectedMs = this.#templates.get(command.template)?.expectedMs ?? 0;
-    const nowMs = performance.now();
     if (expectedMs >= quickMs || nowMs - this.#rungMs >= ringLaterMs) this.#ring(nowMs);
   }
 
@@ -179,26 +188,17 @@ export class TaskRunner {
     this.#port.ring();
   }
 
-  async #run(run: TaskRun): Promise<void> {
+  /** @returns undefined: its end has been told */
+  #threw(run: TaskRun, error: unknown): Report | undefined {
+    const isOutdated = isAcmeError(error, "MODULE_OUTDATED") && !run.called && !run.ended;
+    if (!isOutdated) return this.#failure(run, error);
     const { orderId, cell } = run.command;
-    run.startMs = this.#nowMs();
-    this.#running = run;
-    let report: Report;
-    try {
-      report = await this.#call(run);
-    } catch (error) {
-      if (isAcmeError(error, "MODULE_OUTDATED") && !run.called && !run.ended) {
-        // Modules cannot be unloaded: a new executor runs the task, with the modules as they are
-        // now.
-        this.#close();
-        // Results that nobody was told of yet would be lost with this executor.
-        this.#port.ring();
-        this.#port.spoilt(this.#end(run, { type: "outdated", orderId }), cell);
-        return;
-      }
-      report = this.#failure(run, error);
-    }
-    if (!run.ended) this.#port.ended(this.#end(run, report), cell);
+    // Modules cannot be unloaded: a new executor runs the task, with the modules as they are now.
+    this.#close();
+    // Results that nobody was told of yet would be lost with this executor.
+    this.#port.ring();
+    this.#port.spoilt(this.#end(run, { type: "outdated", orderId }), cell);
+    return undefined;
   }
 
   async #call(run: TaskRun): Promise<Report> {
@@ -218,7 +218,8 @@ export class TaskRunner {
     run.called = true;
     const returned = resolved(call(), () => this.#isCancelled(run));
     const value: unknown = isThenable(returned) ? await this.#wait(returned) : returned;
-    const { form, frames } = await encodeResult(command, value);
+    const encoded = encodeResult(command, value);
+    const { form, frames } = encoded instanceof Promise ? await encoded : encoded;
     const { startMs } = run;
     const stopMs = this.#nowMs();
     const template = this.#templates.get(number);

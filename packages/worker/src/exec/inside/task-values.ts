@@ -4,7 +4,14 @@
 import { pathToFileURL } from "node:url";
 import { type InspectOptions, inspect } from "node:util";
 import { AcmeError, type Pickled, type TaskKey } from "@acme/protocol";
-import { decodeValue, encodeError, encodeValue, loadExport } from "@acme/serialize";
+import {
+  decodeValue,
+  encodeError,
+  encodePrimitive,
+  encodeValue,
+  loadExport,
+  type MaybePromise,
+} from "@acme/serialize";
 import { argumentLimits } from "../../limits.js";
 import {
   type FormedValue,
@@ -23,7 +30,12 @@ export interface Input {
 }
 
 /** A result as the client that described the task reads it. */
-export async function encodeResult({ template }: RunCommand, value: unknown): Promise<FormedValue> {
+export function encodeResult({ template }: RunCommand, value: unknown): MaybePromise<FormedValue> {
+  const frames = template === noTemplate ? undefined : encodePrimitive(value)?.frames;
+  return frames === undefined ? encodeAny(template, value) : { form: valueForms.acme, frames };
+}
+
+async function encodeAny(template: number, value: unknown): Promise<FormedValue> {
   // What has no form here is passed on as it came.
   const isPythons = loaded !== undefined && value instanceof loaded.PythonObject;
   if (template === noTemplate || isPythons) return formed((await python()).writePython(value));
