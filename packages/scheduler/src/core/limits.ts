@@ -68,6 +68,13 @@ export const coreLimits = Object.freeze({
   warmWorkerBytes: 16 * MiB,
   /** Cost of fetching anything at all from another worker. */
   fetchLatencyMs: 10,
+  /**
+   * Python moves a collection of small items at about 4 MB/s, and neither worker computes meanwhile: it
+   * counts so many times its size more, …
+   */
+  itemizedFactor: 50,
+  /** … up to this, since a large one is more likely to hold a few arrays. */
+  itemizedBytes: 100e6,
   /** Templates one worker remembers. */
   templatesPerWorker: 256,
   /** A client link with more unsent bytes than this gets no inline results. */

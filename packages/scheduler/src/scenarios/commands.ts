@@ -115,7 +115,7 @@ const fromWorkers: Record<string, Handler> = {
         run_id: runOf(world, one),
         nbytes: Number(command.options.get("nbytes") ?? 8),
         type: null,
-        typename: "number",
+        typename: command.options.get("type") ?? "number",
         startstops: [
           new Map<string, unknown>([
             ["action", "compute"],

@@ -57,6 +57,8 @@ export const flag = Object.freeze({
   touched: 64,
   /** Queued, but for a worker of its own: not in its constraint's queue. */
   alone: 128,
+  /** Its value is a collection that Python sends item by item. */
+  itemized: 256,
   /** Goes to a worker as soon as it can run, though many like it are there. */
   unqueueable: 512,
   /** Nobody waits for it now: it runs after all others. */

@@ -17,7 +17,7 @@ import {
   type WorkerState,
 } from "./model.js";
 import { isRunning, leastLoaded, loadChanged, validWorkers } from "./open-workers.js";
-import { busyCount, bytesOf, fetchUs, loadUs, transferUs } from "./processing.js";
+import { busyCount, bytesToFetch, fetchUs, loadUs, transferUs } from "./processing.js";
 import { dequeue, enqueue, peek } from "./ready-queue.js";
 import { watchUnserved } from "./restrictions.js";
 import { type EngineState, randomBelow } from "./state.js";
@@ -328,7 +328,7 @@ function missingBytes(
     if (held !== undefined) found.set(worker, held + bytes);
   };
   for (const input of each(task.dependencies)) {
-    const bytes = bytesOf(input);
+    const bytes = bytesToFetch(input);
     allBytes += bytes;
     if (sizeOf(input.whoHas) <= workers.size) {
       for (const worker of each(input.whoHas)) holds(worker, bytes);

@@ -5,7 +5,9 @@ import { assert } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { each, has } from "./collections.js";
 import {
+  flag,
   isNative,
+  isSet,
   type Processing,
   type Task,
   type TaskPrefix,
@@ -158,12 +160,28 @@ export function loadUs(task: Task): number {
 export const bytesOf = (task: Task): number =>
   task.nbytes >= 0 ? task.nbytes : coreLimits.unknownBytes;
 
+/** Types that dask's `serialize` takes apart; their subclasses it pickles whole. */
+const itemizedTypes: ReadonlySet<string> = new Set(["dict", "list", "set", "tuple"]);
+
+/** A worker has said of which type a value is. */
+export function noteType(task: Task, worker: WorkerState, typename: string): void {
+  if (worker.acme === 0 && itemizedTypes.has(typename)) task.flags |= flag.itemized;
+  else task.flags &= ~flag.itemized;
+}
+
+/** As many bytes of an array as take as long to fetch as this value does. */
+export function bytesToFetch(task: Task): number {
+  const bytes = bytesOf(task);
+  if (!isSet(task, flag.itemized)) return bytes;
+  return bytes + Math.min(bytes * coreLimits.itemizedFactor, coreLimits.itemizedBytes);
+}
+
 /** Time to fetch the inputs that a worker lacks. */
 export function transferUs(state: EngineState, task: Task, worker: WorkerState): number {
   if (task.dependencies === null) return 0;
   let bytes = 0;
   for (const dependency of each(task.dependencies)) {
-    if (!has(dependency.whoHas, worker)) bytes += bytesOf(dependency);
+    if (!has(dependency.whoHas, worker)) bytes += bytesToFetch(dependency);
   }
   return fetchUs(state, bytes);
 }

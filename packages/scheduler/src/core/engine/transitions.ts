@@ -25,7 +25,7 @@ import {
   type WorkerState,
 } from "./model.js";
 import { prefer } from "./open-workers.js";
-import { endProcessing, measure } from "./processing.js";
+import { endProcessing, measure, noteType } from "./processing.js";
 import { addReplica, removeAllReplicas, setBytes } from "./replicas.js";
 import {
   edge,
@@ -151,6 +151,7 @@ export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: T
   turn.state.counters.finished += 1;
   enter(turn, task, "memory");
   setBytes(task, message.nbytes);
+  noteType(task, worker, message.typename);
   addReplica(turn, task, worker);
   if (isSet(task, flag.actor)) turn.state.actors.set(task, worker);
   stopWaiting(turn, task);
