@@ -19,6 +19,12 @@ import { Restarts, tooOften } from "./shell/restarts.js";
 const command = fileURLToPath(new URL("../../bin/acme-scheduler.js", import.meta.url));
 const say = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`);
 
+/**
+ * Left to itself, glibc raises this limit after the first large block, and each thread of V8 keeps what
+ * it has once needed to compile. Dask's nannies set it for their workers too.
+ */
+const givesMemoryBack = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
+
 function supervise(): void {
   const restarts = new Restarts();
   const asked: EndingSignal[] = [];
@@ -26,7 +32,7 @@ function supervise(): void {
   let pass: (signal: EndingSignal) => void;
 
   const start = () => {
-    const env = { ...process.env, [lifeVariable]: JSON.stringify(life) };
+    const env = { ...givesMemoryBack, ...process.env, [lifeVariable]: JSON.stringify(life) };
     const child = fork(command, process.argv.slice(2), { env });
     let listens = false;
     pass = (signal) => child.connected && child.send(signal);

@@ -82,6 +82,8 @@ export const shellLimits = Object.freeze({
   restLookMs: 5_000,
   restShare: 0.02,
   restCollections: 3,
+  /** Of a larger heap only what is young is collected then: all of it would stall who comes. */
+  restHeapBytes: 64 * 2 ** 20,
   /** Longest pause between two looks at whether anything happened. */
   idleLookMaxMs: 60_000,
 });

@@ -98,14 +98,14 @@ function untouched(byteLength: number): ArrayBuffer {
   return new Resizable(byteLength, { maxByteLength: byteLength });
 }
 
-// Gives memory back while a scheduler has nothing to do. Under load V8 lets the young part of a heap
-// grow, and makes it smaller only when it collects garbage, for which rest gives no reason.
+// Gives memory back while a scheduler has nothing to do. V8 makes a heap smaller only when it collects
+// garbage, for which rest gives no reason: what warming up or the last graph has left would stay.
 
 interface RestingHeapOptions {
   /** The share of the time that this thread was busy since it was last asked for. */
   readonly busyShare?: () => number;
-  /** Collects what is young: a few milliseconds. */
-  readonly collect?: () => void;
+  readonly collect?: (type: "minor" | "major") => void;
+  readonly heapBytes?: () => number;
 }
 
 /**
@@ -115,13 +115,16 @@ interface RestingHeapOptions {
  */
 export function shrinkAtRest({
   busyShare = loopShare(),
-  collect = () => garbageCollector()({ type: "minor" }),
+  // Node 20 collects what is young whenever it is given options.
+  collect = (type) => (type === "major" ? garbageCollector()() : garbageCollector()({ type })),
+  heapBytes = () => getHeapStatistics().used_heap_size,
 }: RestingHeapOptions = {}): NodeJS.Timeout {
-  const { restLookMs, restShare, restCollections } = shellLimits;
+  const { restLookMs, restShare, restCollections, restHeapBytes } = shellLimits;
   let rested = 0;
   const look = () => {
     rested = busyShare() < restShare ? rested + 1 : 0;
-    if (rested > 0 && rested <= restCollections) collect();
+    if (rested === 0 || rested > restCollections) return;
+    collect(heapBytes() <= restHeapBytes ? "major" : "minor");
   };
   return setInterval(look, restLookMs).unref();
 }

@@ -22,3 +22,14 @@ test("a thread that rests collects a few times, and again after work", () => {
   }
   clearInterval(timer);
 });
+
+test.each([
+  [shellLimits.restHeapBytes, "major"],
+  [shellLimits.restHeapBytes + 1, "minor"],
+])("a heap of %d bytes gets a %s collection", (bytes, type) => {
+  const collect = vi.fn();
+  const timer = shrinkAtRest({ busyShare: () => 0, heapBytes: () => bytes, collect });
+  vi.advanceTimersByTime(shellLimits.restLookMs);
+  clearInterval(timer);
+  expect(collect.mock.calls).toEqual([[type]]);
+});

@@ -1,7 +1,6 @@
 // Runs tasks one after the other inside an executor, thread or child process alike. The one place
 // where user code is called, and what that code may ask about the task it runs in. Knows neither
 // what carries its messages nor the scheduler.
-import { performance } from "node:perf_hooks";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeCall } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
