@@ -41,6 +41,7 @@ const ofWorkloads: readonly OfWorkload[] = [
   { workload: "map-10k", what: "10,000 tiny tasks", ...perSecond },
   { workload: "map-100k", what: "100,000 tiny tasks", ...perSecond },
   { workload: "latency", what: "one tiny task and its result", figure: "p50", unit: "ms" },
+  { workload: "latency", what: "one tiny task after a pause", figure: "pausedP50", unit: "ms" },
   { workload: "chain", what: "a chain of tasks", ...perTask },
   { workload: "tree", what: "a tree of sums", ...perTask },
   { workload: "shuffle", what: "a shuffle of 100 by 100", ...perTask },

@@ -2,11 +2,16 @@
 // The Python program of the same name does the same with ACME.
 import { mkdtempSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { createInterface } from "node:readline";
 import { Client, LocalCluster, ParallelMap, range } from "@acme/client";
-import { check, parametersOf } from "./serve.js";
+import { answer, check, parametersOf } from "./serve.js";
 
-const { calls, folder, fsync, scheme } = parametersOf<{
+const {
+  calls,
+  folder,
+  fsync,
+  scheme,
+  roundsBefore = 0,
+} = parametersOf<{
   calls: number;
   folder: string;
   fsync: boolean;
@@ -17,20 +22,19 @@ const cluster = await LocalCluster.start(
 );
 const client = await Client.connect(cluster);
 await client.waitForWorkers(2);
-const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
-process.stdout.write("ready\n");
-await lines.next();
-const place = mkdtempSync(join(folder, "map-"));
+for (let i = 0; i < roundsBefore; i++) await mapOnce();
+await answer(mapOnce);
 
-const outputDir = join(place, "files");
-const startMs = performance.now();
-const map = new ParallelMap((x: number, y: number) => x * y, range(calls), 3);
-const paths = await map.compute({ outputDir, client, fsync });
-const milliseconds = performance.now() - startMs;
-check(paths.length === calls, "paths");
-const payload = readdirSync(outputDir, { recursive: true }).filter((name) =>
-  /_\d+\.h5$/.test(String(name)),
-);
-check(payload.length === calls, "files");
-process.stdout.write(`done ${JSON.stringify({ milliseconds, container: map.resultsContainer })}\n`);
-await lines.next();
+async function mapOnce(): Promise<object> {
+  const outputDir = join(mkdtempSync(join(folder, "map-")), "files");
+  const startMs = performance.now();
+  const map = new ParallelMap((x: number, y: number) => x * y, range(calls), 3);
+  const paths = await map.compute({ outputDir, client, fsync });
+  const milliseconds = performance.now() - startMs;
+  check(paths.length === calls, "paths");
+  const payload = readdirSync(outputDir, { recursive: true }).filter((name) =>
+    /_\d+\.h5$/.test(String(name)),
+  );
+  check(payload.length === calls, "files");
+  return { milliseconds, container: map.resultsContainer };
+}

@@ -7,6 +7,8 @@ import { Client, type Security } from "@acme/client";
 export interface Parameters {
   readonly address: string;
   readonly workers: number;
+  /** The work is done so often before it is measured, which leaves its code compiled. */
+  readonly roundsBefore?: number;
   readonly scheme: "tcp" | "tls";
   readonly tls: { readonly ca: string; readonly cert: string; readonly key: string };
 }
@@ -21,6 +23,7 @@ export async function serve<P extends object>(
   const { address, workers } = parameters;
   const client = await Client.connect(address, { security: securityOf(parameters) });
   await client.waitForWorkers(workers);
+  for (let i = 0; i < (parameters.roundsBefore ?? 0); i++) await work(client, parameters);
   await answer(() => work(client, parameters));
   await client.close();
 }

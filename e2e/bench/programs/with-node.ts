@@ -5,11 +5,12 @@ import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import {
   closeSync,
+  fdatasync,
   fsyncSync,
   mkdtempSync,
   openSync,
   readFileSync,
-  writeFileSync,
+  renameSync,
   writeSync,
 } from "node:fs";
 import net, { type AddressInfo, type Socket } from "node:net";
@@ -17,6 +18,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import tls from "node:tls";
 import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
 import { answer, check, type Figures, parametersOf, percentiles } from "./serve.js";
 
 interface Given {
@@ -133,21 +135,29 @@ const filesTogether = 64;
 
 /** Writes every second file of a map when it is told to. */
 function writer(first: number): void {
-  const { calls, fsync } = parameters;
+  const { calls } = parameters;
   process.send?.(0);
-  process.on("message", (folder: string) => {
-    for (let i = first; i < calls; ) {
-      const open: number[] = [];
-      for (; i < calls && open.length < filesTogether; i += 2) {
-        const file = openSync(join(folder, `f_${i}.h5`), "wx");
-        writeSync(file, resultFile);
-        open.push(file);
-      }
-      if (fsync) for (const file of open) fsyncSync(file);
-      for (const file of open) closeSync(file);
-    }
+  process.on("message", async (folder: string) => {
+    const paths: string[] = [];
+    for (let i = first; i < calls; i += 2) paths.push(join(folder, `f_${i}.h5`));
+    while (paths.length > 0) await publish(folder, paths.splice(0, filesTogether));
     process.send?.(0);
   });
+}
+
+const flush = promisify(fdatasync);
+
+/** No more than it takes for files to be whole and on the disk, with their names, or not there. */
+async function publish(folder: string, paths: readonly string[]): Promise<void> {
+  const open = paths.map((path) => openSync(`${path}.part`, "wx"));
+  for (const file of open) writeSync(file, resultFile);
+  if (parameters.fsync) await Promise.all(open.map((file) => flush(file)));
+  for (const file of open) closeSync(file);
+  for (const path of paths) renameSync(`${path}.part`, path);
+  if (!parameters.fsync) return;
+  const names = openSync(folder, "r");
+  fsyncSync(names);
+  closeSync(names);
 }
 
 async function files(writers: readonly ChildProcess[]) {
@@ -157,7 +167,7 @@ async function files(writers: readonly ChildProcess[]) {
   for (const each of writers) each.send(folder);
   await Promise.all(done);
   const container = join(folder, "f.h5");
-  writeFileSync(container, resultFile);
+  await publish(folder, [container]);
   return { milliseconds: performance.now() - startMs, container };
 }
 

@@ -34,6 +34,14 @@ async function run(repetition: Repetition, tasks: number): Promise<Sample> {
   };
 }
 
+/** Once V8 has compiled the way of a task: what a first map could be at best. */
+async function runWarm(repetition: Repetition, tasks: number): Promise<Sample> {
+  if (repetition.system !== "acme") return {};
+  await repetition.endAll();
+  const { figures } = await repetition.runProgram("map", workers, { tasks, roundsBefore: 9 });
+  return { warmTasksPerSecond: tasks / figures.seconds! };
+}
+
 const bars = {
   must: [times(10, "dask"), times(4, "best")],
   moonshot: [times(40, "dask"), times(10, "best")],
@@ -41,16 +49,21 @@ const bars = {
 
 export const map10k: Workload = {
   name: "map-10k",
-  measures: "10,000 no-ops on 2 workers, submit to gathered, all processes fresh",
+  measures:
+    "10,000 no-ops on 2 workers, submit to gathered, all processes fresh; warm: their tenth map",
   figures: [
     { name: "tasksPerSecond", unit: "tasks/s", better: "more", ...bars },
     ...cpuFigures,
     { name: "submitMs", unit: "ms", better: "less" },
+    { name: "warmTasksPerSecond", unit: "tasks/s", better: "more" },
   ],
   systems: ["acme", "dask", "dask-inf", "ray"],
-  bound: "compiling, which takes a third of the processor time of the workers, on two cores",
-  next: "less code on the way of a message: read it into its object without a Map in between",
-  run: (repetition) => run(repetition, 10_000),
+  bound: "V8, whose threads take two fifths of the processor time, mostly to compile, on two cores",
+  next: "one state for many calls of a map, so that less code runs for each",
+  run: async (repetition) => ({
+    ...(await run(repetition, 10_000)),
+    ...(await runWarm(repetition, 10_000)),
+  }),
 };
 
 export const map100k: Workload = {
@@ -62,7 +75,7 @@ export const map100k: Workload = {
     { name: "submitMs", unit: "ms", better: "less" },
   ],
   slow: true,
-  bound: "the workers' share of each task",
-  next: "fewer messages between a worker's control thread and its executor",
+  bound: "the tables that client, scheduler and worker keep of each task, and their garbage",
+  next: "one state for many calls of a map",
   run: (repetition) => run(repetition, 100_000),
 };

@@ -27,15 +27,23 @@ async function run(repetition: Repetition): Promise<Sample> {
   // All processes anew: the second map of one cluster finds its code compiled.
   await repetition.endAll();
   const unsynced = await mapOnce(repetition, false);
+  await repetition.endAll();
+  const warm = repetition.system === "acme" && (await mapOnce(repetition, true, 9));
   return {
+    ...(warm && { warmPerCall: warm.milliseconds / calls }),
     millisPerCall: synced.milliseconds / calls,
     unsyncedPerCall: unsynced.milliseconds / calls,
   };
 }
 
-async function mapOnce(repetition: Repetition, fsync: boolean): Promise<Outcome> {
+async function mapOnce(repetition: Repetition, fsync: boolean, roundsBefore = 0): Promise<Outcome> {
   const { folder, site, system } = repetition;
-  const command = repetition.commands.program("parallel-map", { calls, folder, fsync });
+  const command = repetition.commands.program("parallel-map", {
+    calls,
+    folder,
+    fsync,
+    roundsBefore,
+  });
   if (system === "dask") {
     if (site.esiAcme === undefined) throw new Error("esi-acme is not installed");
     // Where tasks look for the function, and where ACME writes what it was not asked to write.
@@ -58,7 +66,7 @@ export const parallelMap: Workload = {
     "ParallelMap of 500 tiny calls on a local cluster of 2 workers that is up, an HDF5 file per " +
     "call and a container, each synced to the disk; then the same with fresh processes and unsynced, " +
     'as ACME writes; "dask" is ACME from its newest release, on the dask that it accepts, and "node" ' +
-    "two processes that do nothing but write such files",
+    "two processes that do nothing but write such files; warm: the tenth map of a cluster",
   figures: [
     {
       name: "millisPerCall",
@@ -74,6 +82,7 @@ export const parallelMap: Workload = {
       must: [times(3, "dask")],
       moonshot: [times(10, "dask")],
     },
+    { name: "warmPerCall", unit: "ms/call", better: "less" },
     { name: "picklesPerCall", unit: "ms/call", better: "less" },
   ],
   systems: ["acme", "dask", "node"],

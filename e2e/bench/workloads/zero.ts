@@ -64,8 +64,8 @@ const map100k: Workload = {
     memory: both([times(2, "dask")], [times(5, "dask")]),
   }),
   slow: true,
-  bound: "messages: reading one and writing another for each task",
-  next: "a columnar form of the messages between our own peers",
+  bound: "the tables that it keeps of each task, and their garbage",
+  next: "one state for many calls of a map",
   run: (repetition) => run(repetition, { shape: "map", size: 100_000, workers }),
 };
 
@@ -89,9 +89,9 @@ const shuffle: Workload = {
   run: (repetition) => run(repetition, { shape: "shuffle", size: 100, workers }),
 };
 
-const scaling: Workload = {
-  name: "zero-1000",
-  measures: "a scheduler by itself: 10,000 no-ops on 64 and on 1,000 workers",
+const scaling = (name: string, size: number): Workload => ({
+  name,
+  measures: `a scheduler by itself: ${size.toLocaleString("en")} no-ops on 64 and on 1,000 workers`,
   figures: [
     {
       name: "growth",
@@ -106,15 +106,22 @@ const scaling: Workload = {
   bound: "the first message to each worker and its answer, encrypted or not",
   next: "none while nobody knows how long a task takes, since then each worker gets one",
   async run(repetition) {
-    const few = await run(repetition, { shape: "map", size: 10_000, workers });
+    const few = await run(repetition, { shape: "map", size, workers });
     await repetition.endAll();
-    const many = await run(repetition, { shape: "map", size: 10_000, workers: 1_000 });
+    const many = await run(repetition, { shape: "map", size, workers: 1_000 });
     return {
       growth: many.schedulerMicros! / few.schedulerMicros!,
       tasksPerSecond: many.tasksPerSecond!,
       schedulerMicros: many.schedulerMicros!,
     };
   },
-};
+});
 
-export const zero: readonly Workload[] = [map10k, tree, shuffle, scaling, map100k];
+export const zero: readonly Workload[] = [
+  map10k,
+  tree,
+  shuffle,
+  scaling("zero-1000", 10_000),
+  map100k,
+  { ...scaling("zero-1000-100k", 100_000), slow: true, systems: ["acme", "dask"] },
+];

@@ -24,6 +24,7 @@ export class Driver {
       reply: false,
       versions: {},
       acme: 1,
+      columns: true,
     });
     await connection.read();
     return new Driver((onBatch) => new Stream(connection, { onBatch }));
@@ -82,6 +83,7 @@ export class Driver {
     for (const message of batch) {
       const op = message.get("op");
       if (op === "key-in-memory") this.#inMemory += 1;
+      else if (op === "keys-in-memory") this.#inMemory += (message.get("keys") as unknown[]).length;
       else if (op === "graph-received") this.#acknowledged += 1;
       else if (op === "cancelled-keys") this.#released = true;
       else if (op !== "adjust-heartbeat-interval" && op !== "stream-start") {

@@ -1,8 +1,17 @@
 // A worker that computes nothing: it says at once that each task is finished, gives up no task
 // that is to be stolen, and claims to hold whatever a task needs. What a scheduler costs by itself
 // is measured with many of these. Speaks as one of our workers, or as a plain one of dask's.
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { type Connection, connect, type Security, Stream } from "@acme/comm";
-import { Pickled, Serialized, type WireMap, type WireValue } from "@acme/protocol";
+import {
+  computeTasks,
+  Pickled,
+  Serialized,
+  tasksFinished,
+  type WireMap,
+  type WireValue,
+} from "@acme/protocol";
 
 export interface FakeWorkerOptions {
   readonly address: string;
@@ -11,7 +20,7 @@ export interface FakeWorkerOptions {
   readonly nthreads: number;
   /** As dask's workers speak: nothing of ours in the registration, pickles in place of results. */
   readonly plain: boolean;
-  /** Port of somebody who listens on all of 127.0.0.0/8 and answers in their place; 0: nobody. */
+  /** Port of somebody who listens on all of 127.0.0.0/8 and answers in their place; 0: its own. */
   readonly answersAt: number;
   /** Bytes of result that go along with each finished task; 0: none. */
   readonly inlineBytes: number;
@@ -72,7 +81,8 @@ export class FakeWorker {
   }
 
   /** Connects and registers. */
-  static async start(options: FakeWorkerOptions, work: FakeWork): Promise<FakeWorker> {
+  static async start(given: FakeWorkerOptions, work: FakeWork): Promise<FakeWorker> {
+    const options = { ...given, answersAt: given.answersAt || (await listenFor(given)) };
     const { address, security } = options;
     const connection = await connect(address, { security, retry: true, timeoutMs: 60_000 });
     connection.send(registration(options));
@@ -95,6 +105,9 @@ export class FakeWorker {
         case "compute-task":
           this.#finish(message, nowS, answers);
           break;
+        case computeTasks.op:
+          answers.push(this.#finishAll(message, nowS));
+          break;
         case "steal-request":
           // It had been finished before the request came.
           answers.push({
@@ -112,6 +125,24 @@ export class FakeWorker {
     }
     this.#stream.pushAll(answers);
     this.#stream.flush();
+  }
+
+  #finishAll(message: WireMap, nowS: number): object {
+    const keys = message.get("keys") as WireValue[];
+    const { inlineBytes } = this.#options;
+    for (const _ of keys) this.#work.note(nowS * 1000, undefined);
+    const times = keys.map(() => nowS);
+    return {
+      op: tasksFinished.op,
+      keys,
+      lengths: keys.map(() => inlineBytes),
+      values: new Uint8Array(keys.length * inlineBytes),
+      run_ids: message.get("run_ids"),
+      starts: times,
+      stops: times,
+      typename: "int",
+      stimulus_id: message.get("stimulus_id"),
+    };
   }
 
   #finish(message: WireMap, nowS: number, answers: object[]): void {
@@ -149,11 +180,18 @@ export class FakeWorker {
   }
 }
 
-/** Each has its own, and nobody listens there, or somebody else. */
-function addressOf({ address, answersAt, index }: FakeWorkerOptions): string {
-  const host = `${index >> 16}.${(index >> 8) & 255}.${index & 255}`;
-  if (answersAt === 0) return `tcp://10.${host}:9000`;
-  return `${address.slice(0, address.indexOf(":"))}://127.${host}:${answersAt}`;
+/** Each has its own, on this machine. */
+const hostOf = ({ index }: FakeWorkerOptions): string =>
+  `127.${index >> 16}.${(index >> 8) & 255}.${index & 255}`;
+
+const addressOf = (options: FakeWorkerOptions): string =>
+  `${options.address.split(":")[0]}://${hostOf(options)}:${options.answersAt}`;
+
+/** A scheduler connects to workers that send no heartbeats, and gives up those that are not there. */
+async function listenFor(options: FakeWorkerOptions): Promise<number> {
+  const server = createServer((socket) => socket.destroy()).unref();
+  await once(server.listen(0, hostOf(options)), "listening");
+  return (server.address() as AddressInfo).port;
 }
 
 function registration(options: FakeWorkerOptions): object {
@@ -175,6 +213,7 @@ function registration(options: FakeWorkerOptions): object {
     versions: {},
     metrics: { ...idleMetrics, time: nowS },
     extra: options.plain ? {} : { lang: "js", acme: 1 },
+    ...(options.plain ? {} : { columns: true }),
     stimulus_id: `worker-connect-${nowS}`,
     server_id: `fake-server-${process.pid}-${options.index}`,
   };
