@@ -3,6 +3,7 @@
 import {
   clientToScheduler,
   messageFromTeam,
+  messagesInColumns,
   messageToTeam,
   nannyRequest,
   type Shape,
@@ -27,6 +28,7 @@ export const directions: readonly (readonly [string, Direction])[] = [
   ["Requests to a worker", workerRequest],
   ["Requests to a nanny", nannyRequest],
   ["8. Requests to a scheduler", schedulerRequest],
+  ["Messages in columns", messagesInColumns],
   ["To the first member of a team", messageToTeam],
   ["From the first member of a team", messageFromTeam],
 ];

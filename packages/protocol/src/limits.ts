@@ -62,6 +62,9 @@ export const smallFrameBytes = 64 * KiB;
 /** Arguments and results up to this size are copied into columns; larger ones gain nothing by it. */
 export const columnValueBytes = KiB;
 
+/** Messages that columns which are read together may stand for: five bytes take 700 in memory. */
+export const unfoldedMessagesMax = 2 ** 20;
+
 /** Bytes of a broadcast NumPy array when written out; it travels as a single element. */
 export const broadcastBytesMax = GiB;
 

@@ -16,6 +16,8 @@ export const workerLimits = Object.freeze({
   nextHandOverMs: 100,
   /** Orders handed over to one slot. */
   handOverCount: 256,
+  /** The same where they have inputs, which cannot be spilled meanwhile. */
+  handOverWithInputs: 64,
   /** A running order is overdue when it takes this much longer than its tasks did so far. */
   overdueMs: 10,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */

@@ -1,8 +1,8 @@
 // The three messages that every task causes, written for many tasks at once: what a row of them has in
 // common stands once, the rest in a list per field. Only a way of writing between our own peers: cores
 // make and get dask's messages, and whatever is not the plain case travels as it is.
-import { WireFormatError } from "../errors.js";
-import { columnValueBytes } from "../limits.js";
+import { LimitError, WireFormatError } from "../errors.js";
+import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
 import { Serialized } from "../payloads.js";
 import type { WireMap } from "../wire-codec.js";
 import type { NativeRunSpec } from "./native-graph.js";
@@ -108,6 +108,9 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
     unfold(map, into) {
       const table = checked(messagesInColumns.read(map) as Folded);
       const { lengths, values } = table;
+      const all = into.length + lengths.length;
+      if (all > unfoldedMessagesMax)
+        throw new LimitError("unfoldedMessagesMax", all, unfoldedMessagesMax);
       for (let at = 0, start = 0; at < lengths.length; at++) {
         const end = start + lengths[at]!;
         into.push(layout.row(table, at, lengths.length > 1 ? values.subarray(start, end) : values));

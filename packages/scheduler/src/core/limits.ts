@@ -13,9 +13,10 @@ export const coreLimits = Object.freeze({
   /** A task known to be shorter may have the next one wait behind it, so that no slot is idle. */
   nextInFlightMs: 100,
   /** Tasks that one slot may hold under way, however short they are. */
-  inFlightPerSlot: 512,
-  /** The same of Python, whose workers spend far more on a task than the time that they tell. */
-  inFlightPerPythonSlot: 128,
+  inFlightPerSlot: 128,
+  /** The same of ours that have no inputs, and arguments of so few bytes: they take no memory there. */
+  lightInFlightPerSlot: 512,
+  lightBytes: 1_024,
   /** While more are queued, a worker gets short ones together until it has as much to do. */
   manyQueued: 256,
   togetherMs: 2.5,

@@ -154,7 +154,7 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
       idle += 1;
       if (best === null || best.orders.length > 0) best = slot;
       if (computation.slots === 1) return slot;
-    } else if (expectedMs !== null && takesMore(core, slot, expectedMs)) {
+    } else if (expectedMs !== null && takesMore(core, slot, task, expectedMs)) {
       if (best === null || (best.orders.length > 0 && freeAtMs(slot) < freeAtMs(best))) best = slot;
     }
   }
@@ -164,13 +164,14 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
 /** When a slot with orders will be done with them, by experience. */
 const freeAtMs = (slot: SlotState): number => (slot.orders[0]?.startedMs ?? 0) + slot.plannedMs;
 
-function takesMore(core: Core, slot: SlotState, expectedMs: number): boolean {
+function takesMore(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
   const { limits } = core.state;
   const head = slot.orders[0];
   if (!slot.ready || slot.lentTo !== null || head === undefined) return false;
   if (head.expectedMs === null) return false;
   if (core.nowMs > head.startedMs + head.expectedMs + limits.overdueMs) return false;
   if (slot.orders.length === 1 && slot.plannedMs <= limits.nextHandOverMs) return true;
+  if (task.dependencies.length > 0 && slot.orders.length >= limits.handOverWithInputs) return false;
   return (
     slot.orders.length < limits.handOverCount && slot.plannedMs + expectedMs <= limits.handOverMs
   );

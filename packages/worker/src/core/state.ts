@@ -1,6 +1,7 @@
 // All that a worker core knows, and what is handed around during one step. Plain data and no rules;
 // read it from outside through view.ts. Corresponds to WorkerState of dask's worker state machine.
 import {
+  ownKey,
   type TaskKey,
   taskKey,
   type WireKey,
@@ -258,8 +259,9 @@ export function obtainTask(core: Core, wire: WireKey): Task {
   const key: TaskKey = taskKey(wire);
   let task = core.state.tasks.get(key);
   if (task === undefined) {
-    task = new Task(key, wireKey(key));
-    core.state.tasks.set(key, task);
+    const own = ownKey(key);
+    task = new Task(own, wireKey(own));
+    core.state.tasks.set(own, task);
   }
   return task;
 }

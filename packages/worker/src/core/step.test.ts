@@ -79,6 +79,16 @@ describe("handing over", () => {
     expect(taskCounts(bench.state).ready).toBe(36);
   });
 
+  it("is bounded by a smaller count where tasks keep inputs in memory", () => {
+    const bench = new Bench(1);
+    bench.step(fromScheduler(0, computeTask("first")));
+    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(1, 0) });
+    const many = Array.from({ length: 100 }, (_, i) =>
+      computeTask(`k${i}`, { inputs: { first: [] } }),
+    );
+    expect(executes(bench.step(fromScheduler(0, ...many)))).toHaveLength(64);
+  });
+
   it("never gives more to a slot than it has, and spreads first", () => {
     const bench = new Bench(3);
     const out = bench.step(fromScheduler(0, computeTask("a"), computeTask("b"), computeTask("c")));

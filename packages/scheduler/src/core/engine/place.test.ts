@@ -1,5 +1,6 @@
 // Where queued tasks go when many workers have room at once: short ones together while very many
 // wait, one to each otherwise; and nobody is idle for long where that was wrong.
+import { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { firstShares, timeToFinish } from "../../fixtures/crowd.js";
 
@@ -13,6 +14,18 @@ it("tells few workers of many short tasks, while as many wait", () => {
   // Until 256 are left; those are for everybody.
   expect(found.filter((count) => count === 125)).toHaveLength(5);
   expect(found).toHaveLength(workers);
+});
+
+it("sends a worker fewer short tasks in advance if their arguments are large", () => {
+  const keys = named("f", 1_000);
+  const crowd = { workers: 1, keys, expectedMs: { f: 0.001 } };
+  expect(firstShares(crowd)).toEqual([500]);
+  const offsets = Uint32Array.from({ length: 1_001 }, (_, i) => i * 2_000);
+  const items = Serialized.acme([new Uint8Array(offsets.buffer), new Uint8Array(2e6)]);
+  expect(firstShares({ ...crowd, graph: { items } })).toEqual([127]);
+  const buffers = Serialized.acme([new Uint8Array(1e6)]);
+  const buffer_of = new Map(keys.map((_, i) => [i, [0]]));
+  expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([127]);
 });
 
 it("gives every worker its share of a few, and of those that take longer", () => {

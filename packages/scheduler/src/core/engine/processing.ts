@@ -9,6 +9,7 @@ import {
   isNative,
   isSet,
   type Processing,
+  type Slab,
   type Task,
   type TaskPrefix,
   templateOf,
@@ -113,7 +114,7 @@ const nextUs = coreLimits.nextInFlightMs * 1000;
 
 const leastLoadUs = Math.ceil(slotUs / coreLimits.inFlightPerSlot);
 
-const leastPythonLoadUs = Math.ceil(slotUs / coreLimits.inFlightPerPythonSlot);
+const leastLightLoadUs = Math.ceil(slotUs / coreLimits.lightInFlightPerSlot);
 
 /** Takes the measured times of a finished task into the average of its prefix. */
 export function measure(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]): void {
@@ -153,8 +154,15 @@ export function loadUs(task: Task): number {
   const known = task.group.prefix.durationUs;
   const slots = task.constraint.spec.slots ?? 1;
   if (known < 0 || known >= nextUs) return slots * slotUs;
-  const leastUs = isNative(task) ? leastLoadUs : leastPythonLoadUs;
+  const leastUs = isLight(task) ? leastLightLoadUs : leastLoadUs;
   return slots * Math.min(slotUs / 2, Math.max(leastUs, known));
+}
+
+function isLight(task: Task): boolean {
+  if (task.dependencies !== null || !isNative(task)) return false;
+  const { offsets, buffers } = task.spec as Slab;
+  const bytes = (offsets[task.item + 1] as number) - (offsets[task.item] as number);
+  return buffers === null && bytes <= coreLimits.lightBytes;
 }
 
 export const bytesOf = (task: Task): number =>

@@ -1,0 +1,35 @@
+// Goal: columns go only to peers that have asked for them, as earlier releases do not. Method: a real
+// scheduler, a worker that answers in columns, and clients of both kinds.
+import { connect, Stream } from "@acme/comm";
+import { acmeProtocol, outlineGraph } from "@acme/protocol";
+import { expect, it, onTestFinished } from "vitest";
+import { startFakeWorker } from "../warm-up/fake-worker.js";
+import { startScheduler } from "./scheduler-server.js";
+
+it.each([
+  [{ columns: true }, "keys-in-memory"],
+  [{}, "key-in-memory"],
+])("a client that registers with %j is told by %s", async (wish, op) => {
+  const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
+  onTestFinished(() => scheduler.close());
+  await startFakeWorker(scheduler.address, "w");
+  const connection = await connect(scheduler.address);
+  connection.send({
+    op: "register-client",
+    reply: false,
+    client: "c",
+    acme: acmeProtocol,
+    ...wish,
+  });
+  await connection.read();
+  const told: unknown[] = [];
+  const stream = new Stream(connection, {
+    onBatch: (batch) => {
+      for (const one of batch)
+        if (one.get("op") === op) told.push(one.get("keys") ?? one.get("key"));
+    },
+  });
+  const keys = ["f-0", "f-1", "f-2"];
+  stream.send([{ op: "update-graph", graph: outlineGraph(keys), sequence: 0, keys: [] }]);
+  await expect.poll(() => told.flat()).toEqual(keys);
+});
