@@ -27,7 +27,8 @@ task is the figure to trust. Started with \`chrt -r 1\`, the processes of all sy
 real-time priority: others get the machine only while these wait, which still counts as disturbed.
 
 Our scheduler warms up by itself as soon as it listens, which takes about 1.5 s of processor time
-that no table counts; dask's has nothing like it. Tasks of dask's programs are functions of a
+and counts only where a program begins before its end;
+dask's has nothing like it. Tasks of dask's programs are functions of a
 module, which travel by name; those of a script or notebook are pickled with every task and cost
 dask more.
 

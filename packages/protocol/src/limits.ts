@@ -59,10 +59,10 @@ export const keyDepthMax = 32;
 /** Frames up to this size are gathered into one compact buffer per message. */
 export const smallFrameBytes = 64 * KiB;
 
-/** Arguments and results up to this size are copied into columns; larger ones gain nothing by it. */
+/** Arguments and results up to this size are copied into columns; larger results stay frames. */
 export const columnValueBytes = KiB;
 
-/** Messages that columns which are read together may stand for: five bytes take 700 in memory. */
+/** Messages that columns which are read together may stand for: a few bytes become several objects. */
 export const unfoldedMessagesMax = 2 ** 20;
 
 /** Bytes of a broadcast NumPy array when written out; it travels as a single element. */

@@ -152,7 +152,7 @@ export function planUpdates(batches: readonly CallBatch[]): GraphUpdates {
       : findHeld(parts);
   const updates = parts.map((part, i) => {
     const held = heldOfPart[i] as Set<TaskKey>;
-    // flatMap takes ten times as long for each key.
+    // Not flatMap, which calls into the runtime of V8 for each key.
     const desired: TaskKey[] = [];
     for (const batch of part) if (batch.desired) for (const key of batch.keys) desired.push(key);
     for (const key of held) desired.push(key);

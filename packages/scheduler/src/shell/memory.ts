@@ -115,7 +115,6 @@ interface RestingHeapOptions {
  */
 export function shrinkAtRest({
   busyShare = loopShare(),
-  // Node 20 collects what is young whenever it is given options.
   collect = (type) => (type === "major" ? garbageCollector()() : garbageCollector()({ type })),
   heapBytes = () => getHeapStatistics().used_heap_size,
 }: RestingHeapOptions = {}): NodeJS.Timeout {
