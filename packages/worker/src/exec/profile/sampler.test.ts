@@ -63,6 +63,18 @@ it.each(["thread", "process"] as const)("sees what a busy %s computes", async (e
   expect(ratio).toBeLessThan(4.5);
 });
 
+it.each(["thread", "process"] as const)(
+  "goes on seeing one long loop in a %s, however often it is asked",
+  async (executor) => {
+    room = await Room.open({ nthreads: 1 });
+    await room.run(await room.teach(roots), [Number.POSITIVE_INFINITY], { executor });
+    const first = await enough(50);
+    const later = await enough(first.count + 100);
+    const seen = countOf(later, "roots") - countOf(first, "roots");
+    expect(seen).toBeGreaterThan(0.8 * (later.count - first.count));
+  },
+);
+
 it("tells tasks apart by their functions, also such that wait, and by time", async () => {
   // Long enough for a slow machine.
   room = await Room.open({ nthreads: 2, limits: { samplingMs: 60_000 } });
@@ -99,7 +111,7 @@ it("tells tasks apart by their functions, also such that wait, and by time", asy
 
 it("gives the author's lines of TypeScript that a loader has put on one", async () => {
   room = await Room.open({ nthreads: 1 });
-  await room.run(await room.teach(burn), [1e9]);
+  await room.run(await room.teach(burn), [Number.POSITIVE_INFINITY]);
   // Loading what reads TypeScript comes first.
   let tree = await enough(1);
   while (countOf(tree, "burn") === 0) tree = await enough(tree.count + 1);

@@ -24,6 +24,9 @@ interface Sampled {
   tookMs: number;
 }
 
+/** V8's own, which no task has replaced. */
+const threadsConsole = 'process.getBuiltinModule("node:inspector").console';
+
 export class Sampler {
   readonly #executors: () => readonly Executor[];
   readonly #limits: ExecLimits;
@@ -135,9 +138,14 @@ export class Sampler {
     sampled.isAsked = true;
     const { inspected } = sampled;
     const askedMs = performance.now();
-    const stopped = inspected.call("Profiler.stop");
-    const begun = inspected.call("Profiler.start");
-    const [answer] = await answered([stopped, begun]);
+    // When its last profile ends, V8 forgets whose code is where, and never again finds a loop that it
+    // compiled while it ran. So another profile lasts from the end of one to the beginning of the next.
+    const [, answer] = await answered([
+      inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profile("acme")` }),
+      inspected.call("Profiler.stop"),
+      inspected.call("Profiler.start"),
+      inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profileEnd("acme")` }),
+    ]);
     sampled.isAsked = false;
     sampled.fetchedMs = performance.now();
     sampled.tookMs = sampled.fetchedMs - askedMs;
