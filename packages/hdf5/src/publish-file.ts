@@ -6,12 +6,15 @@ import { crc32 } from "node:zlib";
 import { encodeParts } from "./encode-file.js";
 import { systemCode } from "./errors.js";
 import { bytesOf, type Part } from "./file-body.js";
+import { WRITE_CALL_MAX_BYTES } from "./limits.js";
 import type { GroupNode } from "./tree.js";
 import {
+  afterCall,
   backgroundCalls,
   blockingCalls,
   type FileCalls,
   type FlushedFile,
+  type Maybe,
   type OpenFile,
   openTemporary,
   type TemporaryFile,
@@ -168,6 +171,9 @@ interface Waiting {
   readonly written: Written;
 }
 
+const isOneBlock = (parts: readonly Part[]): parts is readonly [Uint8Array] =>
+  parts.length === 1 && parts[0] instanceof Uint8Array && parts[0].length <= WRITE_CALL_MAX_BYTES;
+
 /**
  * Files that get their names together. Small files cost a fraction of what {@link publishFile}
  * takes for each, since a file system that is told to flush many at once does it in one go. A name
@@ -220,9 +226,12 @@ export class PublishBatch {
   /** The same for bytes of any kind. @throws Hdf5Error */
   async addBytes(path: string, parts: readonly Part[]): Promise<void> {
     try {
-      const temporary = await openTemporary(path, this.#attempt, blockingCalls);
+      const temporary = openTemporary(path, this.#attempt, blockingCalls) as Waiting["temporary"];
       try {
-        const written = await writeParts(temporary.handle, parts);
+        const { handle } = temporary;
+        const written = isOneBlock(parts)
+          ? handle.writeWhole(parts[0])
+          : await writeParts(handle, parts);
         this.#waiting.push({ path, temporary, written });
         this.#bytes += written.bytes;
       } catch (error) {
@@ -252,11 +261,24 @@ export class PublishBatch {
     const waiting = this.#waiting;
     this.#waiting = [];
     this.#bytes = 0;
-    const flushed = await this.#flush(waiting);
+    const unflushed = await this.#flush(waiting);
     const outcomes: PromiseSettledResult<PublishedFile>[] = [];
-    for (const [at, one] of waiting.entries()) {
-      const [outcome] = await Promise.allSettled([this.#name(one, flushed[at])]);
-      outcomes.push(outcome);
+    for (const one of waiting) {
+      const { path, written } = one;
+      try {
+        let published: boolean;
+        try {
+          const claim = this.#name(one, unflushed.get(one));
+          published = claim === true || (await claim);
+        } finally {
+          unlinkIfThere(one.temporary.path, blockingCalls);
+        }
+        this.keepName(path);
+        const value = { path, published, ...(published ? written : await describe(path)) };
+        outcomes.push({ status: "fulfilled", value });
+      } catch (error) {
+        outcomes.push({ status: "rejected", reason: writeError(path, written.bytes, error) });
+      }
     }
     const unsure = await this.#syncFolders();
     return outcomes.map((outcome, at) => {
@@ -266,36 +288,33 @@ export class PublishBatch {
     });
   }
 
-  /** In this thread for one alone: handing it over would take longer. */
-  async #flush(waiting: readonly Waiting[]): Promise<PromiseSettledResult<void>[]> {
-    const [first] = waiting;
-    if (!this.#syncs || first === undefined) return [];
-    if (waiting.length > 1) {
-      return Promise.allSettled(waiting.map(({ temporary }) => temporary.handle.syncBeside()));
-    }
-    return Promise.allSettled([(async () => first.temporary.handle.sync())()]);
+  /** @returns why some are not on the disk */
+  #flush(waiting: readonly Waiting[]): Promise<ReadonlyMap<Waiting, unknown>> {
+    const failures = new Map<Waiting, unknown>();
+    return new Promise((resolve) => {
+      if (!this.#syncs || waiting.length === 0) return resolve(failures);
+      let left = waiting.length;
+      for (const one of waiting) {
+        const done = (error: unknown) => {
+          if (error != null) failures.set(one, error);
+          if (--left === 0) resolve(failures);
+        };
+        const { handle } = one.temporary;
+        // In this thread for one alone: handing it over would take longer.
+        if (waiting.length === 1) afterCall(handle.sync, done, done);
+        else handle.syncBeside(done);
+      }
+    });
   }
 
-  async #name(
-    { path, temporary, written }: Waiting,
-    flushed: PromiseSettledResult<void> | undefined,
-  ): Promise<PublishedFile> {
-    try {
-      if (flushed?.status === "rejected") {
-        await closeAnyhow(temporary.handle);
-        throw flushed.reason;
-      }
-      // Network file systems report a full quota at close: this one must not be swallowed.
-      await temporary.handle.close();
-      const claim = { temporary: temporary.path, path, replace: false };
-      const published = await claimName(claim, blockingCalls);
-      this.keepName(path);
-      return { path, published, ...(published ? written : await describe(path)) };
-    } catch (error) {
-      throw writeError(path, written.bytes, error);
-    } finally {
-      await unlinkIfThere(temporary.path, blockingCalls);
+  /** @returns false when the name was taken */
+  #name({ path, temporary }: Waiting, notFlushed: unknown): Maybe<boolean> {
+    if (notFlushed !== undefined) {
+      return closeAnyhow(temporary.handle).then(() => Promise.reject(notFlushed));
     }
+    // Network file systems report a full quota at close: this one must not be swallowed.
+    temporary.handle.close();
+    return claimName({ temporary: temporary.path, path, replace: false }, blockingCalls);
   }
 
   async #syncFolders(): Promise<{ readonly error: unknown } | undefined> {
@@ -326,26 +345,27 @@ interface Claim {
 }
 
 /** Gives the temporary file its name; false when the name was taken and must be kept. */
-async function claimName({ temporary, path, replace }: Claim, calls: FileCalls): Promise<boolean> {
-  if (replace) {
-    await calls.rename(temporary, path);
-    return true;
-  }
-  try {
-    await calls.link(temporary, path);
-    return true;
-  } catch (error) {
-    // A network file system may answer a repeated request with an error though the first one
-    // succeeded: whoever has our file under the name has published it.
-    const ours = await calls.stat(temporary);
-    const there = await statIfThere(path, calls);
-    if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
-    if (systemCode(error) === "EEXIST") return false;
-    if (!NO_HARD_LINKS.has(systemCode(error))) throw error;
-    if (there !== undefined) return false;
-    await calls.rename(temporary, path);
-    return true;
-  }
+function claimName(claim: Claim, calls: FileCalls): Maybe<boolean> {
+  const { temporary, path, replace } = claim;
+  return afterCall(
+    () => (replace ? calls.rename(temporary, path) : calls.link(temporary, path)),
+    () => true,
+    (error) => (replace ? Promise.reject(error) : claimWithoutLink(claim, error, calls)),
+  );
+}
+
+/** @param error - why there is no hard link */
+async function claimWithoutLink({ temporary, path }: Claim, error: unknown, calls: FileCalls) {
+  // A network file system may answer a repeated request with an error though the first one
+  // succeeded: whoever has our file under the name has published it.
+  const ours = await calls.stat(temporary);
+  const there = await statIfThere(path, calls);
+  if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
+  if (systemCode(error) === "EEXIST") return false;
+  if (!NO_HARD_LINKS.has(systemCode(error))) throw error;
+  if (there !== undefined) return false;
+  await calls.rename(temporary, path);
+  return true;
 }
 
 async function statIfThere(path: string, calls: FileCalls) {
@@ -393,12 +413,15 @@ async function describe(path: string): Promise<Written> {
   return { bytes, crc32: sum };
 }
 
-async function unlinkIfThere(path: string, calls: FileCalls): Promise<void> {
-  try {
-    await calls.unlink(path);
-  } catch (error) {
+function unlinkIfThere(path: string, calls: FileCalls): Maybe<void> {
+  const failed = (error: unknown) => {
     if (systemCode(error) !== "ENOENT") throw error;
-  }
+  };
+  return afterCall(
+    () => calls.unlink(path),
+    () => {},
+    failed,
+  );
 }
 
 /** What failed before is what matters. */

@@ -9,11 +9,12 @@ import {
   renameSync,
   statSync,
   unlinkSync,
+  writeFileSync,
   writevSync,
 } from "node:fs";
 import { link, open, rename, stat, unlink } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename } from "node:path";
 import { pid } from "node:process";
 import { crc32 } from "node:zlib";
 import { Hdf5Error, systemCode } from "./errors.js";
@@ -102,7 +103,25 @@ function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
 // the thread goes on, or in the thread, which waits but pays for no hand-over. What is published,
 // and in which order, is not known here.
 
-type Maybe<T> = T | Promise<T>;
+export type Maybe<T> = T | Promise<T>;
+
+/**
+ * Goes on with what a call gives or throws: at once after a blocking one. In a thread that has an
+ * AsyncLocalStorage, node before 24 runs hooks for each promise, which cost more than a small file.
+ */
+export function afterCall<T, R>(
+  call: () => Maybe<T>,
+  next: (value: T) => R,
+  failed: (error: unknown) => Maybe<R>,
+): Maybe<R> {
+  let value: Maybe<T>;
+  try {
+    value = call();
+  } catch (error) {
+    return failed(error);
+  }
+  return value instanceof Promise ? value.then(next, failed) : next(value);
+}
 
 /** What is identical for two names of one file. */
 interface FileId {
@@ -118,8 +137,11 @@ export interface OpenFile {
 
 /** Written in the thread, flushed beside it. */
 export interface FlushedFile extends OpenFile {
+  /** Writes what one call of the system can take. */
+  writeWhole(bytes: Uint8Array): Written;
   /** Several at once wait for one and the same transaction of a journaling file system. */
-  syncBeside(): Promise<void>;
+  syncBeside(done: (error: Error | null) => void): void;
+  close(): void;
 }
 
 export interface FileCalls<F extends OpenFile = OpenFile> {
@@ -138,10 +160,11 @@ export const blockingCalls: FileCalls<FlushedFile> = {
     return {
       writev: (pieces) => ({ bytesWritten: writevSync(fd, pieces) }),
       sync: () => fsyncSync(fd),
-      syncBeside: () =>
-        new Promise((resolve, reject) => {
-          fdatasync(fd, (error) => (error === null ? resolve() : reject(error)));
-        }),
+      writeWhole: (bytes) => {
+        writeFileSync(fd, bytes);
+        return { bytes: bytes.length, crc32: crc32(bytes) };
+      },
+      syncBeside: (done) => fdatasync(fd, done),
       close: () => closeSync(fd),
     };
   },
@@ -172,11 +195,11 @@ export function isTemporaryName(name: string): boolean {
 }
 
 /** Opens a file beside `finalPath` that nobody else has. */
-export async function openTemporary<F extends OpenFile>(
+export function openTemporary<F extends OpenFile>(
   finalPath: string,
   attempt: number | string,
   calls: FileCalls<F>,
-): Promise<TemporaryFile<F>> {
+): Maybe<TemporaryFile<F>> {
   if (!/^[\w-]+$/.test(`${attempt}`)) {
     throw new Hdf5Error(
       "invalid-option",
@@ -184,17 +207,24 @@ export async function openTemporary<F extends OpenFile>(
       { attempt },
     );
   }
-  const stem = `.${basename(finalPath)}.${hostname()}.${pid}.${attempt}`;
-  for (let i = 1; ; i++) {
-    const path = join(dirname(finalPath), i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`);
-    try {
-      return { path, handle: await calls.open(path, "wx") };
-    } catch (error) {
+  const name = basename(finalPath);
+  const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
+  const stem = `${folder}.${name}.${hostname()}.${pid}.${attempt}`;
+  const tryName = (i: number): Maybe<TemporaryFile<F>> => {
+    const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
+    const failed = (error: unknown) => {
       // A file of this name is either stale, of a process that had our id, or being written by
       // another thread of ours: it is never ours to touch.
       if (systemCode(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
-    }
-  }
+      return tryName(i + 1);
+    };
+    return afterCall(
+      () => calls.open(path, "wx"),
+      (handle) => ({ path, handle }),
+      failed,
+    );
+  };
+  return tryName(1);
 }
 
 // What is thrown when a file cannot be written: what happened, to which file, and what to do about it.

@@ -1,4 +1,8 @@
 // The calls of one task where they run: each has its own end, time limits hold, nothing leaks.
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { promiseHooks } from "node:v8";
 import { AcmeError } from "@acme/protocol";
 import { decodeError, decodeValue, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
@@ -9,6 +13,7 @@ import {
   reportOrThrow,
   runEach,
 } from "./make-calls.js";
+import { writeResults } from "./result-files.js";
 
 const layout = { ownCount: 1, arguments: [{ from: "own", at: 0 } as const] };
 
@@ -137,6 +142,31 @@ test("results that are made safe together are told when they are, or how they fa
   expect(store.flushed).toEqual([[0, 30], [4]]);
   expect(report.values).toEqual(["safe 0", null, null, "found", "safe 4"]);
   expect(messages(report).sort()).toEqual(["1: one", "2: no room"]);
+});
+
+test("a call that waits for nothing makes few promises, which are dear where calls are told apart", async () => {
+  const payload = mkdtempSync(join(tmpdir(), "acme-promises-"));
+  const origin = { runId: "run", codeHash: "code", fsync: true, seed: 0 };
+  const job = {
+    fn: (x: number) => x,
+    calls: layout,
+    name: "f",
+    payload,
+    origin,
+    layout: null,
+    dtype: null,
+  };
+  const rows = Array.from({ length: 200 }, (_, x) => [x, x] as const);
+  let promises = 0;
+  const stop = promiseHooks.onInit(() => void promises++);
+  try {
+    const { values } = await writeResults(job, { attempt: 1, rows });
+    expect(values).toMatchObject(rows.map(([i]) => ({ file: `f_${i}.h5` })));
+    expect(promises / rows.length).toBeLessThan(10);
+  } finally {
+    stop();
+    rmSync(payload, { recursive: true });
+  }
 });
 
 class Elsewhere extends AcmeError {

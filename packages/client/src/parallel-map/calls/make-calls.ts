@@ -154,7 +154,10 @@ class TaskCalls {
     const call = new CurrentCall(context, { index, attempt, timeLimitMs });
     let value: unknown = null;
     try {
-      value = (await this.#store?.find?.(index)) ?? (await this.#made(call, index, own));
+      // Each promise costs the hooks that tell calls apart, so only what is one is waited for.
+      const found = this.#store?.find?.(index);
+      value =
+        (found instanceof Promise ? await found : found) ?? (await this.#made(call, index, own));
       if (this.#store === undefined && !isAlone && !isPlain(value)) {
         report.encoded.push({ at, frames: (await encodeValue(value, { isResult: true })).frames });
         value = null;
@@ -176,7 +179,8 @@ class TaskCalls {
   /** Makes the call; what it gives is stored, if there is a store. */
   async #made(call: CurrentCall, index: number, own: readonly unknown[]): Promise<unknown> {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    let value = await call.run(() => callOnce(this.#job, args));
+    let value = call.run(() => callOnce(this.#job, args));
+    if (value instanceof Promise) value = await value;
     if (this.#job.isPython) {
       const [kind, given, shown] = value as PythonReport;
       call.show(shown);
@@ -291,7 +295,7 @@ function runInterruptibly(timeLimitMs: number, call: () => unknown): unknown {
 export function awaitResult(returned: unknown): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (typeof (returned as { then?: unknown }).then === "function") {
-    return (returned as PromiseLike<unknown>).then(collected);
+    return Promise.resolve(returned).then(collected);
   }
   return collected(returned);
 }

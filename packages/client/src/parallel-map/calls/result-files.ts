@@ -4,7 +4,7 @@
 import { createReadStream, existsSync } from "node:fs";
 import { access, constants, readFile, rm } from "node:fs/promises";
 import { hostname } from "node:os";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { crc32 } from "node:zlib";
 import {
   dataset,
@@ -16,7 +16,6 @@ import {
   type Member,
   type NDArray,
   PublishBatch,
-  type PublishedFile,
   type PublishOptions,
   publishBytes,
   Stencil,
@@ -122,8 +121,11 @@ export class ResultFiles implements ResultStore {
    * What another worker has published, that was lost before it could say so. It made the calls in the same
    * order: once this one has a result of its own, there is nothing more to find.
    */
-  async find(index: number): Promise<WrittenResult | undefined> {
-    if (this.#hasOwn) return undefined;
+  find(index: number): Promise<WrittenResult | undefined> | undefined {
+    return this.#hasOwn ? undefined : this.#lookFor(index);
+  }
+
+  async #lookFor(index: number): Promise<WrittenResult | undefined> {
     const { payload, name } = this.#place;
     for (const extension of ["h5", "msgpack", "pickle"]) {
       const file = payloadFile(name, index, extension);
@@ -138,7 +140,7 @@ export class ResultFiles implements ResultStore {
   }
 
   /** @throws ResultShapeError, ResultValueError, Hdf5Error */
-  async put(index: number, value: unknown): Promise<undefined> {
+  put(index: number, value: unknown): Promise<void> {
     const { layout, dtype, kind, name } = this.#place;
     this.#hasOwn = true;
     if (this.#waiting.length === 0) this.#sinceMs = performance.now();
@@ -149,33 +151,38 @@ export class ResultFiles implements ResultStore {
       kind === "serialized"
         ? undefined
         : storedOutputs(value, { index, layout, dtype, texts: true });
-    if (found === undefined) {
-      const file = { name: payloadFile(name, index, "msgpack") };
-      return this.#add(file, [await serialized(index, value)]);
-    }
+    if (found === undefined)
+      return this.#addValue({ name: payloadFile(name, index, "msgpack") }, index, value);
     const isRows = layout === null && isListOfRows(value);
-    return this.#putArrays(index, found, isRows ? { isRows } : {});
+    const putArrays = (apart: string[]) => this.#putArrays(index, found, { isRows, apart });
+    // Named before the file that speaks of them, and that alone says that the call is done.
+    return found.others.size === 0 ? putArrays([]) : this.#putApart(index, found).then(putArrays);
   }
 
-  async #putArrays(
-    index: number,
-    { arrays: given, others }: StoredOutputs,
-    more: Pick<WrittenResult, "isRows">,
-  ): Promise<undefined> {
-    const { name, origin } = this.#place;
-    const file = payloadFile(name, index);
-    const outputs = given.map((array) => array && inFixedWidth(array));
+  /** @returns the names of the files */
+  async #putApart(index: number, { others }: StoredOutputs): Promise<string[]> {
+    const { name } = this.#place;
     const apart: string[] = [];
     for (const [k, other] of others) {
       const part = outputFile(name, index, k);
-      // Named before the file that speaks of it, and that alone says that the call is done.
-      await this.#add({ name: part, partOf: file }, [await serialized(index, other)]);
+      await this.#addValue({ name: part, partOf: payloadFile(name, index) }, index, other);
       apart.push(part);
     }
+    return apart;
+  }
+
+  #putArrays(
+    index: number,
+    { arrays: given }: StoredOutputs,
+    { isRows, apart }: { readonly isRows: boolean; readonly apart: readonly string[] },
+  ): Promise<void> {
+    const { name, origin } = this.#place;
+    const file = payloadFile(name, index);
+    const outputs = given.map((array) => array && inFixedWidth(array));
     const arrays = outputs.filter((array) => array !== undefined);
     const small = smallArrays(arrays);
     const contents = {
-      ...more,
+      ...(isRows && { isRows }),
       ...shapesAndDtype(arrays),
       ...(apart.length === 0 ? {} : { apart }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
@@ -183,9 +190,13 @@ export class ResultFiles implements ResultStore {
     return this.#add({ name: file, contents }, resultParts(origin, index, outputs, apart));
   }
 
-  async #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<undefined> {
-    await this.#batch.addBytes(join(this.#place.payload, file.name), parts);
-    this.#waiting.push(file);
+  async #addValue(file: Unnamed, index: number, value: unknown): Promise<void> {
+    await this.#add(file, [await serialized(index, value)]);
+  }
+
+  #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
+    const adding = this.#batch.addBytes(this.#place.payload + sep + file.name, parts);
+    return adding.then(() => void this.#waiting.push(file));
   }
 
   get isDue(): boolean {
@@ -201,30 +212,30 @@ export class ResultFiles implements ResultStore {
     this.#waiting = [];
     const outcomes = await this.#batch.publish();
     const failed = new Map<string, unknown>();
-    const written: Promise<WrittenResult>[] = [];
+    const written: PromiseSettledResult<WrittenResult>[] = [];
     for (const [at, outcome] of outcomes.entries()) {
-      const file = waiting[at] as Unnamed;
-      if (file.partOf === undefined) written.push(this.#written(file, outcome, failed));
-      else if (outcome.status === "rejected") failed.set(file.partOf, outcome.reason);
+      const { name: file, partOf, contents } = waiting[at] as Unnamed;
+      if (partOf !== undefined) {
+        if (outcome.status === "rejected") failed.set(partOf, outcome.reason);
+      } else if (outcome.status === "rejected") written.push(outcome);
+      else if (outcome.value.published && !failed.has(file)) {
+        const { bytes, crc32 } = outcome.value;
+        written.push({ status: "fulfilled", value: { file, bytes, crc32, ...contents } });
+      } else written.push(...(await Promise.allSettled([this.#instead(file, failed)])));
     }
-    return Promise.allSettled(written);
+    return written;
   }
 
-  /** @param failed - why a file is worth nothing, of which a part could not be written */
-  async #written(
-    { name: file, contents }: Unnamed,
-    outcome: PromiseSettledResult<PublishedFile>,
-    failed: ReadonlyMap<string, unknown>,
-  ): Promise<WrittenResult> {
+  /**
+   * What there is of a file that somebody else had published before, or that is worth nothing.
+   *
+   * @param failed - why a part of a file could not be written
+   */
+  async #instead(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
     const { payload } = this.#place;
-    if (outcome.status === "rejected") throw outcome.reason;
-    if (failed.has(file)) {
-      await rm(join(payload, file), { force: true });
-      throw failed.get(file);
-    }
-    const { bytes, crc32, published } = outcome.value;
-    if (published) return { file, bytes, crc32, ...contents };
-    return (await describeResult(payload, file)) as WrittenResult;
+    if (!failed.has(file)) return (await describeResult(payload, file)) as WrittenResult;
+    await rm(join(payload, file), { force: true });
+    throw failed.get(file);
   }
 }
 

@@ -268,6 +268,20 @@ test("small calls are spread over all slots", () => {
   expect(out.send.length).toBeGreaterThanOrEqual(40);
 });
 
+test("a small map of quick calls takes few tasks, of which the last are no crumbs", () => {
+  const map = mapOf();
+  map.at(0, { type: "slots", count: 2 });
+  const open = [...map.at(0, arrived(range(0, 500))).send];
+  const sizes = [];
+  for (let task = open.shift(); task !== undefined; task = open.shift()) {
+    sizes.push(task.indexes.length);
+    open.push(...map.at(1, ended(task.taskId, ...task.indexes.map((i) => ok(i, 0.3)))).send);
+  }
+  expect(sizes.reduce((sum, size) => sum + size)).toBe(500);
+  expect(sizes.filter((size) => size === 1).length).toBeLessThanOrEqual(9);
+  expect(Math.min(...sizes.slice(9, -1))).toBeGreaterThan(30);
+});
+
 test("large arguments are not put together", () => {
   const map = afterPilot(5_000, 0.5);
   const first = map.out.send[0]!;

@@ -275,7 +275,9 @@ const roomFor = ({ tasks, rules }: MapState): number =>
 function sendable(turn: Turn): number {
   const { state } = turn;
   const { pilotCalls, tasksPerSlot, tasksAtLeast } = mapCoreLimits;
-  if (isPilot(turn)) return Math.max(pilotCalls, 2 * slotsFor(state)) - state.tasks.size;
+  if (isPilot(turn)) {
+    return Math.max(pilotCalls - state.ends, 2 * slotsFor(state)) - state.tasks.size;
+  }
   if (state.rules.alone || !isSmall(typicalDuration(state))) return state.waiting.length;
   // The first calls of a function are slow; what is sent by their measure would stay so.
   return Math.max(tasksAtLeast, tasksPerSlot * slotsFor(state)) - state.tasks.size;
@@ -283,15 +285,21 @@ function sendable(turn: Turn): number {
 
 /** How many small calls a task makes; 1 if they are not small, or nothing is known. */
 function callsPerTask(state: MapState): number {
-  const { taskMs, taskCalls, taskBytes, crumbShare } = mapCoreLimits;
+  const { taskMs, taskCalls, taskBytes, crumbShare, crumbMs, crumbShareMax } = mapCoreLimits;
   const typicalMs = typicalDuration(state);
   if (state.rules.alone || !isSmall(typicalMs)) return 1;
+  const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
+  const slots = slotsFor(state);
+  const left = state.waiting.length;
+  const begun = state.ends + state.sent;
+  const worthwhile = Math.min(callsIn(crumbMs), ((begun + left) * crumbShareMax) / slots);
+  const crumb = Math.max(worthwhile, (begun * crumbShare) / slots);
   const bounds = [
     taskCalls,
-    taskMs / Math.max(typicalMs, Number.MIN_VALUE),
+    callsIn(taskMs),
     taskBytes / Math.max(state.bytesPerCall, 1),
     // All slots get something to do, and twice, so that the faster ones can take more.
-    Math.max(state.waiting.length / 2, (state.ends + state.sent) * crumbShare) / slotsFor(state),
+    Math.max(left / 2 / slots, crumb),
   ];
   return Math.max(1, Math.floor(Math.min(...bounds)));
 }
