@@ -12,23 +12,44 @@ export interface WarmUpGraph {
 const warmUp = { id: "warm-up", name: "warm-up", dependencies: [] };
 /** Keys are as long as those of real graphs. */
 const token = "0123456789abcdef0123456789abcdef";
-/** With four of them a thousand single calls take a sixth more of the scheduler's time; 1,000 gain little more. */
-const singleCalls = 100;
-const mapTasks = 600;
 const exchangeSize = 24;
 
-/** A few of each kind, under keys that no other round has. */
-export function graphsOf(round: number): WarmUpGraph[] {
-  const calls = Array.from({ length: singleCalls }, (_, i) => graphOf(`call-${round}-${i}`, [[]]));
-  const map = Array.from({ length: mapTasks }, () => []);
-  return [...calls, graphOf(`map-${round}`, map), graphOf(`exchange-${round}`, exchange())];
+/** A little of each kind: V8 is to have seen all of them before it compiles any. */
+export function* firstGraphs(): Generator<WarmUpGraph> {
+  yield* calls("first", 5);
+  yield map("first", 80);
+  yield graphOf("exchange-first", exchange(6));
 }
 
+/**
+ * Enough of each kind to have its way compiled, the most usual first, since real work may come before the
+ * end.
+ */
+export function* allGraphs(): Generator<WarmUpGraph> {
+  yield* firstGraphs();
+  for (let round = 0; round < 5; round++) {
+    yield map(round, 600);
+    yield* calls(round, 80);
+  }
+  for (let round = 0; round < 4; round++)
+    yield graphOf(`exchange-${round}`, exchange(exchangeSize));
+}
+
+function* calls(round: number | string, count: number): Generator<WarmUpGraph> {
+  for (let i = 0; i < count; i++) yield graphOf(`call-${round}-${i}`, [[]]);
+}
+
+const map = (round: number | string, length: number): WarmUpGraph =>
+  graphOf(
+    `map-${round}`,
+    Array.from({ length }, () => []),
+  );
+
 /** Sources, each cut into a part for every sink. */
-function exchange(): number[][] {
-  const numbers = Array.from({ length: exchangeSize }, (_, i) => i);
+function exchange(size: number): number[][] {
+  const numbers = Array.from({ length: size }, (_, i) => i);
   const parts = numbers.flatMap((source) => numbers.map(() => [source]));
-  const partOf = (source: number, sink: number) => exchangeSize * (source + 1) + sink;
+  const partOf = (source: number, sink: number) => size * (source + 1) + sink;
   const sinks = numbers.map((sink) => numbers.map((source) => partOf(source, sink)));
   return [...numbers.map(() => []), ...parts, ...sinks];
 }

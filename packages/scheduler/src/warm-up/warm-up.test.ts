@@ -2,16 +2,11 @@
 import { expect, it } from "vitest";
 import { startScheduler } from "../shell/scheduler-server.js";
 import { FakeClient } from "./fake-client.js";
-import { graphsOf } from "./graphs.js";
-import { warmUpLimits } from "./limits.js";
+import { allGraphs, firstGraphs } from "./graphs.js";
 import { warmUp } from "./warm-up.js";
 
-const perRound = graphsOf(0).length;
-
 it("computes all its graphs", async () => {
-  expect(await warmUp(() => false, Infinity)).toBe(
-    warmUpLimits.lives * warmUpLimits.rounds * perRound,
-  );
+  expect(await warmUp(() => false, Infinity)).toBe([...firstGraphs(), ...allGraphs()].length);
 });
 
 it("begins no graph when its time is up", async () => {
@@ -26,7 +21,7 @@ it("leaves the rest out once there is real work", async () => {
 it("says so when its scheduler ends in the middle", async () => {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   const client = await FakeClient.connect(scheduler.address);
-  const computing = expect(client.compute(graphsOf(0)[0]!)).rejects.toThrow("gone");
+  const computing = expect(client.compute(firstGraphs().next().value)).rejects.toThrow("gone");
   await scheduler.close();
   await computing;
 });

@@ -7,7 +7,7 @@ import { newOutbox, newState } from "../core/index.js";
 import { startScheduler } from "../shell/scheduler-server.js";
 import { FakeClient } from "./fake-client.js";
 import { startFakeWorker } from "./fake-worker.js";
-import { graphsOf } from "./graphs.js";
+import { allGraphs, firstGraphs, type WarmUpGraph } from "./graphs.js";
 import { warmUpLimits } from "./limits.js";
 
 /**
@@ -28,14 +28,15 @@ export async function warmUp(
   const untilMs = performance.now() + totalMs;
   const goesOn = () => !isOver() && performance.now() < untilMs;
   let computed = 0;
-  for (let life = 0; life < warmUpLimits.lives && goesOn(); life++) {
-    computed += await liveOnce(goesOn);
+  // On two schedulers: code that has seen only one of them does not fit the next.
+  for (const graphs of [firstGraphs(), allGraphs()]) {
+    if (goesOn()) computed += await liveOnce(graphs, goesOn);
   }
   return computed;
 }
 
-/** Runs some rounds on a new scheduler: code that has seen only full tables does not fit empty ones. */
-async function liveOnce(goesOn: () => boolean): Promise<number> {
+/** Runs graphs on a new scheduler. */
+async function liveOnce(graphs: Iterable<WarmUpGraph>, goesOn: () => boolean): Promise<number> {
   const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
   try {
     for (let i = 0; i < warmUpLimits.workers; i++) {
@@ -43,12 +44,10 @@ async function liveOnce(goesOn: () => boolean): Promise<number> {
     }
     const client = await FakeClient.connect(scheduler.address);
     let computed = 0;
-    for (let round = 0; round < warmUpLimits.rounds; round++) {
-      for (const graph of graphsOf(round)) {
-        if (!goesOn()) return computed;
-        await client.compute(graph);
-        computed += 1;
-      }
+    for (const graph of graphs) {
+      if (!goesOn()) break;
+      await client.compute(graph);
+      computed += 1;
     }
     return computed;
   } finally {
