@@ -72,5 +72,6 @@ it("leaves a process alone that is not its own", () => {
 
 it("gives V8 back what it has by itself", () => {
   const options = execFileSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
-  expect(options).toContain(settings === undefined ? "" : `default: ${settings.usual}\n`);
+  for (const usual of settings?.usual.split(" ") ?? [])
+    expect(options).toContain(`default: ${usual}\n`);
 });

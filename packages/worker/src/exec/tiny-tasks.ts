@@ -12,7 +12,11 @@ type Settings = Readonly<Record<"late" | "usual", string>>;
  * parser of a user's take 30 to 50 % longer in its first seconds.
  */
 export const settingsOf: Readonly<Record<string, Settings>> = {
-  11: { late: "--interrupt-budget=400000", usual: "--interrupt-budget=67584" },
+  // Small functions would be compiled at once whatever the budget, each with all that it calls.
+  11: {
+    late: "--interrupt-budget=400000 --max-bytecode-size-for-early-opt=0",
+    usual: "--interrupt-budget=67584 --max-bytecode-size-for-early-opt=81",
+  },
   12: {
     late: "--invocation-count-for-turbofan=12000",
     usual: "--invocation-count-for-turbofan=3000",
