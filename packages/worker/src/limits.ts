@@ -8,10 +8,16 @@ const MiB = 2 ** 20;
 /** Of some kind, as tests may set them too. */
 type Numbers<T> = { readonly [Name in keyof T]: number };
 
+/** The messages of a task that takes no longer are a good part of what it costs. */
+const shortMs = 5;
+
 /** Of the core. */
 export const workerLimits = Object.freeze({
   /** Work handed over to one slot ahead of time, where durations are known. */
   handOverMs: 2,
+  /** The same of short tasks without inputs, so that their ends can be told together. */
+  shortHandOverMs: 20,
+  shortMs,
   /** Behind a running order that is known to take no longer, the next one may wait in its slot. */
   nextHandOverMs: 100,
   /** Orders handed over to one slot. */
@@ -108,6 +114,8 @@ export const execLimits = Object.freeze({
   quickMs: 0.2,
   /** … for no longer than this. */
   ringLaterMs: 1,
+  /** Before a short one they may while more tasks wait than have ended, … */
+  shortMs,
   /** … and the control thread looks by itself after this, should one of them take long. */
   lookMs: 10,
   /** With this many tasks at a time V8 compiles later than usual, … */

@@ -171,10 +171,11 @@ function takesMore(core: Core, slot: SlotState, task: Task, expectedMs: number):
   if (head.expectedMs === null) return false;
   if (core.nowMs > head.startedMs + head.expectedMs + limits.overdueMs) return false;
   if (slot.orders.length === 1 && slot.plannedMs <= limits.nextHandOverMs) return true;
-  if (task.dependencies.length > 0 && slot.orders.length >= limits.handOverWithInputs) return false;
-  return (
-    slot.orders.length < limits.handOverCount && slot.plannedMs + expectedMs <= limits.handOverMs
-  );
+  const hasInputs = task.dependencies.length > 0;
+  if (hasInputs && slot.orders.length >= limits.handOverWithInputs) return false;
+  if (slot.orders.length >= limits.handOverCount) return false;
+  const isShort = !hasInputs && expectedMs < limits.shortMs;
+  return slot.plannedMs + expectedMs <= (isShort ? limits.shortHandOverMs : limits.handOverMs);
 }
 
 // The books: which orders each slot has, which one of them runs, and how much work that is.

@@ -52,6 +52,31 @@ it("reports what ended before a long task without waiting for it", async () => {
   await room.ok(orders[3] as number);
 });
 
+it("reports what ended before a task that waits for long, though its like did not", async () => {
+  room = await Room.open({ nthreads: 1 });
+  const template = await room.teach(
+    (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
+  );
+  await room.ok(await room.run(template, [0]));
+  const orders = await room.runRows(template, [[0], [0], [60_000], [0], [0], [0]], [{}]);
+  for (const orderId of orders.slice(0, 2)) await room.ok(orderId);
+  expect(room.outcomes.has(orders[2] as number)).toBe(false);
+});
+
+it("tells the ends of short tasks together, but before it has run out of them", async () => {
+  // Nothing but the thread's own bell is heard, and a busy machine makes no task long.
+  const limits = { shortMs: 10_000, lookMs: 60_000, yieldMs: 60_000 };
+  room = await Room.open({ nthreads: 1, limits });
+  const template = await room.teach(busy);
+  await room.ok(await room.run(template, [1]));
+  const rows = Array.from({ length: 12 }, () => [50]);
+  const orders = await room.runRows(template, rows, [{}]);
+  await room.ok(orders[0] as number);
+  const ended = orders.filter((orderId) => room.outcomes.has(orderId)).length;
+  expect(ended).toBeGreaterThanOrEqual(6);
+  expect(ended).toBeLessThan(12);
+});
+
 it("reports what ended in a cell behind an error that was posted", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach((x: number) => {

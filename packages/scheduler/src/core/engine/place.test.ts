@@ -28,10 +28,19 @@ it("sends a worker fewer short tasks in advance if their arguments are large", (
   expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([127]);
 });
 
+it("sends a worker 40 ms of tasks that take no memory, and 10 ms of others", () => {
+  const keys = named("f", 100);
+  const crowd = { workers: 1, keys, expectedMs: { f: 2 } };
+  expect(firstShares(crowd)).toEqual([20]);
+  const buffers = Serialized.acme([new Uint8Array(1e6)]);
+  const buffer_of = new Map(keys.map((_, i) => [i, [0]]));
+  expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([5]);
+});
+
 it("gives every worker its share of a few, and of those that take longer", () => {
   const few = { workers, keys: named("f", 200), expectedMs: { f: 0.01 } };
   expect(firstShares(few)).toHaveLength(workers);
-  const longer = firstShares({ workers, keys: named("f", 1_000), expectedMs: { f: 4 } });
+  const longer = firstShares({ workers, keys: named("f", 1_000), expectedMs: { f: 16 } });
   expect(longer).toHaveLength(workers);
   expect(Math.max(...longer)).toBeLessThanOrEqual(3);
 });

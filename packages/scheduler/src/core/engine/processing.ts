@@ -114,8 +114,6 @@ const nextUs = coreLimits.nextInFlightMs * 1000;
 
 const leastLoadUs = Math.ceil(slotUs / coreLimits.inFlightPerSlot);
 
-const leastLightLoadUs = Math.ceil(slotUs / coreLimits.lightInFlightPerSlot);
-
 /** Takes the measured times of a finished task into the average of its prefix. */
 export function measure(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]): void {
   for (const one of startstops) {
@@ -154,8 +152,10 @@ export function loadUs(task: Task): number {
   const known = task.group.prefix.durationUs;
   const slots = task.constraint.spec.slots ?? 1;
   if (known < 0 || known >= nextUs) return slots * slotUs;
-  const leastUs = isLight(task) ? leastLightLoadUs : leastLoadUs;
-  return slots * Math.min(slotUs / 2, Math.max(leastUs, known));
+  const share = isLight(task) ? 1 / coreLimits.lightFactor : 1;
+  // What follows from a task is to go before others of its kind, and so must not find many ahead.
+  const countedUs = task.dependents === null ? share * known : known;
+  return slots * Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs)));
 }
 
 function isLight(task: Task): boolean {

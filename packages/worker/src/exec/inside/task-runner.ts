@@ -31,7 +31,7 @@ import {
 /** What a runner needs from the thread or process around it. */
 export interface RunnerPort {
   readonly workerAddress: string;
-  readonly limits: Pick<ExecLimits, "yieldMs" | "quickMs" | "ringLaterMs">;
+  readonly limits: Pick<ExecLimits, "yieldMs" | "quickMs" | "ringLaterMs" | "shortMs">;
   /** False: the run of this cell was taken back. */
   claim(cell: number): boolean;
   /** True once the control thread wants the run of this cell stopped. */
@@ -84,6 +84,8 @@ export class TaskRunner {
   #closed = false;
   #clockMs = 0;
   #rungMs = 0;
+  /** Runs that were begun since the last ring. */
+  #unrung = 0;
 
   constructor(port: RunnerPort) {
     this.#port = port;
@@ -170,20 +172,26 @@ export class TaskRunner {
       yieldedMs = nowMs;
     }
     this.#draining = false;
-    this.#port.ring();
+    this.#ring(nowMs);
   }
 
   // Each ring wakes the control thread and becomes a message to the scheduler: too much for each of
   // many quick tasks. Should one of them take long all the same, the control thread looks by
   // itself.
   #ringBefore(command: RunCommand, nowMs: number): void {
-    const { quickMs, ringLaterMs } = this.#port.limits;
+    const { quickMs, ringLaterMs, shortMs } = this.#port.limits;
     const expectedMs = this.#templates.get(command.template)?.expectedMs ?? 0;
-    if (expectedMs >= quickMs || nowMs - this.#rungMs >= ringLaterMs) this.#ring(nowMs);
+    const mayWait =
+      expectedMs < quickMs
+        ? nowMs - this.#rungMs < ringLaterMs
+        : expectedMs < shortMs && this.#unrung <= this.#queue.length;
+    if (!mayWait) this.#ring(nowMs);
+    this.#unrung += 1;
   }
 
   #ring(nowMs: number): void {
     this.#rungMs = nowMs;
+    this.#unrung = 0;
     this.#port.ring();
   }
 
@@ -211,12 +219,12 @@ export class TaskRunner {
             run.args = args;
           })
         : this.#nativeCall(run, resolveRef);
-    const call = isThenable(prepared) ? await this.#wait(prepared) : prepared;
+    const call = isThenable(prepared) ? await prepared : prepared;
     if (this.#isCancelled(run)) throw new Error("cancelled before it began");
     run.startMs = this.#nowMs();
     run.called = true;
     const returned = resolved(call(), () => this.#isCancelled(run));
-    const value: unknown = isThenable(returned) ? await this.#wait(returned) : returned;
+    const value: unknown = isThenable(returned) ? await returned : returned;
     const encoded = encodeResult(command, value);
     const { form, frames } = encoded instanceof Promise ? await encoded : encoded;
     const { startMs } = run;
@@ -238,12 +246,6 @@ export class TaskRunner {
     };
     const decoded = decodeCall(template.frames, command.frames, { resolveRef });
     return isThenable(decoded) ? decoded.then(toCall) : toCall(decoded);
-  }
-
-  /** While a task waits, what has ended before it does not. */
-  #wait<T>(promise: PromiseLike<T>): PromiseLike<T> {
-    this.#port.ring();
-    return promise;
   }
 
   #failure({ command, inputs, args, startMs }: TaskRun, error: unknown): Report {
