@@ -42,6 +42,12 @@ const ofWorkloads: readonly OfWorkload[] = [
   { workload: "map-100k", what: "100,000 tiny tasks", ...perSecond },
   { workload: "latency", what: "one tiny task and its result", figure: "p50", unit: "ms" },
   { workload: "latency", what: "one tiny task after a pause", figure: "pausedP50", unit: "ms" },
+  {
+    workload: "latency-warm",
+    what: "one tiny task after 10,000 others",
+    figure: "p50",
+    unit: "ms",
+  },
   { workload: "chain", what: "a chain of tasks", ...perTask },
   { workload: "tree", what: "a tree of sums", ...perTask },
   { workload: "shuffle", what: "a shuffle of 100 by 100", ...perTask },
@@ -73,7 +79,7 @@ const ofWorkloads: readonly OfWorkload[] = [
 /** Where others take part than Dask as it comes. */
 const besideOthers: readonly OfWorkload[] = [
   ...ofWorkloads.filter(({ workload }) =>
-    /^(map-10+k|latency|data-10|parallel-map)$/.test(workload),
+    /^(map-10+k|latency|latency-warm|data-10|parallel-map)$/.test(workload),
   ),
   { workload: "programs", what: "2,000 programs", ...perProgram },
   { workload: "programs-logged", what: "2,000 programs, a log each", ...perProgram },

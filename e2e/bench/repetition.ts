@@ -95,7 +95,8 @@ export class Repetition implements AsyncDisposable {
     const { address, workers } = cluster;
     const given = { address, workers: workers.length, ...parameters };
     const program = this.start(this.commands.program(name, given));
-    await program.line("ready", startMs);
+    // It may do its work several times before.
+    await program.line("ready", workMs);
     return program;
   }
 

@@ -91,7 +91,7 @@ async function runOnce(
   await using repetition = new Repetition({ site, system, commands, quick });
   const sample = await workload.run(repetition);
   const { foreignShare } = repetition;
-  const [first] = workload.figures;
+  const first = workload.figures.find(({ name }) => name in sample);
   const figure = `${first!.name} ${sample[first!.name]?.toPrecision(4)} ${first!.unit}`;
   const others = `others used ${Math.round(foreignShare * 100)} % of the machine`;
   process.stdout.write(`  ${scheme} ${system.padEnd(8)} ${figure.padEnd(36)} ${others}\n`);

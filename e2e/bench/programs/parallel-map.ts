@@ -5,13 +5,7 @@ import { join } from "node:path";
 import { Client, LocalCluster, ParallelMap, range } from "@acme/client";
 import { answer, check, parametersOf } from "./serve.js";
 
-const {
-  calls,
-  folder,
-  fsync,
-  scheme,
-  roundsBefore = 0,
-} = parametersOf<{
+const { calls, folder, fsync, scheme } = parametersOf<{
   calls: number;
   folder: string;
   fsync: boolean;
@@ -22,7 +16,6 @@ const cluster = await LocalCluster.start(
 );
 const client = await Client.connect(cluster);
 await client.waitForWorkers(2);
-for (let i = 0; i < roundsBefore; i++) await mapOnce();
 await answer(mapOnce);
 
 async function mapOnce(): Promise<object> {

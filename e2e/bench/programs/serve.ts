@@ -23,13 +23,14 @@ export async function serve<P extends object>(
   const { address, workers } = parameters;
   const client = await Client.connect(address, { security: securityOf(parameters) });
   await client.waitForWorkers(workers);
-  for (let i = 0; i < (parameters.roundsBefore ?? 0); i++) await work(client, parameters);
   await answer(() => work(client, parameters));
   await client.close();
 }
 
 /** Says that all is ready, works when told to, and says what came of it. */
 export async function answer(work: () => Promise<object>): Promise<void> {
+  const { roundsBefore = 0 } = parametersOf();
+  for (let i = 0; i < roundsBefore; i++) await work();
   const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
   process.stdout.write("ready\n");
   await lines.next();

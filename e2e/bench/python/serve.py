@@ -36,6 +36,8 @@ def serve(name):
 
 def answer(work):
     """Says that all is ready, works when told to, and says what came of it."""
+    for _ in range(json.loads(sys.argv[1]).get("roundsBefore", 0)):
+        work()
     say("ready")
     sys.stdin.readline()
     say("done " + json.dumps(work()))

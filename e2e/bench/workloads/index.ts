@@ -3,7 +3,7 @@ import type { Workload } from "../workload.js";
 import { data } from "./data.js";
 import { graphs } from "./graphs.js";
 import { idle } from "./idle.js";
-import { latency } from "./latency.js";
+import { latency, latencyWarm } from "./latency.js";
 import { loss } from "./loss.js";
 import { map10k, map100k } from "./map.js";
 import { parallelMap } from "./parallel-map.js";
@@ -15,6 +15,7 @@ import { zero } from "./zero.js";
 export const workloads: readonly Workload[] = [
   map10k,
   latency,
+  latencyWarm,
   ...graphs,
   ...zero,
   ...data,

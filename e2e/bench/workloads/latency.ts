@@ -1,6 +1,6 @@
 // One tiny task at a time: how long until its result is back.
 // How processes are started and measured is not known here.
-import type { Cluster, Repetition } from "../repetition.js";
+import type { Repetition } from "../repetition.js";
 import { type Bar, type Figure, type Sample, times, type Workload } from "../workload.js";
 
 const workers = 2;
@@ -29,7 +29,6 @@ async function run(repetition: Repetition): Promise<Sample> {
   const second = await repetition.connect("latency", cluster, { tasks: pausedTasks, pauseMs });
   const paused = await repetition.work(second, cluster);
   return {
-    ...(repetition.system === "acme" && { warmP50: await warmP50(repetition, cluster, tasks) }),
     p50: busy.figures.p50!,
     p95: busy.figures.p95!,
     p99: busy.figures.p99!,
@@ -43,20 +42,15 @@ async function run(repetition: Repetition): Promise<Sample> {
   };
 }
 
-/** Once V8 has compiled the way of a call: what the first ones could be at best. */
-async function warmP50(repetition: Repetition, cluster: Cluster, tasks: number): Promise<number> {
-  const program = await repetition.connect("latency", cluster, {
-    tasks,
-    pauseMs: 0,
-    roundsBefore: 10,
-  });
-  return (await repetition.work(program, cluster)).figures.p50!;
+/** What a program meets that has run for a while, such as a service. */
+async function runWarm(repetition: Repetition): Promise<Sample> {
+  const parameters = { tasks: 1_000, pauseMs: 0, roundsBefore: 10 };
+  return (await repetition.runProgram("latency", workers, parameters)).figures;
 }
 
 export const latency: Workload = {
   name: "latency",
-  measures:
-    "one tiny task, submit to result: back to back, and after pauses of 20 ms; warm: after 10,000 others",
+  measures: "one tiny task, submit to result: back to back, and after pauses of 20 ms",
   figures: [
     ms("p50", { must: [thanPaused(5)], moonshot: [thanPaused(10), times(17, "dask")] }),
     ms("p95"),
@@ -64,7 +58,6 @@ export const latency: Workload = {
     ms("pausedP50", { must: [times(5, "dask")], moonshot: [times(10, "dask")] }),
     ms("pausedP95"),
     ms("pausedP99", { must: [times(2, "dask")], moonshot: [times(4, "dask")] }),
-    ms("warmP50"),
     { name: "schedulerMicros", unit: "µs CPU/task", better: "less" },
   ],
   systems: ["acme", "dask", "dask-inf", "ray", "node"],
@@ -72,4 +65,19 @@ export const latency: Workload = {
     "code of three processes that runs too seldom to be compiled well or to find its caches warm",
   next: "wake the control thread of a worker once for a call instead of twice",
   run,
+};
+
+export const latencyWarm: Workload = {
+  name: "latency-warm",
+  measures: "one tiny task, submit to result, back to back, after 10,000 others",
+  figures: [
+    ms("p50", { must: [times(1, "best")], moonshot: [times(10, "dask")] }),
+    ms("p95"),
+    ms("p99"),
+  ],
+  systems: ["acme", "dask", "ray", "node"],
+  slow: true,
+  bound: "six times that one thread wakes another, and caches that each finds cold",
+  next: "a shorter message for a graph of one task",
+  run: runWarm,
 };

@@ -16,33 +16,34 @@ interface Outcome {
 }
 
 async function run(repetition: Repetition): Promise<Sample> {
-  const synced = await mapOnce(repetition, true);
+  const synced = await mapOnce(repetition);
+  const { milliseconds: twoCallsMillis } = await mapOnce(repetition, { calls: 2 });
+  const millisPerCall = synced.milliseconds / calls;
   const pickles = synced.picklesMilliseconds;
   if (repetition.system === "dask") {
     // ACME never syncs: there is one time to compare both of ours with.
-    const perCall = synced.milliseconds / calls;
     const more = pickles === undefined ? {} : { picklesPerCall: pickles / calls };
-    return { millisPerCall: perCall, unsyncedPerCall: perCall, ...more };
+    return { millisPerCall, twoCallsMillis, unsyncedPerCall: millisPerCall, ...more };
   }
-  // All processes anew: the second map of one cluster finds its code compiled.
-  await repetition.endAll();
-  const unsynced = await mapOnce(repetition, false);
-  await repetition.endAll();
-  const warm = repetition.system === "acme" && (await mapOnce(repetition, true, 9));
+  const unsynced = await mapOnce(repetition, { fsync: false });
+  const warm = repetition.system === "acme" && (await mapOnce(repetition, { roundsBefore: 9 }));
   return {
     ...(warm && { warmPerCall: warm.milliseconds / calls }),
-    millisPerCall: synced.milliseconds / calls,
+    millisPerCall,
+    twoCallsMillis,
     unsyncedPerCall: unsynced.milliseconds / calls,
   };
 }
 
-async function mapOnce(repetition: Repetition, fsync: boolean, roundsBefore = 0): Promise<Outcome> {
+/** All processes anew: the second map of one cluster finds its code compiled. */
+async function mapOnce(repetition: Repetition, otherwise: object = {}): Promise<Outcome> {
+  await repetition.endAll();
   const { folder, site, system } = repetition;
   const command = repetition.commands.program("parallel-map", {
     calls,
     folder,
-    fsync,
-    roundsBefore,
+    fsync: true,
+    ...otherwise,
   });
   if (system === "dask") {
     if (site.esiAcme === undefined) throw new Error("esi-acme is not installed");
@@ -66,7 +67,7 @@ export const parallelMap: Workload = {
     "ParallelMap of 500 tiny calls on a local cluster of 2 workers that is up, an HDF5 file per " +
     "call and a container, each synced to the disk; then the same with fresh processes and unsynced, " +
     'as ACME writes; "dask" is ACME from its newest release, on the dask that it accepts, and "node" ' +
-    "two processes that do nothing but write such files; warm: the tenth map of a cluster",
+    "two processes that do nothing but write such files; warm: the tenth map of a cluster; two calls: a first map that has no more",
   figures: [
     {
       name: "millisPerCall",
@@ -82,14 +83,15 @@ export const parallelMap: Workload = {
       must: [times(3, "dask")],
       moonshot: [times(10, "dask")],
     },
+    { name: "twoCallsMillis", unit: "ms", better: "less" },
     { name: "warmPerCall", unit: "ms/call", better: "less" },
     { name: "picklesPerCall", unit: "ms/call", better: "less" },
   ],
   systems: ["acme", "dask", "node"],
   schemes: ["tcp"],
   bound:
-    "code that runs for the first time: compiling it takes a quarter of the processor time, and nothing that it " +
-    "does takes a tenth",
-  next: "load what stores results before the first map, while a worker has nothing to do",
+    "code that runs for the first time: see the map of two calls, which opens the folder, loads what stores " +
+    "results into the workers, and writes records and containers",
+  next: "have workers load what stores results while the client opens the folder",
   run,
 };

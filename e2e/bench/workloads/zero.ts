@@ -1,5 +1,6 @@
 // What a scheduler costs by itself: workers that finish every task at once, over the real protocol.
 // The same fake workers stand behind every scheduler. How figures are compared is not known here.
+import { setTimeout as sleep } from "node:timers/promises";
 import { residentBytes } from "../path/cpu-time.js";
 import type { Repetition } from "../repetition.js";
 import { type Bar, type Figure, type Sample, times, value, type Workload } from "../workload.js";
@@ -8,12 +9,15 @@ interface Load {
   readonly shape: "map" | "tree" | "shuffle";
   readonly size: number;
   readonly workers: number;
+  /** Before the program works. */
+  readonly restMs?: number;
 }
 
 async function run(repetition: Repetition, load: Load): Promise<Sample> {
   const { shape, size, workers } = load;
   const cluster = await repetition.startZeroCluster(workers);
   const program = await repetition.connect("zero", cluster, { shape, size, workers });
+  if (load.restMs !== undefined) await sleep(load.restMs);
   const pid = cluster.scheduler.group;
   const before = residentBytes(pid);
   const { figures, schedulerSeconds } = await repetition.work(program, cluster);
@@ -89,9 +93,16 @@ const shuffle: Workload = {
   run: (repetition) => run(repetition, { shape: "shuffle", size: 100, workers }),
 };
 
+/** One message to each worker and one back, in code that is compiled. */
+async function bareMillis(repetition: Repetition, crowd: number): Promise<number> {
+  const { figures } = await repetition.runProgram("zero", 0, { crowd, roundsBefore: 20 });
+  await repetition.endAll();
+  return figures.cpuMillis!;
+}
+
 const scaling = (name: string, size: number): Workload => ({
   name,
-  measures: `a scheduler by itself: ${size.toLocaleString("en")} no-ops on 64 and on 1,000 workers`,
+  measures: `a scheduler by itself: ${size.toLocaleString("en")} no-ops on 64 and on 1,000 workers, 3 s after they have come; "node" does nothing but send each worker one byte and get it back`,
   figures: [
     {
       name: "growth",
@@ -102,17 +113,28 @@ const scaling = (name: string, size: number): Workload => ({
     },
     { name: "tasksPerSecond", unit: "tasks/s", better: "more" },
     { name: "schedulerMicros", unit: "µs CPU/task", better: "less" },
+    { name: "fewMillis", unit: "ms CPU with 64", better: "less" },
+    { name: "moreMillis", unit: "ms CPU more with 1,000", better: "less" },
   ],
+  systems: ["acme", "dask", "dask-inf", "node"],
   bound: "the first message to each worker and its answer, encrypted or not",
   next: "none while nobody knows how long a task takes, since then each worker gets one",
-  async run(repetition) {
-    const few = await run(repetition, { shape: "map", size, workers });
+  async run(repetition): Promise<Sample> {
+    if (repetition.system === "node") {
+      const fewMillis = await bareMillis(repetition, workers);
+      return { fewMillis, moreMillis: (await bareMillis(repetition, 1_000)) - fewMillis };
+    }
+    // Both after the scheduler's warm-up, for which a thousand workers would leave more time.
+    const load = { shape: "map", size, restMs: 3_000 } as const;
+    const few = await run(repetition, { ...load, workers });
     await repetition.endAll();
-    const many = await run(repetition, { shape: "map", size, workers: 1_000 });
+    const many = await run(repetition, { ...load, workers: 1_000 });
     return {
       growth: many.schedulerMicros! / few.schedulerMicros!,
       tasksPerSecond: many.tasksPerSecond!,
       schedulerMicros: many.schedulerMicros!,
+      fewMillis: (few.schedulerMicros! * size) / 1000,
+      moreMillis: ((many.schedulerMicros! - few.schedulerMicros!) * size) / 1000,
     };
   },
 });
