@@ -112,7 +112,11 @@ export function minimalWidth(value: number): number {
 
 const rotate = (x: number, k: number): number => (x << k) | (x >>> (32 - k));
 
-/** Four bytes as one number, of which those from `end` on count as 0. */
+/** Four bytes as one number. */
+const word = (bytes: Uint8Array, at: number): number =>
+  bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
+
+/** The same where bytes from `end` on count as 0. */
 function lastWord(bytes: Uint8Array, at: number, end: number): number {
   let value = 0;
   for (let i = Math.min(at + 4, end) - 1; i >= at; i--) value = (value << 8) | bytes[i]!;
@@ -126,23 +130,22 @@ export function lookup3(bytes: Uint8Array): number {
   let b = a;
   let c = a;
   let at = 0;
-  // Byte by byte: a view for whole numbers takes longer to make than a name takes to read. And
-  // written out: most files are whole before V8 has put small functions in the place of their calls.
+  // Byte by byte: a view for whole numbers takes longer to make than a name takes to read.
   for (; end - at > 12; at += 12) {
-    a += bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
-    b += bytes[at + 4]! | (bytes[at + 5]! << 8) | (bytes[at + 6]! << 16) | (bytes[at + 7]! << 24);
-    c += bytes[at + 8]! | (bytes[at + 9]! << 8) | (bytes[at + 10]! << 16) | (bytes[at + 11]! << 24);
-    a = (a - c) ^ ((c << 4) | (c >>> 28));
+    a = (a + word(bytes, at)) | 0;
+    b = (b + word(bytes, at + 4)) | 0;
+    c = (c + word(bytes, at + 8)) | 0;
+    a = (a - c) ^ rotate(c, 4);
     c = (c + b) | 0;
-    b = (b - a) ^ ((a << 6) | (a >>> 26));
+    b = (b - a) ^ rotate(a, 6);
     a = (a + c) | 0;
-    c = (c - b) ^ ((b << 8) | (b >>> 24));
+    c = (c - b) ^ rotate(b, 8);
     b = (b + a) | 0;
-    a = (a - c) ^ ((c << 16) | (c >>> 16));
+    a = (a - c) ^ rotate(c, 16);
     c = (c + b) | 0;
-    b = (b - a) ^ ((a << 19) | (a >>> 13));
+    b = (b - a) ^ rotate(a, 19);
     a = (a + c) | 0;
-    c = (c - b) ^ ((b << 4) | (b >>> 28));
+    c = (c - b) ^ rotate(b, 4);
     b = (b + a) | 0;
   }
   if (end === at) return c >>> 0;

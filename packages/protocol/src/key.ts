@@ -51,8 +51,8 @@ export function wireKey(key: TaskKey): WireKey {
 }
 
 /**
- * The same key in memory of its own. The text of a decoded key is a slice of all the text that was
- * read with it, which stays as long as one slice does: whoever keeps a key keeps this one.
+ * The same key in memory of its own. Text that was cut from a longer one, or joined from several, keeps
+ * all of that alive: whoever keeps a key keeps this one.
  *
  * @param key - a canonical key
  * @example

@@ -276,7 +276,8 @@ function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly U
   });
 }
 
-function concat(frames: readonly Uint8Array[]): Uint8Array {
+/** All bytes, end to end, in memory of their own. */
+export function concat(frames: readonly Uint8Array[]): Uint8Array {
   let size = 0;
   for (const frame of frames) size += frame.byteLength;
   const whole = new Uint8Array(size);

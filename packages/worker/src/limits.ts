@@ -112,11 +112,11 @@ export const execLimits = Object.freeze({
   yieldMs: 10,
   /** Before a task whose like took less than this, results may wait for the next ones, … */
   quickMs: 0.2,
-  /** … for no longer than this. */
+  /** … for no longer than this; … */
   ringLaterMs: 1,
-  /** Before a short one they may while more tasks wait than have ended, … */
+  /** … before a short one, while as many tasks wait as results. */
   shortMs,
-  /** … and the control thread looks by itself after this, should one of them take long. */
+  /** The control thread looks by itself after this, should one of them take long. */
   lookMs: 10,
   /** With this many tasks at a time V8 compiles later than usual, … */
   manyRuns: 8,

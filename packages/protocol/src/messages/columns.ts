@@ -3,7 +3,7 @@
 // make and get dask's messages, and whatever is not the plain case travels as it is.
 import { LimitError, WireFormatError } from "../errors.js";
 import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
-import { Serialized } from "../payloads.js";
+import { concat, Serialized } from "../payloads.js";
 import type { WireMap } from "../wire-codec.js";
 import type { NativeRunSpec } from "./native-graph.js";
 import { bytes, count, key, list, type MessageOf, messageReader, name, number } from "./schema.js";
@@ -90,7 +90,7 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
       values.push(value);
     }
     if (table === undefined || values.length === 0) return from;
-    table.values = joined(values, sum(table.lengths));
+    table.values = values.length === 1 ? values[0]! : concat(values);
     into.push(table);
     return from + values.length;
   }
@@ -132,13 +132,6 @@ function checked<Folded extends Table>(table: Folded): Folded {
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
-
-function joined(values: readonly Uint8Array[], length: number): Uint8Array {
-  if (values.length === 1) return values[0]!;
-  const all = new Uint8Array(length);
-  for (let i = 0, at = 0; i < values.length; at += values[i++]!.length) all.set(values[i]!, at);
-  return all;
-}
 
 // Shared, since nobody changes a message.
 const nothing = new Map<never, never>();

@@ -1,9 +1,10 @@
 // Goal: columns go only to peers that have asked for them, as earlier releases do not. Method: a real
-// scheduler, a worker that answers in columns, and clients of both kinds.
+// scheduler, and workers and clients of both kinds.
 import { connect, Stream } from "@acme/comm";
 import { acmeProtocol, outlineGraph } from "@acme/protocol";
 import { expect, it, onTestFinished } from "vitest";
-import { startFakeWorker } from "../warm-up/fake-worker.js";
+import { FakeClient } from "../warm-up/fake-client.js";
+import { registration, startFakeWorker } from "../warm-up/fake-worker.js";
 import { startScheduler } from "./scheduler-server.js";
 
 it.each([
@@ -32,4 +33,25 @@ it.each([
   const keys = ["f-0", "f-1", "f-2"];
   stream.send([{ op: "update-graph", graph: outlineGraph(keys), sequence: 0, keys: [] }]);
   await expect.poll(() => told.flat()).toEqual(keys);
+});
+
+it.each([
+  [{ columns: true }, "compute-tasks"],
+  [{}, "compute-task"],
+])("a worker that registers with %j is told by %s", async (wish, op) => {
+  const scheduler = await startScheduler({ listen: ["inproc://"], logLevel: "silent" });
+  onTestFinished(() => scheduler.close());
+  const connection = await connect(scheduler.address);
+  const { columns: _, ...earlier } = registration("w") as Record<string, unknown>;
+  connection.send({ ...earlier, ...wish });
+  await connection.read();
+  const told: unknown[] = [];
+  const stream = new Stream(connection, {
+    onBatch: (batch) => void told.push(...batch.map((one) => one.get("op"))),
+  });
+  stream.send([{ op: "worker-status-change", status: "running", stimulus_id: "w" }]);
+  const client = await FakeClient.connect(scheduler.address);
+  // This worker never answers.
+  client.compute({ graph: outlineGraph(["f-0"]), wanted: ["f-0"] }).catch(() => {});
+  await expect.poll(() => told).toEqual(["task-template", op]);
 });

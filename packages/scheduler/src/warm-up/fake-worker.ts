@@ -91,7 +91,7 @@ function finished(task: WireMap): object {
   };
 }
 
-function registration(name: string): object {
+export function registration(name: string): object {
   return {
     op: "register-worker",
     reply: false,

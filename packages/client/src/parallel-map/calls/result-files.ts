@@ -151,8 +151,9 @@ export class ResultFiles implements ResultStore {
       kind === "serialized"
         ? undefined
         : storedOutputs(value, { index, layout, dtype, texts: true });
-    if (found === undefined)
+    if (found === undefined) {
       return this.#addValue({ name: payloadFile(name, index, "msgpack") }, index, value);
+    }
     const isRows = layout === null && isListOfRows(value);
     const putArrays = (apart: string[]) => this.#putArrays(index, found, { isRows, apart });
     // Named before the file that speaks of them, and that alone says that the call is done.
