@@ -67,7 +67,8 @@ export const parallelMap: Workload = {
     "ParallelMap of 500 tiny calls on a local cluster of 2 workers that is up, an HDF5 file per " +
     "call and a container, each synced to the disk; then the same with fresh processes and unsynced, " +
     'as ACME writes; "dask" is ACME from its newest release, on the dask that it accepts, and "node" ' +
-    "two processes that do nothing but write such files; warm: the tenth map of a cluster; two calls: a first map that has no more",
+    "two processes that do nothing but write such files; warm: the tenth map of a cluster; " +
+    "two calls: a first map that has no more",
   figures: [
     {
       name: "millisPerCall",

@@ -102,7 +102,9 @@ async function bareMillis(repetition: Repetition, crowd: number): Promise<number
 
 const scaling = (name: string, size: number): Workload => ({
   name,
-  measures: `a scheduler by itself: ${size.toLocaleString("en")} no-ops on 64 and on 1,000 workers, 3 s after they have come; "node" does nothing but send each worker one byte and get it back`,
+  measures:
+    `a scheduler by itself: ${size.toLocaleString("en")} no-ops on 64 and on 1,000 workers, 3 s after they ` +
+    'have come; "node" does nothing but send each worker one byte and get it back',
   figures: [
     {
       name: "growth",
@@ -117,7 +119,7 @@ const scaling = (name: string, size: number): Workload => ({
     { name: "moreMillis", unit: "ms CPU more with 1,000", better: "less" },
   ],
   systems: ["acme", "dask", "dask-inf", "node"],
-  bound: "the first message to each worker and its answer, encrypted or not",
+  bound: "the messages to each worker and their answers, and compiling what writes and reads them",
   next: "none while nobody knows how long a task takes, since then each worker gets one",
   async run(repetition): Promise<Sample> {
     if (repetition.system === "node") {
