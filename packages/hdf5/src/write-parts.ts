@@ -107,7 +107,7 @@ export type Maybe<T> = T | Promise<T>;
 
 /**
  * Goes on with what a call gives or throws: at once after a blocking one. In a thread that has an
- * AsyncLocalStorage, node before 24 runs hooks for each promise, which cost more than a small file.
+ * AsyncLocalStorage, node 20 runs hooks for each promise: a tenth of a map of small files.
  */
 export function afterCall<T, R>(
   call: () => Maybe<T>,

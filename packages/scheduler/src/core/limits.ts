@@ -14,8 +14,9 @@ export const coreLimits = Object.freeze({
   nextInFlightMs: 100,
   /** Tasks that one slot may hold under way, however short they are. */
   inFlightPerSlot: 128,
-  /** Of ours that have no inputs, and arguments of so few bytes, so many times as much: they take no memory there. */
+  /** A slot holds so many times as much of light tasks, which take no memory there: … */
   lightFactor: 4,
+  /** … ours that have no inputs, and arguments of at most so many bytes. */
   lightBytes: 1_024,
   /** While more are queued, a worker gets short ones together until it has as much to do. */
   manyQueued: 256,

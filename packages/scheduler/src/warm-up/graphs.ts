@@ -22,8 +22,7 @@ export function* firstGraphs(): Generator<WarmUpGraph> {
 }
 
 /**
- * Enough of each kind to have its way compiled, the most usual first, since real work may come before the
- * end.
+ * Many of each kind, the most usual first, since real work may come before the end.
  */
 export function* allGraphs(): Generator<WarmUpGraph> {
   yield* firstGraphs();

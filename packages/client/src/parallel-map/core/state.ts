@@ -163,8 +163,9 @@ export const mapCoreLimits = Object.freeze({
   taskMs: 100,
   /** No task is smaller than this share of what a slot has had, so that a map ends without crumbs. */
   crumbShare: 1 / 32,
-  /** Nor shorter than this, which its way may take too, unless that is more than this share of all a slot does. */
+  /** Nor is one shorter than this, since each task costs messages, … */
   crumbMs: 10,
+  /** … unless it would then be more than this share of all calls of a slot. */
   crumbShareMax: 1 / 8,
   taskCalls: 1_000,
   taskBytes: 4 * 2 ** 20,
