@@ -24,6 +24,8 @@ export const workerLimits = Object.freeze({
   handOverCount: 256,
   /** The same where they have inputs, which cannot be spilled meanwhile. */
   handOverWithInputs: 64,
+  /** Results of the orders that wait in one slot: they come even if the worker pauses. */
+  handOverBytes: 4 * MiB,
   /** A running order is overdue when it takes this much longer than its tasks did so far. */
   overdueMs: 10,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
@@ -139,6 +141,8 @@ export const execLimits = Object.freeze({
   garbageFraction: 0.05,
   /** … in at most this part of the time. */
   collectShare: 0.25,
+  /** Above this part of the memory limit, whenever `garbageFraction` of it has come or gone. */
+  urgentFraction: workerLimits.pauseFraction,
   /** Between two samples of what a thread computes, as in dask, … */
   sampleMs: 10,
   /** … which are taken for this long after somebody has asked. */

@@ -22,7 +22,7 @@ export function orderEnded(core: Core, orderId: number, outcome: Outcome): void 
   takeFromSlot(core, order);
   useResources(core, order, -1);
   task.order = null;
-  if (outcome.type === "ok") learnDuration(order, outcome.stopMs - outcome.startMs);
+  if (outcome.type === "ok") learn(order, outcome.stopMs - outcome.startMs, outcome.nbytes);
   switch (task.state) {
     case "executing":
     case "long-running":
@@ -206,9 +206,10 @@ export function noteMove(
   moves.push(entry);
 }
 
-function learnDuration(order: Order, durationMs: number): void {
+function learn(order: Order, durationMs: number, resultBytes: number): void {
   const { template } = order.computation;
   if (template === null || !(durationMs >= 0)) return;
+  template.resultBytes = resultBytes;
   const known = template.durationMs;
   template.durationMs =
     known === null ? durationMs : newestWeight * durationMs + (1 - newestWeight) * known;

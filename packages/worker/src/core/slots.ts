@@ -174,6 +174,8 @@ function takesMore(core: Core, slot: SlotState, task: Task, expectedMs: number):
   const hasInputs = task.dependencies.length > 0;
   if (hasInputs && slot.orders.length >= limits.handOverWithInputs) return false;
   if (slot.orders.length >= limits.handOverCount) return false;
+  const resultBytes = task.computation?.template?.resultBytes ?? 0;
+  if (slot.orders.length * resultBytes > limits.handOverBytes) return false;
   const isShort = !hasInputs && expectedMs < limits.shortMs;
   return slot.plannedMs + expectedMs <= (isShort ? limits.shortHandOverMs : limits.handOverMs);
 }

@@ -287,7 +287,8 @@ export function learnTemplate(core: Core, id: string, name: string, body: Serial
     known.forgotten = false;
     return;
   }
-  core.state.templates.set(id, { id, name, tasks: 0, forgotten: false, durationMs: null });
+  const template = { id, name, tasks: 0, forgotten: false, durationMs: null, resultBytes: 0 };
+  core.state.templates.set(id, template);
   core.out.exec.push({ type: "learn", template: id, name, body });
 }
 

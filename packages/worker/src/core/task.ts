@@ -36,6 +36,8 @@ export interface Template {
   forgotten: boolean;
   /** Moving average, milliseconds; null: none ended yet. */
   durationMs: number | null;
+  /** Of the latest result. */
+  resultBytes: number;
 }
 
 /** One hand-over of a task to an executor. */

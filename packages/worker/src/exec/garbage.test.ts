@@ -26,10 +26,28 @@ it.each([
   return vi.waitFor(gone, { timeout: 15_000, interval: 50 });
 });
 
-it("does not look while little moved, nor collect while the process has not grown", () => {
+it("has real memory looked at each time that much has moved, and not before", () => {
   const watch = new GarbageWatch(undefined);
-  expect(watch.moved(MiB)).toBe(false);
-  expect(watch.moved(1000 * MiB)).toBe(false);
+  expect([MiB, 32 * MiB, 32 * MiB, MiB].map((bytes) => watch.moved(bytes))).toEqual([
+    false,
+    true,
+    true,
+    false,
+  ]);
+});
+
+it.each([
+  ["never while the process has room and has not grown", 100, 0],
+  ["each time when the process is close to its limit", 1.1, 5],
+])("collects what has moved %s", (_, limitFactor, collections) => {
+  const limitBytes = process.memoryUsage.rss() * limitFactor;
+  // Collecting must not take the process out of the danger in which it is to be.
+  const keptAlive = new Uint8Array(process.memoryUsage.rss()).fill(1);
+  const watch = new GarbageWatch(limitBytes);
+  const collect = vi.spyOn(watch, "collect");
+  for (let i = 0; i < 5; i++) watch.moved(limitBytes / 10);
+  expect(collect.mock.results.filter(({ value }) => value === true)).toHaveLength(collections);
+  expect(keptAlive[0]).toBe(1);
 });
 
 it("collects a quarter of the time at most", async () => {

@@ -10,32 +10,41 @@ export class GarbageWatch {
   readonly #limits = execLimits;
   /** However much the process holds, it may not grow by more than this. */
   readonly #growthMaxBytes: number;
+  readonly #urgentBytes: number;
+  /** Since real memory was looked at, and since garbage was collected. */
   #movedBytes = 0;
+  #uncollectedBytes = 0;
   /** The least that the process took since garbage was collected. */
   #lowBytes = process.memoryUsage.rss();
   #notBeforeMs = 0;
 
   /** @param limitBytes - memory limit of the process; undefined: that of the machine */
   constructor(limitBytes: number | undefined) {
-    this.#growthMaxBytes = (limitBytes ?? totalmem()) * this.#limits.garbageFraction;
+    const mostBytes = limitBytes ?? totalmem();
+    this.#growthMaxBytes = mostBytes * this.#limits.garbageFraction;
+    this.#urgentBytes = mostBytes * this.#limits.urgentFraction;
   }
 
   /**
    * Shared buffers of this size came, or have no more use here.
    *
-   * @returns whether it is time to look at real memory; garbage is then collected
+   * @returns whether it is time to look at real memory; garbage was collected if it has grown
    */
   moved(bytes: number): boolean {
     this.#movedBytes += bytes;
     if (this.#movedBytes < Math.min(this.#limits.lookEveryBytes, this.#growthMaxBytes))
       return false;
+    this.#uncollectedBytes += this.#movedBytes;
     this.#movedBytes = 0;
     const bytesNow = process.memoryUsage.rss();
     this.#lowBytes = Math.min(this.#lowBytes, bytesNow);
     const growthBytes = Math.max(this.#limits.garbageBytes, this.#lowBytes / 2);
-    if (bytesNow - this.#lowBytes < Math.min(growthBytes, this.#growthMaxBytes)) return false;
+    const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);
+    // A little more and the nanny kills the process, which costs more than any collecting.
+    const isUrgent = bytesNow > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
+    if (isUrgent) this.#notBeforeMs = 0;
     // What it takes after this is known later: V8's own threads give back what was shared.
-    if (this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
+    if ((hasGrown || isUrgent) && this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
     return true;
   }
 
@@ -48,6 +57,7 @@ export class GarbageWatch {
     const startedMs = performance.now();
     if (startedMs < this.#notBeforeMs) return false;
     garbageCollector()();
+    this.#uncollectedBytes = 0;
     const tookMs = performance.now() - startedMs;
     this.#notBeforeMs = startedMs + tookMs / this.#limits.collectShare;
     return true;
