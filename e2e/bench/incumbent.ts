@@ -30,16 +30,22 @@ const lookMs = 200;
  * Makes or updates an environment.
  *
  * @param packages - names; all but the first also say which versions are printed
+ * @param interpreter - another than the system's; each version has environments of its own
  * @throws Error with pip's words
  */
-export function install(name: string, packages: readonly string[]): Incumbent {
+export function install(
+  name: string,
+  packages: readonly string[],
+  interpreter?: string,
+): Incumbent {
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
-  const folder = join(cache, "acme-bench", name);
+  const version = interpreter === undefined ? "" : `-${versionsOf(interpreter, []).python}`;
+  const folder = join(cache, "acme-bench", `${name}${version}`);
   const python = join(folder, "bin", "python");
   mkdirSync(join(cache, "acme-bench"), { recursive: true });
   inTurn(`${folder}.lock`, () => {
     if (!existsSync(join(folder, "bin", "pip"))) {
-      const base = existsSync(systemPython) ? systemPython : "python3";
+      const base = interpreter ?? (existsSync(systemPython) ? systemPython : "python3");
       run(base, ["-m", "venv", "--clear", folder]);
     }
     const mark = join(folder, "updated");

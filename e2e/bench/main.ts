@@ -1,5 +1,5 @@
-// The command of the benchmark: main.js [workload…] [--quick] [--reps N] [--scheme tcp|tls]. Runs,
-// prints, and leaves a record and a page, a quick run only prints.
+// The command of the benchmark: main.js [workload…] [--quick] [--reps N] [--scheme tcp|tls]
+// [--python interpreter]. Runs, prints, and leaves a record and a page, a quick run only prints.
 import { execFileSync } from "node:child_process";
 import { type Incumbent, install } from "./incumbent.js";
 import { parseOptions } from "./options.js";
@@ -14,9 +14,12 @@ import { workloads } from "./workloads/index.js";
 const say = (text: string) => void process.stdout.write(`${text}\n`);
 
 /** Some are not made for all systems. */
-function tryToInstall(packages: readonly [string, ...string[]]): Incumbent | undefined {
+function tryToInstall(
+  packages: readonly [string, ...string[]],
+  python?: string,
+): Incumbent | undefined {
   try {
-    return install(packages[0], packages);
+    return install(packages[0], packages, python);
   } catch (error) {
     say(`${packages[0]} cannot be installed, so that nothing is compared with it: ${error}`);
     return undefined;
@@ -25,14 +28,14 @@ function tryToInstall(packages: readonly [string, ...string[]]): Incumbent | und
 
 async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2), workloads);
-  const { quick, repetitions } = options;
+  const { quick, repetitions, python } = options;
   const date = new Date();
-  const dask = install("dask", ["dask", "distributed", "cryptography"]);
-  const esiAcme = tryToInstall(["esi-acme", "dask"]);
+  const dask = install("dask", ["dask", "distributed", "cryptography"], python);
+  const esiAcme = tryToInstall(["esi-acme", "dask"], python);
   const takesPart = (name: SystemName) =>
     options.workloads.some(({ systems }) => systems?.includes(name));
-  const ray = takesPart("ray") ? tryToInstall(["ray"]) : undefined;
-  const hyperqueue = takesPart("hyperqueue") ? tryToInstall(["hyperqueue"]) : undefined;
+  const ray = takesPart("ray") ? tryToInstall(["ray"], python) : undefined;
+  const hyperqueue = takesPart("hyperqueue") ? tryToInstall(["hyperqueue"], python) : undefined;
   const [site, removeSite] = makeSite({ dask, esiAcme, ray, hyperqueue });
   process.on("exit", removeSite);
   // Compiled once, before anything is timed.

@@ -8,6 +8,8 @@ export interface Options {
   readonly quick: boolean;
   readonly repetitions: number;
   readonly schemes: readonly Scheme[];
+  /** The interpreter of the other systems; undefined: that of this machine. */
+  readonly python: string | undefined;
 }
 
 const fullRepetitions = 5;
@@ -21,9 +23,10 @@ export function parseOptions(args: readonly string[], all: readonly Workload[]):
       quick: { type: "boolean", default: false },
       reps: { type: "string" },
       scheme: { type: "string" },
+      python: { type: "string" },
     },
   });
-  const { quick, reps, scheme } = values;
+  const { quick, reps, scheme, python } = values;
   const unknown = positionals.filter((name) => !all.some((each) => each.name === name));
   if (unknown.length > 0) {
     const names = all.map(({ name }) => name).join(", ");
@@ -39,7 +42,7 @@ export function parseOptions(args: readonly string[], all: readonly Workload[]):
   const named = all.filter(({ name }) => positionals.includes(name));
   const workloads = named.length > 0 ? named : all.filter(({ slow }) => !quick || !slow);
   const schemes = scheme !== undefined ? [scheme] : quick ? bothSchemes.slice(0, 1) : bothSchemes;
-  return { workloads, quick, repetitions, schemes };
+  return { workloads, quick, repetitions, schemes, python };
 }
 
 const bothSchemes: readonly Scheme[] = ["tcp", "tls"];
