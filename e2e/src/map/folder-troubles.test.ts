@@ -32,6 +32,26 @@ test("a full disk fails what does not fit, and the run goes on when there is roo
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 
+test("a log file that is refused leaves nothing, and the next try begins", async () => {
+  const folder = temporaryFolder();
+  const options = { ...here(), outputDir: join(folder, "out") };
+  const pmap = new ParallelMap((x: number) => x, [1, 2]);
+  await expect(pmap.compute({ ...options, logfile: folder })).rejects.toThrow("name a file");
+  expect(readdirSync(folder)).toEqual([]);
+  expect(await pmap.compute(options)).toHaveLength(2);
+});
+
+test("a run is let go when onProgress throws at results that were there already", async () => {
+  const options = { ...here(), outputDir: join(temporaryFolder(), "out") };
+  const pmap = new ParallelMap((x: number) => x, [1, 2]);
+  await pmap.compute(options);
+  const onProgress = () => {
+    throw new Error("no terminal");
+  };
+  await expect(pmap.compute({ ...options, onProgress })).rejects.toThrow("no terminal");
+  expect(await pmap.compute(options)).toHaveLength(2);
+});
+
 test("a folder that is deleted ends the run soon", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const slow = async (i: number) => {

@@ -3,24 +3,23 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
-import { LogFile, logPath } from "./run-printer.js";
+import { checkLogfile, LogFile, logPath } from "./run-printer.js";
 
 test("a log is beside results in files, and elsewhere only if it is asked for", async () => {
   const name = "f";
   const own = /ACME_f_\d{8}-\d{6}\.log$/;
-  expect(await logPath({ logfile: undefined, folder: "/out", name })).toMatch(own);
-  expect(await logPath({ logfile: true, folder: "/out", name })).toMatch(/^\/out\/ACME_f_/);
-  expect(await logPath({ logfile: undefined, folder: undefined, name })).toBeUndefined();
-  expect(await logPath({ logfile: false, folder: "/out", name })).toBeUndefined();
-  const here = await logPath({ logfile: true, folder: undefined, name });
+  expect(logPath({ logfile: undefined, folder: "/out", name })).toMatch(own);
+  expect(logPath({ logfile: true, folder: "/out", name })).toMatch(/^\/out\/ACME_f_/);
+  expect(logPath({ logfile: undefined, folder: undefined, name })).toBeUndefined();
+  expect(logPath({ logfile: false, folder: "/out", name })).toBeUndefined();
+  const here = logPath({ logfile: true, folder: undefined, name });
   expect(here).toMatch(own);
   expect(here?.startsWith(resolve("."))).toBe(true);
   const folder = temporaryFolder();
   const given = join(folder, "mine.log");
-  expect(await logPath({ logfile: given, folder: "/out", name })).toBe(given);
+  expect(logPath({ logfile: given, folder: "/out", name })).toBe(given);
   mkdirSync(join(folder, "sub"));
-  const wrong = logPath({ logfile: join(folder, "sub"), folder: "/out", name });
-  await expect(wrong).rejects.toThrow("is a folder");
+  await expect(checkLogfile(join(folder, "sub"))).rejects.toThrow("is a folder");
 });
 
 test("lines are added in order to what is there; a log that cannot be written harms nobody", async () => {

@@ -47,7 +47,7 @@ import {
   withClient,
 } from "./map-cluster.js";
 import { ClosedRunError, type MapFailure } from "./map-errors.js";
-import { handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
+import { checkLogfile, handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
 import {
   howToGoOn,
   inWordsOfMap,
@@ -86,6 +86,7 @@ export class MapRun<R, O extends Output = "files">
   implements AsyncIterableIterator<CallResult<R, O>, undefined>
 {
   readonly #plan: MapPlan;
+  readonly #name: string;
   readonly #rules: MapRules;
   readonly #storage: ReturnType<typeof storageRules>;
   readonly #report: RunningReport;
@@ -114,12 +115,13 @@ export class MapRun<R, O extends Output = "files">
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
     refuseCommandCalls(fn, { count: inputs.count, argumentsOf, areNumbered: true });
     this.#plan = plan;
+    this.#name = fn.name || "anonymous";
     this.#storage = storageRules(options);
     this.#isPython = !isHere && pythonFacts(fn) !== undefined;
     const own = isHere ? localRules : { alone: this.#isPython };
     this.#rules = { ...mapRules(options), ...own };
     this.#report = new RunningReport(inputs.count);
-    this.#printer = new RunPrinter(fn.name || "anonymous", this.#report, {
+    this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
       verbose: options.verbose,
     });
@@ -210,8 +212,7 @@ export class MapRun<R, O extends Output = "files">
       await computing.catch(() => {});
       await this.#tellWhatIsDone();
     };
-    const isAlone = isHere || handleSignals === false;
-    const unhandle = isAlone ? undefined : handleInterrupts(interrupt);
+    const unhandle = isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
     try {
       await computing;
     } catch (thrown) {
@@ -230,10 +231,11 @@ export class MapRun<R, O extends Output = "files">
     const { fn, inputs, options, isHere, onContainer } = this.#plan;
     const { output = "files", advice } = options;
     const logfile = isHere ? false : options.logfile;
+    await checkLogfile(logfile);
     if (leavesFiles(output)) this.#folder = await RunFolder.open({ fn, inputs, options });
     onContainer?.(this.#folder?.container);
     const { folder, name = fileNameOf(fn) } = this.#folder?.paths ?? {};
-    const log = await logPath({ logfile, folder, name });
+    const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const known = this.#folder?.found ?? 0;
     if (inputs.isLazy && known > 0) this.#printer.say(uncomparedText(known, advice), "WARNING");
@@ -255,20 +257,19 @@ export class MapRun<R, O extends Output = "files">
     }
   }
 
-  get #name(): string {
-    return this.#plan.fn.name || "anonymous";
-  }
-
   /** Every result is there from earlier sessions: no cluster is needed to hand them out. */
   async #handOut(): Promise<void> {
-    const done = [...(this.#folder?.done ?? [])];
+    const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
+      return { index, status: "done", attempts: 0, payload: { value } };
+    });
     this.#report.begin();
     this.#printer.say(`all ${done.length} results are there already`);
-    this.#deliver(
-      done.map(([index, value]) => ({ index, status: "done", attempts: 0, payload: { value } })),
-    );
-    this.#report.end("complete");
-    await this.#close("complete");
+    try {
+      this.#deliver(done);
+    } finally {
+      this.#report.end("complete");
+      await this.#close("complete");
+    }
     this.#conclude();
   }
 

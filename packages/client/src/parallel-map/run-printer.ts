@@ -324,19 +324,17 @@ export interface LogPlace {
   readonly name: string;
 }
 
-/**
- * The path of the log.
- *
- * @returns undefined if there is to be none
- * @throws ArgumentError for a path that is a folder
- */
-export async function logPath({ logfile, folder, name }: LogPlace): Promise<string | undefined> {
-  if (typeof logfile === "string") {
-    const path = resolve(logfile);
-    const found = await stat(path).catch(() => undefined);
-    if (found?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
-    return path;
-  }
+/** To be asked before anything is made. @throws ArgumentError for a path that is a folder */
+export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> {
+  if (typeof logfile !== "string") return;
+  const path = resolve(logfile);
+  const found = await stat(path).catch(() => undefined);
+  if (found?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
+}
+
+/** The path of the log; undefined if there is to be none. */
+export function logPath({ logfile, folder, name }: LogPlace): string | undefined {
+  if (typeof logfile === "string") return resolve(logfile);
   if (logfile === false || (logfile === undefined && folder === undefined)) return undefined;
   return join(folder ?? resolve("."), `ACME_${name}_${formatStamp(new Date())}.log`);
 }

@@ -220,8 +220,9 @@ test("functions that share a folder have records of their own", async () => {
   await second.compute(0, 1);
   await first.end();
   await second.end();
-  expect(missing((await begin(outputDir)).files)).toEqual([1, 2, 3, 4]);
-  expect(missing((await begin(outputDir, triple)).files)).toEqual([2, 3, 4]);
+  const again = [await begin(outputDir), await begin(outputDir, triple)];
+  expect(again.map(({ files }) => missing(files).join())).toEqual(["1,2,3,4", "2,3,4"]);
+  for (const { end } of again) await end();
   await expect(restoreRun(outputDir, {})).rejects.toThrow("holds runs of double, triple");
   const ways = 'say which, as in { name: "double" } or --name double';
   await expect(restoreRun(outputDir, {})).rejects.toThrow(ways);

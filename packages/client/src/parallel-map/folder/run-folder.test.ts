@@ -59,7 +59,8 @@ test("a run whose files were named by an earlier version keeps them", async () =
   const outputDir = temporaryFolder();
   const fn = named("größe");
   const options = { outputDir };
-  const { owner } = await openRun({ fn, inputs, options, rules }, outputDir, "gr__e");
+  const { owner, journal } = await openRun({ fn, inputs, options, rules }, outputDir, "gr__e");
+  await journal.close();
   await owner.release();
   const again = await RunFolder.open({ fn, inputs, options });
   expect(again.container).toBe(join(outputDir, "gr__e.h5"));
