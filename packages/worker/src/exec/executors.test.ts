@@ -266,7 +266,8 @@ it("runs no code of users to tell it, and shows what it can", () => {
     3,
   ];
   const text = textOfArguments(args, []);
-  expect(text).toMatch(
-    /^\{ secret: \[Getter\] \}, \{ a: 1 \}, \{ b: 2, .*\}, \[.* cannot be shown\], 3$/,
+  // Newer versions of node mark a proxy, and do not stumble over the tag.
+  expect(text.replace(/Proxy\((.*?)\)/, "$1")).toMatch(
+    /^\{ secret: \[Getter\] \}, \{ a: 1 \}, \{ b: 2, .*\}, (\[.* cannot be shown\]|\{\}), 3$/,
   );
 });
