@@ -1,5 +1,5 @@
 // The command of the benchmark: main.js [workload…] [--quick] [--reps N] [--scheme tcp|tls]
-// [--python interpreter]. Runs, prints, and leaves a record and a page, a quick run only prints.
+// [--newest python]. Runs, prints, and leaves a record and a page, a quick run only prints.
 import { execFileSync } from "node:child_process";
 import { type Incumbent, install } from "./incumbent.js";
 import { parseOptions } from "./options.js";
@@ -41,6 +41,7 @@ async function main(): Promise<void> {
   // Compiled once, before anything is timed.
   execFileSync(dask.python, ["-c", "import distributed"]);
   say(JSON.stringify(versionsOf(site)));
+  const name = python === undefined ? "bench" : "bench-newest";
   const results: Result[] = [];
   for (const workload of options.workloads) {
     for (const scheme of options.schemes) {
@@ -51,7 +52,7 @@ async function main(): Promise<void> {
       say(plainTable(rowsOf(workload, result)));
       for (const note of notesOf(result)) say(`note: ${note}`);
       if (result.failures.length > 0) process.exitCode = 1;
-      if (!quick) writePage(writeRecord([result], site, date), workloads);
+      if (!quick) writePage(name, writeRecord(name, [result], site, date), workloads);
     }
   }
   say(`\n${results.length} results in ${Math.round((Date.now() - date.getTime()) / 1000)} s`);

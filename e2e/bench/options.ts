@@ -8,7 +8,7 @@ export interface Options {
   readonly quick: boolean;
   readonly repetitions: number;
   readonly schemes: readonly Scheme[];
-  /** The interpreter of the other systems; undefined: that of this machine. */
+  /** The newest Python, for a run on the newest runtimes; undefined: that of this machine. */
   readonly python: string | undefined;
 }
 
@@ -23,10 +23,10 @@ export function parseOptions(args: readonly string[], all: readonly Workload[]):
       quick: { type: "boolean", default: false },
       reps: { type: "string" },
       scheme: { type: "string" },
-      python: { type: "string" },
+      newest: { type: "string" },
     },
   });
-  const { quick, reps, scheme, python } = values;
+  const { quick, reps, scheme, newest: python } = values;
   const unknown = positionals.filter((name) => !all.some((each) => each.name === name));
   if (unknown.length > 0) {
     const names = all.map(({ name }) => name).join(", ");

@@ -1,15 +1,12 @@
 // The page of all figures beside the record, made of that alone, so that it never says what was not
 // measured. What people read first is made by headlines.ts.
 import { writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 import { writeHeadlines } from "./headlines.js";
-import type { BenchRecord, Entry } from "./record.js";
+import type { BenchRecord, Entry, RecordName } from "./record.js";
 import { markdownTable, notesOf, rowsOf } from "./table.js";
 import type { Workload } from "./workload.js";
 
-const path = fileURLToPath(new URL("../../results/bench.md", import.meta.url));
-
-const opening = `# All figures of the benchmark
+const usualOpening = `# All figures of the benchmark
 
 Made by \`npx -y pnpm@10 bench\`, which rewrites this page; do not edit it. The main ones are in
 [benchmarks](../../docs/benchmarks.md).
@@ -36,18 +33,36 @@ Overhead and latency are measured here. Programs whose tasks run for 50 ms gain 
 less if they run for longer, because their time goes into the tasks.
 `;
 
+const openings: Readonly<Record<RecordName, string>> = {
+  bench: usualOpening,
+  "bench-newest": `# Figures on the newest Node and Python
+
+Made by \`node e2e/dist/bench/main.js --newest <python>\`, which rewrites this page; do not edit it.
+The method and the columns are those of [all figures](bench.md).
+`,
+};
+
 /** Writes this page and the headlines. @param workloads - all there are, in the order of the page */
-export function writePage(record: BenchRecord, workloads: readonly Workload[]): void {
-  writeFileSync(path, pageOf(record, workloads));
+export function writePage(
+  name: RecordName,
+  record: BenchRecord,
+  workloads: readonly Workload[],
+): void {
+  const path = new URL(`../../results/${name}.md`, import.meta.url);
+  writeFileSync(path, pageOf(name, record, workloads));
   writeHeadlines();
 }
 
-export function pageOf({ entries }: BenchRecord, workloads: readonly Workload[]): string {
+export function pageOf(
+  name: RecordName,
+  { entries }: BenchRecord,
+  workloads: readonly Workload[],
+): string {
   const sections = workloads.flatMap((workload) => {
     const own = entries.filter((entry) => entry.workload === workload.name);
     return own.length === 0 ? [] : [sectionOf(workload, own)];
   });
-  return [opening, ...sections].join("\n");
+  return [openings[name], ...sections].join("\n");
 }
 
 function sectionOf(workload: Workload, entries: readonly Entry[]): string {

@@ -2,12 +2,12 @@
 // Results of workloads that were not run again stay as they were.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { loadavg } from "node:os";
-import { fileURLToPath } from "node:url";
 import { isRealTime, machine, source } from "./circumstances.js";
 import type { Result } from "./run-workload.js";
 import type { Site } from "./site.js";
 
-const path = fileURLToPath(new URL("../../results/bench.json", import.meta.url));
+/** Runs on the newest Node and Python have a record of their own. */
+export type RecordName = "bench" | "bench-newest";
 
 export interface Entry extends Result {
   readonly commit: string;
@@ -24,13 +24,19 @@ export interface BenchRecord {
   readonly entries: readonly Entry[];
 }
 
-function readRecord(): BenchRecord {
+function readRecord(path: URL): BenchRecord {
   if (!existsSync(path)) return { entries: [] };
   return JSON.parse(readFileSync(path, "utf8"));
 }
 
 /** Replaces the entries of the workloads that ran. */
-export function writeRecord(results: readonly Result[], site: Site, date: Date): BenchRecord {
+export function writeRecord(
+  name: RecordName,
+  results: readonly Result[],
+  site: Site,
+  date: Date,
+): BenchRecord {
+  const path = new URL(`../../results/${name}.json`, import.meta.url);
   const facts = {
     ...source(),
     date: date.toISOString(),
@@ -41,7 +47,7 @@ export function writeRecord(results: readonly Result[], site: Site, date: Date):
   const fresh = results.map((result) => ({ ...result, ...facts, loadAverage: loadavg()[1] }));
   const isFresh = (entry: Entry) =>
     fresh.some(({ workload, scheme }) => workload === entry.workload && scheme === entry.scheme);
-  const kept = readRecord().entries.filter((entry) => !isFresh(entry));
+  const kept = readRecord(path).entries.filter((entry) => !isFresh(entry));
   const record = { entries: [...kept, ...fresh] };
   writeFileSync(path, `${JSON.stringify(record, null, 2)}\n`);
   return record;

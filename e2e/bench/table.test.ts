@@ -69,7 +69,7 @@ it("the page shows what was measured, and what comes next", () => {
   const facts = { commit: "0123456789ab", modified: false, date: "2030-01-02T03:04:05Z" };
   const machine = { cpu: "Abacus", cores: 2, memoryBytes: 2 ** 30, platform: "table" };
   const entry = { ...result, ...facts, machine, versions: { dask: "1.2.3" }, realTime: false };
-  const page = pageOf({ entries: [entry] }, [workload]);
+  const page = pageOf("bench", { entries: [entry] }, [workload]);
   const origin = "at `012345678`, 2030-01-02, Abacus, 2 cores, 1 GiB, table, dask 1.2.3";
   for (const text of ["## walk", origin, "Bound now by shoes"]) {
     expect(page).toContain(text);
