@@ -9,6 +9,7 @@ const record = (name: string) => JSON.parse(read(`../results/${name}.json`));
 it("the page has the figures of the records", () => {
   const made = headlines({
     bench: record("bench"),
+    newest: record("bench-newest"),
     overheads: record("python-overheads"),
     programs: record("python-programs"),
   });

@@ -123,10 +123,10 @@ function rowsOfWorkloads(record: BenchRecord): Row[] {
   });
 }
 
-function rowsOfOthers(record: BenchRecord): Row[] {
+function rowsOfOthers(record: BenchRecord, names = otherNames): Row[] {
   return besideOthers.flatMap((headline) => {
     const figures = entryOf(record, headline.workload)?.figures[headline.figure] ?? {};
-    return Object.entries(otherNames).flatMap(([system, name]) => {
+    return Object.entries(names).flatMap(([system, name]) => {
       const [ours, theirs] = [figures.acme, figures[system as SystemName]];
       if (ours === undefined || theirs === undefined) return [];
       return [rowOf(name, headline, ours.median, theirs.median)];
@@ -168,12 +168,13 @@ type OfPython = Pick<Circumstances, "machine">;
 /** What the three commands have left. */
 export interface Records {
   readonly bench: BenchRecord;
+  readonly newest: BenchRecord;
   readonly overheads: OfPython & { readonly entries: readonly (Measured & Circumstances)[] };
   readonly programs: OfPython & { readonly programs: readonly (Program & Circumstances)[] };
 }
 
 /** The tables, and where and when its figures were measured. */
-export function headlines({ bench, overheads, programs }: Records): string {
+export function headlines({ bench, newest, overheads, programs }: Records): string {
   const ofPython = [...overheads.entries, ...programs.programs].map((one) => ({
     ...one,
     machine: programs.machine,
@@ -188,7 +189,17 @@ export function headlines({ bench, overheads, programs }: Records): string {
     ...rowsOfOthers(bench),
   ]);
   const origins = [originOf("Node", bench.entries), originOf("Python", ofPython)].join("\n");
-  return `${table}\n\n${others}\n\n${origins}\n`;
+  return `${table}\n\n${others}\n\n${origins}\n\n${onNewest(newest)}\n`;
+}
+
+function onNewest(record: BenchRecord): string {
+  const table = alignedTable([
+    ["beside", "what", "acme", "there", "ratio"],
+    ...rowsOfOthers(record, { dask: "Dask", ...otherNames }),
+  ]);
+  const { python } = record.entries.at(-1)!.versions;
+  const origin = `${originOf("All", record.entries)}, Python ${python}`;
+  return `With the newest Node for acme, and a recent Python for the others:\n\n${table}\n\n${origin}`;
 }
 
 /** Makes the tables of the page anew. @throws Error if the page has no place for it */
@@ -197,6 +208,7 @@ export function writeHeadlines(): void {
     JSON.parse(readFileSync(new URL(`../../results/${name}.json`, import.meta.url), "utf8"));
   const made = headlines({
     bench: read("bench"),
+    newest: read("bench-newest"),
     overheads: read("python-overheads"),
     programs: read("python-programs"),
   });

@@ -32,7 +32,7 @@ const result: Result = {
     dask: { clean: 2, disturbed: 3, usesDisturbed: true },
     "dask-inf": { clean: 1, disturbed: 0, usesDisturbed: false },
   },
-  failures: ["dask-inf: it fell\nover a stone"],
+  failures: ["dask-inf: it \u001b[1mfell\nover a stone"],
 };
 
 it("a row per measured figure, with spreads, ratios and bars", () => {

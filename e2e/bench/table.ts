@@ -1,5 +1,6 @@
 // Results as rows of text: one table per workload and scheme, for a terminal or as Markdown.
 // Judges nothing itself.
+import { stripVTControlCharacters } from "node:util";
 import type { Result } from "./run-workload.js";
 import type { Spread } from "./statistics.js";
 import { bestOf, format, judge, timesBetter, type Verdict } from "./verdict.js";
@@ -74,7 +75,7 @@ export function alignedTable(rows: readonly (readonly string[])[]): string {
 
 /** What a reader must know about how a result came about; empty when all went well. */
 export function notesOf(result: Result): string[] {
-  const notes = result.failures.map((failure) => `a repetition failed: ${failure.split("\n")[0]}`);
+  const notes = result.failures.map((failure) => `a repetition failed: ${firstLine(failure)}`);
   for (const [system, { clean, disturbed, usesDisturbed }] of Object.entries(result.counts)) {
     if (usesDisturbed && disturbed > 0) {
       const all = clean + disturbed;
@@ -83,3 +84,6 @@ export function notesOf(result: Result): string[] {
   }
   return notes;
 }
+
+/** Some systems colour what they say. */
+const firstLine = (text: string) => stripVTControlCharacters(text).split("\n")[0];
