@@ -5,10 +5,11 @@ import { Client, Lock } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { command, startMs, TestFolder } from "./processes.js";
 
+/** Of unlike lengths, so that with many slots some end at every moment of a move. */
 const note = async (x: number, path: string) => {
   const { appendFileSync } = await import("node:fs");
   appendFileSync(path, `${x}\n`);
-  await new Promise((resolve) => setTimeout(resolve, 500));
+  await new Promise((resolve) => setTimeout(resolve, 150 + ((x * 37) % 300)));
   return x * 2;
 };
 
@@ -16,24 +17,32 @@ it("goes on with all work, computes nothing twice, and ends the first one", asyn
   using folder = new TestFolder();
   const start = (...flags: string[]) =>
     command("scheduler", ["--name", "moves", "--port", "0", "--no-dashboard", ...flags]);
-  const first = start();
+  let scheduler = start();
   const client = await Client.connect({ name: "moves" }, { timeoutMs: startMs });
-  const worker = command("worker", ["--cluster", "moves", "--nworkers", "2", "--nthreads", "1"]);
-  await client.waitForWorkers(2);
-  const ledger = folder.file("ledger");
-  const numbers = Array.from({ length: 40 }, (_, i) => i);
-  const results = client.gather(client.map(note, [numbers], { args: [ledger] }));
-  await expect.poll(() => readFileSync(ledger, "utf8").split("\n").length).toBeGreaterThan(10);
-
-  const second = start("--take-over");
+  const worker = command("worker", ["--cluster", "moves", "--nworkers", "2", "--nthreads", "8"]);
   onTestFinished(async () => {
     await client.close();
-    second.kill("SIGTERM");
-    await Promise.all([second, worker]);
+    scheduler.kill("SIGTERM");
+    await Promise.all([scheduler, worker]);
   });
-  expect((await first).exitCode).toBe(0);
+  await client.waitForWorkers(2);
+  const ledger = folder.file("ledger");
+  const begun = () => readFileSync(ledger, "utf8").trim().split("\n").map(Number);
+  const numbers = Array.from({ length: 360 }, (_, i) => i);
+  const results = client.gather(client.map(note, [numbers], { args: [ledger] }));
+
+  // Workers learn how many they are from a heartbeat, so each scheduler works for a second at least.
+  let before = 0;
+  for (let move = 0; move < 2; move++) {
+    const enough = Math.min(before + 64, numbers.length);
+    await expect.poll(() => begun().length).toBeGreaterThanOrEqual(enough);
+    const former = scheduler;
+    scheduler = start("--take-over");
+    expect((await former).exitCode).toBe(0);
+    before = begun().length;
+  }
   expect(await results).toEqual(numbers.map((x) => x * 2));
-  expect(readFileSync(ledger, "utf8").trim().split("\n")).toHaveLength(numbers.length);
+  expect(begun().sort((a, b) => a - b)).toEqual(numbers);
   expect(await client.submit((x: number) => x + 1, [1]).result()).toBe(2);
 }, 90_000);
 

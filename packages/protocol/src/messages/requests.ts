@@ -89,6 +89,8 @@ const schedulerRequests = {
     /** Ours: what a worker that comes back already holds and runs; empty at first. */
     held: optional(mapOf(key, byteCount)),
     running: optional(mapOf(key, count)),
+    /** Ours: a `compute-task` with the run id of what it runs needs no `free-keys` before it. */
+    resumes: optional(bool),
     /** Ours: how many workers its last scheduler had; 0 at first. */
     workers: optional(count),
     /** Ours: it reads messages in columns, and answers them in kind. */

@@ -32,6 +32,10 @@ export function computeTask(core: Core, message: ComputeTask): void {
     case "memory":
       sendFinished(core, task, undefined);
       return;
+    case "long-running":
+      // A scheduler that takes the run over has not heard this yet.
+      sendSeceded(core, task, null);
+      return;
     case "flight":
       task.previous = "flight";
       move(core, task, "cancelled");

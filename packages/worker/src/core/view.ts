@@ -13,6 +13,8 @@ export interface RegistrationView {
   held: Map<WireKey, number>;
   /** Run id per key that runs. */
   running: Map<WireKey, number>;
+  /** A run can be asked for under its run id, as it is. */
+  resumes: true;
   /** How many there were at the last scheduler. */
   workers: number;
 }
@@ -27,7 +29,7 @@ export function registration(state: WorkerState): RegistrationView {
       running.set(task.wire, task.runId);
     }
   }
-  return { held, running, workers: state.workersThere };
+  return { held, running, resumes: true, workers: state.workersThere };
 }
 
 /** Whether the scheduler can be reached, as far as the core knows. */

@@ -24,6 +24,7 @@ import {
 import { isRunning, loadChanged, validWorkers } from "./open-workers.js";
 import { beginProcessing, unreserve } from "./processing.js";
 import { dropQueued } from "./ready-queue.js";
+import { adoptRun } from "./recovery.js";
 import type { EngineState } from "./state.js";
 import { enter } from "./task-states.js";
 import { abort, freeKey, type Turn, toWorker } from "./turn.js";
@@ -55,7 +56,7 @@ export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
 function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void {
   const { state } = turn;
   state.runs += 1;
-  task.runId = runId(state.settings.incarnation, state.runs);
+  task.runId = adoptRun(turn, task.key, worker) ?? runId(state.settings.incarnation, state.runs);
   toWorker(turn, worker, computeMessage(turn, task, worker));
 }
 

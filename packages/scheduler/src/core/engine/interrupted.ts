@@ -7,7 +7,6 @@ import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
 import { flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
 import { isRunning, validWorkers } from "./open-workers.js";
-import { letRunGo } from "./recovery.js";
 import { requestSteal } from "./steal.js";
 import { recommend } from "./task-states.js";
 import { flushFreed, freeKey, log, type Turn } from "./turn.js";
@@ -83,7 +82,7 @@ export function bringRuns(turn: Turn, worker: WorkerState, running: Iterable<Wir
   if (keys.length === 0) return;
   const untilMs = turn.nowMs + coreLimits.formerRunsMs;
   for (const key of keys) {
-    if (turn.state.recovery.runs.get(key) !== worker) freeKey(turn, worker, key);
+    if (!turn.state.recovery.isRunBy(key, worker)) freeKey(turn, worker, key);
     formerRuns.delete(key);
     formerRuns.set(key, { worker, untilMs });
   }
@@ -130,7 +129,6 @@ export function formerWorker(turn: Turn, task: Task): WorkerState | null {
   // One that is not ready yet will be asked when it is.
   if (run === undefined || run.worker.broughtRuns.length > 0) return null;
   formerRuns.delete(task.key);
-  letRunGo(turn, task.key);
   const { worker, untilMs } = run;
   if (untilMs <= turn.nowMs || worker.link < 0 || !isRunning(worker)) return null;
   if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;

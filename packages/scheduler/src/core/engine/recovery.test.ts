@@ -150,6 +150,64 @@ test("what runs meanwhile goes on, and is there if it ends before anybody asks",
   expect(ops.indexOf("2 free-keys")).toBeLessThan(ops.indexOf("2 compute-task"));
 });
 
+/** A worker that runs `a` for the scheduler before, under run id 7. */
+function running(link: number, more = {}) {
+  const { registration, ...event } = worker(link, {}, `server-${link}`, 1);
+  const runs = { running: new Map([["a", 7]]), resumes: true };
+  return { ...event, registration: { ...registration, ...runs, ...more } };
+}
+const tells = (link: number, message: object) => ({
+  type: "worker-messages",
+  link,
+  messages: [{ stimulus_id: "x", ...message }],
+});
+const ends = (link: number, key: string, run_id: number) =>
+  tells(link, { op: "task-finished", key, run_id, nbytes: 8, startstops: [], typename: "int" });
+const asksAgain = (keys: string[]) => [client(1), says(1, update(keys, { again: true }))];
+const toWorker = ({ said }: ReturnType<typeof after>) =>
+  said.filter(([link, op]) => link === 2 && op !== "task-template").map(([, , message]) => message);
+
+test("a run counts that ends while the order to go on with it is on its way", () => {
+  after(0, running(2));
+  const order = { op: "compute-task", key: "a", run_id: 7 };
+  expect(toWorker(after(0, ...asksAgain(["a"])))).toMatchObject([order]);
+  expect(after(0, ends(2, "a", 7)).ops).toEqual(["1 key-in-memory"]);
+  // Its answer to the order.
+  expect(after(0, ends(2, "a", 7)).ops).toEqual([]);
+  expect(stateOf("a")).toBe("memory");
+});
+
+test("a run counts that ends between a registration and its answer", () => {
+  after(0, running(2));
+  expect(after(0, tells(2, { op: "add-keys", keys: ["a"] })).ops).toEqual([]);
+  const order = { op: "compute-task", key: "a", run_id: 7 };
+  expect(toWorker(after(0, ...asksAgain(["a"])))).toMatchObject([order]);
+});
+
+test("a run counts that ends while its task waits for the worker to accept work", () => {
+  after(0, ...asksAgain(["a"]));
+  after(coreLimits.settleMs);
+  after(0, running(2, { status: "init" }));
+  expect(after(0, ends(2, "a", 7)).ops).toEqual([]);
+  const accepts = tells(2, { op: "worker-status-change", status: "running" });
+  expect(toWorker(after(0, accepts))).toMatchObject([{ op: "compute-task", run_id: 7 }]);
+});
+
+test("such a result is dropped if its task is not sent in time", () => {
+  after(0, ...asksAgain(["a"]));
+  after(coreLimits.settleMs);
+  after(0, running(2, { status: "paused" }), ends(2, "a", 7));
+  const dropped = toWorker(after(coreLimits.heldValuesMs));
+  expect(dropped).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
+});
+
+test("a worker of an earlier release drops its run first, and gets a new run id", () => {
+  after(0, running(2, { resumes: undefined }));
+  const [first, second] = toWorker(after(0, ...asksAgain(["a"])));
+  expect(first).toMatchObject({ op: "free-keys", keys: ["a"] });
+  expect(second).toMatchObject({ op: "compute-task", run_id: expect.not.toBeOneOf([7]) });
+});
+
 test("data that no graph makes is there for whoever names it", () => {
   after(0, worker(2, { data: 8, more: 8 }), client(1));
   const needs = { ...update([]), graph: graph(["a"], ["data"]) };

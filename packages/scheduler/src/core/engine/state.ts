@@ -1,7 +1,7 @@
 // The state of the engine: its tables and indexes, what it counts, and the latest transitions and lines of
 // the log. Only the core changes it; others read through `view.ts`. What features remember, each of them
 // adds (features/table.ts).
-import type { ClientId, TaskKey, WorkerAddress } from "@acme/protocol";
+import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
 import type { LogEntry } from "../outbox.js";
@@ -260,7 +260,7 @@ export class Recovery {
   settledAtMs = 0;
   held: Map<TaskKey, HeldValue> = new Map();
   /** Who still runs what an earlier scheduler has asked for: the result may be wanted by then. */
-  runs: Map<TaskKey, WorkerState> = new Map();
+  runs: Map<TaskKey, InheritedRun> = new Map();
   /** Servers of workers that were here: what they bring later is of this scheduler's time. */
   met: Set<string> = new Set();
   /** How many workers the earlier scheduler had; 0: none of them has come. */
@@ -273,6 +273,17 @@ export class Recovery {
     else workers?.delete(worker);
     return workers !== undefined;
   }
+
+  /** Whether the worker runs this for an earlier scheduler, or did until a moment ago. */
+  isRunBy(key: TaskKey, worker: WorkerState): boolean {
+    return this.runs.get(key)?.worker === worker;
+  }
+}
+
+interface InheritedRun {
+  readonly worker: WorkerState;
+  /** null: the worker is of a release that must be told to drop a run before it is asked for it again. */
+  readonly runId: RunId | null;
 }
 
 interface FormerRun {

@@ -11,7 +11,7 @@ import { executorDied } from "./interrupted.js";
 import { flag, rareOf, type Task, type WorkerState } from "./model.js";
 import { believedUs, learn, secede } from "./processing.js";
 import { keepResult, letRunGo } from "./recovery.js";
-import { addKeys, addReplica, dropReplica } from "./replicas.js";
+import { addKeys, addReplica, dropReplica, endedEarly } from "./replicas.js";
 import { answerSteal } from "./steal.js";
 import { edge, recommend } from "./task-states.js";
 import { runTransitions, toMemory, transition } from "./transitions.js";
@@ -68,6 +68,7 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
     return;
   }
   const mine = task.processing !== null && task.processing.worker === worker;
+  if (!mine && endedEarly(turn, key, task, worker)) return;
   if (task.state === "memory" && task.runId === message.run_id) {
     addReplica(turn, task, worker);
     return;
