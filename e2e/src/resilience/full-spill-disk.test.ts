@@ -1,12 +1,11 @@
 // Goal: a spill disk that is full costs nothing that is finished, says so, and work goes on when
 // there is space again. Method: real workers that spill to a disk of 64 MB, which then grows.
-import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type Future, LocalCluster, wait } from "@acme/client";
 import { expect, test } from "vitest";
 import { SmallDisk } from "./small-disk.js";
 
 const MB = 1_000_000;
-const [values, valueBytes, memoryLimit] = [40, 8 * MB, 256 * MB];
+const [values, valueBytes, memoryLimit, diskBytes] = [40, 8 * MB, 256 * MB, 64 * MB];
 
 const make = (seed: number, length: number): Float64Array => {
   const made = new Float64Array(length);
@@ -17,24 +16,12 @@ const make = (seed: number, length: number): Float64Array => {
 const isRight = (value: Float64Array, seed: number) =>
   value.length === valueBytes / 8 && value.every((one, i) => one === seed * 1_000 + (i % 977));
 
+/** The seeds of those that are finished now. */
 const finished = (futures: readonly Future<unknown>[]) =>
-  futures.filter((future) => future.status === "finished").length;
+  futures.flatMap((future, seed) => (future.status === "finished" ? [seed] : []));
 
-/** Until nothing more was finished for a while. */
-async function standstill(futures: readonly Future<unknown>[]): Promise<number> {
-  for (;;) {
-    const before = finished(futures);
-    await sleep(2_000);
-    if (before > 0 && finished(futures) === before) return before;
-  }
-}
-
-async function rightAmong(futures: readonly Future<Float64Array>[]): Promise<number> {
-  let right = 0;
-  for (const [seed, future] of futures.entries()) {
-    if (future.status === "finished" && isRight(await future.result(), seed)) right += 1;
-  }
-  return right;
+async function expectRight(futures: readonly Future<Float64Array>[], seeds: readonly number[]) {
+  for (const seed of seeds) expect(isRight(await futures[seed]!.result(), seed)).toBe(true);
 }
 
 test("a full spill disk loses nothing, and work goes on when there is space", async (context) => {
@@ -51,21 +38,22 @@ test("a full spill disk loses nothing, and work goes on when there is space", as
   const { workerPids } = cluster;
   const seeds = Array.from({ length: values }, (_, i) => i);
   const futures = client.map(make, [seeds], { args: [valueBytes / 8] });
-  const held = await standstill(futures);
-  expect(held).toBeLessThan(values);
-
-  const waiting = futures.find((future) => future.status === "pending") as Future<Float64Array>;
-  const why = await client.explain(waiting);
-  expect(why).toContain(disk.path);
-  expect(why).toMatch(/ENOSPC.*--local-directory/);
-  expect(await rightAmong(futures)).toBe(held);
+  // There is no final standstill: whenever garbage is collected, there may be room for one more.
+  const why = () => client.explain(futures.at(-1)!);
+  await expect.poll(why, { timeout: 60_000 }).toMatch(/ENOSPC.*--local-directory/);
+  await expect.poll(why).toContain(disk.path);
+  const held = finished(futures);
+  expect(held.length).toBeGreaterThan(diskBytes / valueBytes);
+  await expectRight(futures, held);
+  expect(finished(futures).length).toBeLessThan(values);
 
   await cluster.scale(2);
-  await client.waitForWorkers(1);
-  expect(await standstill(futures)).toBeGreaterThan(held);
+  const holders = async () =>
+    [...(await client.hasWhat()).values()].filter((keys) => keys.length > 0);
+  await expect.poll(holders).toHaveLength(2);
 
   await disk.grow("1g");
   await wait(futures);
-  expect(await rightAmong(futures)).toBe(values);
+  await expectRight(futures, seeds);
   expect(cluster.workerPids.slice(0, 1)).toEqual(workerPids);
 });
