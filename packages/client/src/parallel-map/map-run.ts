@@ -1,14 +1,11 @@
 // One run of a map, from the check of its options to the end: folder, cluster, calls, container, in
-// that order, and the way back when one of them fails. Its core decides which calls go when;
+// that order, and the way back when one of them fails. The calls themselves are in run-calls.ts;
 // whoever asked for the run takes outcomes as they come.
 import { displayAs } from "@acme/cluster";
-import { TurnLoop } from "@acme/comm";
 import type { Client } from "../client.js";
 import { commandNotes, refuseCommandCalls } from "../command/command.js";
 import { InterruptedError } from "../errors.js";
 import { pythonFacts } from "../python/python-function.js";
-import type { PythonResult } from "./calls/make-calls.js";
-import type { WrittenResult } from "./calls/result-files.js";
 import { stackValues } from "./calls/stacked-arrays.js";
 import {
   type CallResult,
@@ -18,35 +15,15 @@ import {
   type Output,
   storageRules,
 } from "./compute-options.js";
-import {
-  type MapEnd,
-  type MapEvent,
-  MapOutbox,
-  type MapRules,
-  MapState,
-  type Outcome,
-  validate,
-} from "./core/state.js";
-import { step } from "./core/step.js";
+import type { MapEnd, MapRules } from "./core/state.js";
 import { countEnded } from "./folder/describe-run.js";
 import { isRestored } from "./folder/run-description.js";
 import { RunFolder } from "./folder/run-folder.js";
 import { fileNameOf } from "./folder/run-paths.js";
-import { callArguments, type Row, rowArguments } from "./inputs.js";
-import {
-  type CallSender,
-  clusterWish,
-  type DoneCall,
-  type FailedCall,
-  ignoredOptions,
-  LocalSender,
-  localRules,
-  type MapTask,
-  pythonValue,
-  taskOfMap,
-  withClient,
-} from "./map-cluster.js";
-import { ClosedRunError, type MapFailure } from "./map-errors.js";
+import { callArguments } from "./inputs.js";
+import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
+import { ClosedRunError } from "./map-errors.js";
+import { RunCalls } from "./run-calls.js";
 import { checkLogfile, handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
 import {
   howToGoOn,
@@ -58,7 +35,6 @@ import {
   storedFunctionText,
   uncomparedText,
 } from "./run-report.js";
-import { TaskSender } from "./task-sender.js";
 
 /** Where the calls are made. */
 interface Place {
@@ -69,6 +45,9 @@ interface Place {
   /** Lets go of the client, and ends a cluster that was started for the map. */
   readonly leave?: () => Promise<void>;
 }
+
+/** Why the container or the records could not be finished. */
+type Unfinished = { readonly error: unknown } | undefined;
 
 /**
  * The outcomes of a map as they come, in no order; made by {@link ParallelMap.run}.
@@ -99,15 +78,10 @@ export class MapRun<R, O extends Output = "files">
   #wake = () => {};
   readonly #left = new AbortController();
   readonly #interrupt = new AbortController();
-  /** Own values of the calls on their way. */
-  readonly #rows = new Map<number, Row>();
   readonly #isPython: boolean;
   #driving: Promise<void> | undefined;
   #folder: RunFolder | undefined;
-  #sender: CallSender | undefined;
-  #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
-  #nextIndex = 0;
-  #hasBegun = false;
+  #calls: RunCalls | undefined;
 
   /** @internal @throws ArgumentError for options that make no sense, and programs that could not be called */
   constructor(plan: MapPlan) {
@@ -168,7 +142,7 @@ export class MapRun<R, O extends Output = "files">
   async *#oneByOne(): AsyncGenerator<CallResult<R, O>, undefined> {
     for (;;) {
       for (const outcome of this.#untaken.splice(0).flat()) {
-        this.#taken();
+        this.#calls?.taken();
         yield outcome;
       }
       if (this.#untaken.length > 0) continue;
@@ -228,52 +202,79 @@ export class MapRun<R, O extends Output = "files">
   }
 
   async #compute(stop: AbortSignal): Promise<void> {
-    const { fn, inputs, options, isHere, onContainer } = this.#plan;
-    const { output = "files", advice } = options;
+    const { fn, inputs, options, isHere } = this.#plan;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
-    if (leavesFiles(output)) this.#folder = await RunFolder.open({ fn, inputs, options });
+    if (leavesFiles(options.output ?? "files")) {
+      this.#folder = await RunFolder.open({ fn, inputs, options });
+    }
+    const calls = this.#newCalls();
+    this.#calls = calls;
+    try {
+      this.#introduce(logfile);
+      const known = this.#folder?.found ?? 0;
+      if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
+      if (isRestored(fn)) this.#printer.say(storedFunctionText(fn, options.advice));
+      if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
+      else await this.#onCluster(calls, stop);
+    } catch (error) {
+      if (this.#report.status === "waiting") this.#report.end("failed");
+      // Nothing was sent: the next try is to find the place as this one did.
+      if (!calls.hasBegun) await this.#folder?.discard();
+      throw error;
+    }
+  }
+
+  #newCalls(): RunCalls {
+    return new RunCalls({
+      plan: this.#plan,
+      rules: this.#rules,
+      report: this.#report,
+      printer: this.#printer,
+      folder: this.#folder,
+      // Where results become one array, they come as parts of it.
+      isPickled: this.#isPython && this.#storage.layout === null,
+      onResults: (results) => {
+        this.#untaken.push(results as readonly CallResult<R, O>[]);
+        this.#wake();
+      },
+    });
+  }
+
+  /** Says where the results and the log will be, and what is odd about those that are there. */
+  #introduce(logfile: MapPlan["options"]["logfile"]): void {
+    const { fn, inputs, options, onContainer } = this.#plan;
     onContainer?.(this.#folder?.container);
     const { folder, name = fileNameOf(fn) } = this.#folder?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const known = this.#folder?.found ?? 0;
-    if (inputs.isLazy && known > 0) this.#printer.say(uncomparedText(known, advice), "WARNING");
-    if (inputs.count === 0) {
+    if (inputs.isLazy && known > 0) {
+      this.#printer.say(uncomparedText(known, options.advice), "WARNING");
+    }
+  }
+
+  /** Every result is there from earlier sessions, or there are no calls: no cluster is needed. */
+  async #handOut(calls: RunCalls, known: number): Promise<void> {
+    if (this.#plan.inputs.count === 0) {
       this.#printer.say("there are no calls to make: a list without entries was given");
       this.#report.end("complete");
       return this.#close("complete");
     }
-    if (known === inputs.count) return this.#handOut();
-    if (isRestored(fn)) this.#printer.say(storedFunctionText(fn, advice));
-    try {
-      if (isHere) await this.#makeCalls({ origin: "this process", scheduler: "" }, stop);
-      else await this.#onCluster(stop);
-    } catch (error) {
-      if (this.#report.status === "waiting") this.#report.end("failed");
-      // Nothing was sent: the next try is to find the place as this one did.
-      if (!this.#hasBegun) await this.#folder?.discard();
-      throw error;
-    }
-  }
-
-  /** Every result is there from earlier sessions: no cluster is needed to hand them out. */
-  async #handOut(): Promise<void> {
-    const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
-      return { index, status: "done", attempts: 0, payload: { value } };
-    });
     this.#report.begin();
-    this.#printer.say(`all ${done.length} results are there already`);
+    this.#printer.say(`all ${known} results are there already`);
+    let unfinished: Unfinished;
     try {
-      this.#deliver(done);
+      calls.handOut();
     } finally {
       this.#report.end("complete");
-      await this.#close("complete");
+      unfinished = await this.#tryToClose("complete");
     }
+    if (unfinished !== undefined) throw unfinished.error;
     this.#conclude();
   }
 
-  async #onCluster(stop: AbortSignal): Promise<void> {
+  async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
     const { fn, inputs, options, estimateMemory } = this.#plan;
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const wish = clusterWish(options, inputs.count, estimate && this.#printer.estimated(estimate));
@@ -285,11 +286,12 @@ export class MapRun<R, O extends Output = "files">
       const known = this.#folder?.found ?? 0;
       const where = `${origin} (${scheduler})`;
       this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
-      await this.#makeCalls({ origin, scheduler, client, leave }, stop);
+      await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);
     });
   }
 
-  async #makeCalls({ client, leave, ...where }: Place, stop: AbortSignal): Promise<void> {
+  async #makeCalls(calls: RunCalls, place: Place, stop: AbortSignal): Promise<void> {
+    const { client, leave, ...where } = place;
     const folder = this.#folder;
     const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
     this.#report.begin();
@@ -297,20 +299,17 @@ export class MapRun<R, O extends Output = "files">
     const run = { name: this.#name, report: this.#report, folder };
     const news = client && new MapNews(client.session, run);
     let end: MapEnd | undefined;
-    let unfinished: { readonly error: unknown } | undefined;
+    let unfinished: Unfinished;
     try {
-      end = await this.#runCore(await taskOfMap(this.#plan, folder), client, stopOrLost);
+      end = await calls.make(client, stopOrLost);
     } finally {
       this.#report.end(end ?? "failed");
       news?.end();
       this.#printer.end();
-      if (this.#hasBegun || end === "complete") {
+      if (calls.hasBegun || end === "complete") {
         // Workers that are gone make no results that the container would lack; how that went is told later.
-        if (this.#sender?.hasGivenUp) await leave?.().catch(() => {});
-        unfinished = await this.#close(end).then(
-          () => undefined,
-          (error: unknown) => ({ error }),
-        );
+        if (calls.hasGivenUp) await leave?.().catch(() => {});
+        unfinished = await this.#tryToClose(end);
       }
     }
     if (end === "cancelled") throw stopOrLost.reason;
@@ -319,147 +318,21 @@ export class MapRun<R, O extends Output = "files">
     if (unfinished !== undefined) throw unfinished.error;
   }
 
-  /** Has the core decide and carries out what it wants, until it says that this is the end. */
-  async #runCore(task: MapTask, client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
-    const source = this.#plan.inputs.open();
-    const state = new MapState(this.#rules);
-    const validates = process.env.ACME_VALIDATE === "1";
-    const cancel = () => this.#loop?.post({ type: "cancel" });
-    try {
-      return await new Promise<MapEnd>((resolve, reject) => {
-        const sender = this.#senderOf(task, client, reject);
-        this.#sender = sender;
-        this.#loop = new TurnLoop({
-          step: (events, nowMs) => {
-            const out = new MapOutbox();
-            step(state, events, nowMs, out);
-            if (validates) validate(state);
-            return out;
-          },
-          act: (out) => {
-            if (out.cancel.length > 0) sender.cancel(out.cancel);
-            if (out.send.length > 0) sender.send(out.send, (index) => this.#rows.get(index) as Row);
-            this.#report.retried += out.retries.length;
-            if (out.outcomes.length > 0) this.#deliver(out.outcomes);
-            if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
-            if (out.end !== null) resolve(out.end);
-          },
-          onCrash: reject,
-        });
-        signal.addEventListener("abort", cancel, { once: true });
-        if (signal.aborted) cancel();
-        this.#loop.wake();
-      });
-    } finally {
-      signal.removeEventListener("abort", cancel);
-      this.#loop?.stop();
-      this.#sender?.close();
-      await source.close();
-    }
-  }
-
-  #senderOf(
-    task: MapTask,
-    client: Client | undefined,
-    onFatal: (error: unknown) => void,
-  ): CallSender {
-    const onEvent = (event: MapEvent) => {
-      if (event.type === "packed") {
-        this.#hasBegun = true;
-        this.#printer.log?.begin();
-      }
-      this.#loop?.post(event);
-    };
-    const onLog = (index: number, text: string) => this.#printer.callLog(index, text);
-    const onMissing = (language: string | null) => {
-      const worker = language === null ? "worker" : `${language} worker`;
-      this.#printer.say(`there is no ${worker} yet: the calls wait for the first one`, "WARNING");
-    };
-    const listener = { onEvent, onLog, onFatal, onMissing };
-    if (client === undefined) return new LocalSender(task, listener);
-    return new TaskSender(client, task, listener);
-  }
-
-  /** Calls were read from the inputs; some of them may be done since an earlier session. */
-  readonly #arrived = (rows: readonly Row[], isLast: boolean): void => {
-    const indexes: number[] = [];
-    const ends: { index: number; payload: DoneCall }[] = [];
-    for (const row of rows) {
-      const index = this.#nextIndex++;
-      const value = this.#folder?.done.get(index);
-      if (value !== undefined) ends.push({ index, payload: { value } });
-      else {
-        this.#rows.set(index, row);
-        indexes.push(index);
-      }
-    }
-    if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
-    this.#loop?.post({ type: "arrived", indexes, pulled: indexes.length });
-    if (isLast) this.#loop?.post({ type: "source-ended" });
-  };
-
-  /** An outcome was taken, so that others may come. */
-  #taken(): void {
-    const last = this.#loop?.last;
-    if (last?.type === "taken") last.count += 1;
-    else this.#loop?.post({ type: "taken", count: 1 });
-  }
-
-  #deliver(outcomes: readonly Outcome[]): void {
-    const results = outcomes.map((one) =>
-      one.status === "done" ? this.#done(one) : this.#failed(one),
-    );
-    this.#untaken.push(results as readonly object[] as readonly CallResult<R, O>[]);
-    this.#wake();
-    this.#printer.update();
-    const { done, failed, resumed, total } = this.#report;
-    this.#plan.options.onProgress?.({ done: done + failed, failed, resumed, total });
-  }
-
-  /** The own values of a call, for the last time. */
-  #letGo(index: number): Row | undefined {
-    const row = this.#rows.get(index);
-    this.#rows.delete(index);
-    if (row !== undefined) this.#folder?.take(index, () => rowArguments(this.#plan.inputs, row));
-    return row;
-  }
-
-  #failed({ index, attempts, payload }: Outcome): object {
-    const row = this.#letGo(index);
-    const args = row === undefined ? [] : rowArguments(this.#plan.inputs, row);
-    const failure: MapFailure = { index, args, attempts, ...(payload as FailedCall) };
-    inWordsOfMap(failure.error, this.#plan);
-    this.#report.fail(failure);
-    this.#folder?.failed(failure);
-    return { status: "failed", ...failure };
-  }
-
-  #done({ index, attempts, payload }: Outcome): object {
-    const { value, durationMs, where } = payload as DoneCall;
-    this.#letGo(index);
-    this.#report.done += 1;
-    if (attempts === 0) this.#report.resumed += 1;
-    const facts = { index, status: "done", attempts, durationMs };
-    if (this.#folder !== undefined) {
-      const written = value as WrittenResult;
-      const { jobId: job, ...place } = where ?? {};
-      const how = { attempt: attempts, ...place, job, ms: durationMs };
-      if (attempts > 0) this.#folder.finished(index, written, how);
-      return { ...facts, path: this.#folder.path(written) };
-    }
-    if (this.#plan.options.output === "none") return facts;
-    // Where results become one array, they come as parts of it.
-    const isPickled = this.#isPython && this.#storage.layout === null;
-    return { ...facts, value: isPickled ? pythonValue(value as PythonResult) : value };
-  }
-
   /** The container first: with its records the run is let go, and others may go on with it. */
   async #close(end: MapEnd | undefined): Promise<void> {
     this.#printer.log?.begin();
     const { failed, total } = this.#report;
     const complete = failed > 0 ? "failed" : "done";
-    const goesOn = this.#sender?.hasGivenUp === true;
+    const goesOn = this.#calls?.hasGivenUp === true;
     await this.#folder?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
+  }
+
+  /** For a `finally`, whose own error would hide the one that came first. */
+  #tryToClose(end: MapEnd | undefined): Promise<Unfinished> {
+    return this.#close(end).then(
+      () => undefined,
+      (error: unknown) => ({ error }),
+    );
   }
 
   #conclude(): void {

@@ -1,0 +1,216 @@
+// The calls of one run, once its folder and cluster are there: reads their arguments, sends them as the
+// core decides, and books each outcome in the report and the folder.
+import { TurnLoop } from "@acme/comm";
+import type { Client } from "../client.js";
+import type { PythonResult } from "./calls/make-calls.js";
+import type { WrittenResult } from "./calls/result-files.js";
+import type { MapPlan } from "./compute-options.js";
+import {
+  type MapEnd,
+  type MapEvent,
+  MapOutbox,
+  type MapRules,
+  MapState,
+  type Outcome,
+  validate,
+} from "./core/state.js";
+import { step } from "./core/step.js";
+import type { RunFolder } from "./folder/run-folder.js";
+import { type Row, rowArguments } from "./inputs.js";
+import {
+  type CallSender,
+  type DoneCall,
+  type FailedCall,
+  LocalSender,
+  type MapTask,
+  pythonValue,
+  taskOfMap,
+} from "./map-cluster.js";
+import type { MapFailure } from "./map-errors.js";
+import type { RunPrinter } from "./run-printer.js";
+import { inWordsOfMap, type RunningReport } from "./run-report.js";
+import { TaskSender } from "./task-sender.js";
+
+interface RunParts {
+  readonly plan: MapPlan;
+  readonly rules: MapRules;
+  readonly report: RunningReport;
+  readonly printer: RunPrinter;
+  readonly folder: RunFolder | undefined;
+  /** Values come as Python has pickled them. */
+  readonly isPickled: boolean;
+  readonly onResults: (results: readonly object[]) => void;
+}
+
+export class RunCalls {
+  /** A call was sent or handed out, so the run's folder has to stay. */
+  hasBegun = false;
+  readonly #plan: MapPlan;
+  readonly #rules: MapRules;
+  readonly #report: RunningReport;
+  readonly #printer: RunPrinter;
+  readonly #folder: RunFolder | undefined;
+  readonly #isPickled: boolean;
+  readonly #onResults: RunParts["onResults"];
+  /** Own values of the calls on their way. */
+  readonly #rows = new Map<number, Row>();
+  #sender: CallSender | undefined;
+  #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
+  #nextIndex = 0;
+
+  constructor(parts: RunParts) {
+    this.#plan = parts.plan;
+    this.#rules = parts.rules;
+    this.#report = parts.report;
+    this.#printer = parts.printer;
+    this.#folder = parts.folder;
+    this.#isPickled = parts.isPickled;
+    this.#onResults = parts.onResults;
+  }
+
+  /** Calls were cancelled that may still end. */
+  get hasGivenUp(): boolean {
+    return this.#sender?.hasGivenUp === true;
+  }
+
+  /** Hands out what the folder has from earlier sessions, in place of making any call. */
+  handOut(): void {
+    this.hasBegun = true;
+    const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
+      return { index, status: "done", attempts: 0, payload: { value } };
+    });
+    this.#deliver(done);
+  }
+
+  /** Has the core decide and carries out what it wants, until it says that this is the end. */
+  async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
+    const task = await taskOfMap(this.#plan, this.#folder);
+    const source = this.#plan.inputs.open();
+    const state = new MapState(this.#rules);
+    const validates = process.env.ACME_VALIDATE === "1";
+    const cancel = () => this.#loop?.post({ type: "cancel" });
+    try {
+      return await new Promise<MapEnd>((resolve, reject) => {
+        const sender = this.#senderOf(task, client, reject);
+        this.#sender = sender;
+        this.#loop = new TurnLoop({
+          step: (events, nowMs) => {
+            const out = new MapOutbox();
+            step(state, events, nowMs, out);
+            if (validates) validate(state);
+            return out;
+          },
+          act: (out) => {
+            if (out.cancel.length > 0) sender.cancel(out.cancel);
+            if (out.send.length > 0) sender.send(out.send, (index) => this.#rows.get(index) as Row);
+            this.#report.retried += out.retries.length;
+            if (out.outcomes.length > 0) this.#deliver(out.outcomes);
+            if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
+            if (out.end !== null) resolve(out.end);
+          },
+          onCrash: reject,
+        });
+        signal.addEventListener("abort", cancel, { once: true });
+        if (signal.aborted) cancel();
+        this.#loop.wake();
+      });
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      this.#loop?.stop();
+      this.#sender?.close();
+      await source.close();
+    }
+  }
+
+  #senderOf(
+    task: MapTask,
+    client: Client | undefined,
+    onFatal: (error: unknown) => void,
+  ): CallSender {
+    const onEvent = (event: MapEvent) => {
+      if (event.type === "packed") {
+        this.hasBegun = true;
+        this.#printer.log?.begin();
+      }
+      this.#loop?.post(event);
+    };
+    const onLog = (index: number, text: string) => this.#printer.callLog(index, text);
+    const onMissing = (language: string | null) => {
+      const worker = language === null ? "worker" : `${language} worker`;
+      this.#printer.say(`there is no ${worker} yet: the calls wait for the first one`, "WARNING");
+    };
+    const listener = { onEvent, onLog, onFatal, onMissing };
+    if (client === undefined) return new LocalSender(task, listener);
+    return new TaskSender(client, task, listener);
+  }
+
+  /** Calls were read from the inputs; some of them may be done since an earlier session. */
+  readonly #arrived = (rows: readonly Row[], isLast: boolean): void => {
+    const indexes: number[] = [];
+    const ends: { index: number; payload: DoneCall }[] = [];
+    for (const row of rows) {
+      const index = this.#nextIndex++;
+      const value = this.#folder?.done.get(index);
+      if (value !== undefined) ends.push({ index, payload: { value } });
+      else {
+        this.#rows.set(index, row);
+        indexes.push(index);
+      }
+    }
+    if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
+    this.#loop?.post({ type: "arrived", indexes, pulled: indexes.length });
+    if (isLast) this.#loop?.post({ type: "source-ended" });
+  };
+
+  /** An outcome was taken, so that others may come. */
+  taken(): void {
+    const last = this.#loop?.last;
+    if (last?.type === "taken") last.count += 1;
+    else this.#loop?.post({ type: "taken", count: 1 });
+  }
+
+  #deliver(outcomes: readonly Outcome[]): void {
+    const results = outcomes.map((one) =>
+      one.status === "done" ? this.#done(one) : this.#failed(one),
+    );
+    this.#onResults(results);
+    this.#printer.update();
+    const { done, failed, resumed, total } = this.#report;
+    this.#plan.options.onProgress?.({ done: done + failed, failed, resumed, total });
+  }
+
+  /** The own values of a call, for the last time. */
+  #letGo(index: number): Row | undefined {
+    const row = this.#rows.get(index);
+    this.#rows.delete(index);
+    if (row !== undefined) this.#folder?.take(index, () => rowArguments(this.#plan.inputs, row));
+    return row;
+  }
+
+  #failed({ index, attempts, payload }: Outcome): object {
+    const row = this.#letGo(index);
+    const args = row === undefined ? [] : rowArguments(this.#plan.inputs, row);
+    const failure: MapFailure = { index, args, attempts, ...(payload as FailedCall) };
+    inWordsOfMap(failure.error, this.#plan);
+    this.#report.fail(failure);
+    this.#folder?.failed(failure);
+    return { status: "failed", ...failure };
+  }
+
+  #done({ index, attempts, payload }: Outcome): object {
+    const { value, durationMs, where } = payload as DoneCall;
+    this.#letGo(index);
+    this.#report.done += 1;
+    if (attempts === 0) this.#report.resumed += 1;
+    const facts = { index, status: "done", attempts, durationMs };
+    if (this.#folder !== undefined) {
+      const written = value as WrittenResult;
+      const { jobId: job, ...place } = where ?? {};
+      const how = { attempt: attempts, ...place, job, ms: durationMs };
+      if (attempts > 0) this.#folder.finished(index, written, how);
+      return { ...facts, path: this.#folder.path(written) };
+    }
+    if (this.#plan.options.output === "none") return facts;
+    return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
+  }
+}
