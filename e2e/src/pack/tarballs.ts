@@ -69,7 +69,10 @@ export async function mapWhenPacked(project: string): Promise<string> {
   try {
     const archive = join(place, "acme-node.tar.gz");
     const acme = join(project, "node_modules/.bin/acme");
-    await execa(acme, ["spark", "pack", archive], { cwd: project });
+    // A node of a distribution needs its libraries, so that users are told to name another one.
+    const isShared = Boolean(process.config.variables.node_shared);
+    const other = isShared ? ["--node", process.versions.node.replace(/\..*/, "")] : [];
+    await execa(acme, ["spark", "pack", archive, ...other], { cwd: project });
     await execa("tar", ["-xzf", archive], { cwd: place });
     const node = ["node/bin/node", "--input-type=module", "--eval", program];
     return (await execa("env", ["-i", `HOME=${place}`, ...node], { cwd: place })).stdout;
