@@ -1,6 +1,6 @@
 // Goal: arrays go from Node to Python and back unharmed, and each crosses once each way. The soak
 // does the same with arrays of 100 MB.
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it } from "vitest";
 import { cross } from "./crossing.js";
 import { pythonFor } from "./site.js";
 
@@ -8,9 +8,6 @@ it("goes from Node to Python and back", { timeout: 300_000 }, async (context) =>
   const count = 250_000;
   const lanes = 4;
   const executable = pythonFor(context);
-  // While one worker imports numpy, the other rightly steals its tasks, whose arrays cross again.
-  vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__WORK_STEALING", "False");
-  onTestFinished(() => void vi.unstubAllEnvs());
   const { arrayBytes, sums, toPythonBytes, toNodeBytes } = await cross({
     executable,
     count,

@@ -50,13 +50,20 @@ function checked(array: Float64Array, from: number): number {
   return sum;
 }
 
+/** While one worker imports numpy, the other would rightly steal its tasks, whose arrays then cross again. */
+async function withoutStealing(executable: string): Promise<LocalCluster> {
+  process.env.DASK_DISTRIBUTED__SCHEDULER__WORK_STEALING = "False";
+  try {
+    const python = { workers: 2, executable };
+    return await LocalCluster.start({ nWorkers: 2, threadsPerWorker: 1, python });
+  } finally {
+    delete process.env.DASK_DISTRIBUTED__SCHEDULER__WORK_STEALING;
+  }
+}
+
 /** Node → Python → Node, all lanes at once, on a cluster of its own. */
 export async function cross({ executable, count, lanes }: CrossingOptions): Promise<Crossed> {
-  const cluster = await LocalCluster.start({
-    nWorkers: 2,
-    threadsPerWorker: 1,
-    python: { workers: 2, executable },
-  });
+  const cluster = await withoutStealing(executable);
   const client = await Client.connect(cluster);
   try {
     await client.waitForWorkers(4, { timeoutMs: 100_000 });
