@@ -165,7 +165,7 @@ function originOf(program: string, all: readonly Circumstances[]): string {
 
 type OfPython = Pick<Circumstances, "machine">;
 
-/** What the three commands have left. */
+/** What the commands have left. */
 export interface Records {
   readonly bench: BenchRecord;
   readonly newest: BenchRecord;

@@ -13,9 +13,11 @@ export interface Options {
 }
 
 const fullRepetitions = 5;
+const newestNode = 26;
 
 /** @throws Error that says what is wrong with an argument */
 export function parseOptions(args: readonly string[], all: readonly Workload[]): Options {
+  const nodeVersion = process.versions.node;
   const { values, positionals } = parseArgs({
     args: args.filter((each) => each !== "--"),
     allowPositionals: true,
@@ -38,6 +40,11 @@ export function parseOptions(args: readonly string[], all: readonly Workload[]):
   const repetitions = reps === undefined ? (quick ? 1 : fullRepetitions) : Number(reps);
   if (!Number.isInteger(repetitions) || repetitions < 1) {
     throw new Error(`--reps is a whole number above 0, not ${reps}`);
+  }
+  if (python !== undefined && Number.parseInt(nodeVersion, 10) < newestNode) {
+    throw new Error(
+      `--newest records figures of Node ${newestNode} or later: this is ${nodeVersion}`,
+    );
   }
   const named = all.filter(({ name }) => positionals.includes(name));
   const workloads = named.length > 0 ? named : all.filter(({ slow }) => !quick || !slow);
