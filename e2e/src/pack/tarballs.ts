@@ -70,7 +70,7 @@ export async function mapWhenPacked(project: string): Promise<string> {
     const archive = join(place, "acme-node.tar.gz");
     const acme = join(project, "node_modules/.bin/acme");
     // A node of a distribution needs its libraries, so that users are told to name another one.
-    const isShared = Boolean(process.config.variables.node_shared);
+    const isShared = Reflect.get(process.config.variables, "node_shared") === true;
     const other = isShared ? ["--node", process.versions.node.replace(/\..*/, "")] : [];
     await execa(acme, ["spark", "pack", archive, ...other], { cwd: project });
     await execa("tar", ["-xzf", archive], { cwd: place });
