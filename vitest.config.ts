@@ -84,7 +84,7 @@ const longest = [
   "readme/pages",
   "pack/from-url",
   "outside",
-  "spark/losses",
+  "spark/spark",
   "python/programs",
   "sim/sim",
   "map/chaos",
