@@ -47,7 +47,7 @@ const measuring = [
 /** Thorough rather than quick: many programs, many histories, other surroundings. */
 const long = [
   "e2e/src/{fuzz,mpi,outside,pack,sim,spark}/**/*.test.ts",
-  "e2e/src/backend/{contract,examples,ranks}.test.ts",
+  "e2e/src/backend/{contract,examples}.test.ts",
   "e2e/src/client/new-scheduler.test.ts",
   "e2e/src/front/{connect,map-command,page,page-details}.test.ts",
   "e2e/src/functions/node-24.test.ts",
@@ -73,10 +73,13 @@ const longUnits = [
 /** What everybody does on SLURM. */
 const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
 
+/** Only `pnpm test:systems` runs them, on each version, though they stand with their topic. */
+const onEachVersion = ["e2e/src/backend/ranks.test.ts", "e2e/src/slurm/endings.test.ts"];
+
 /** Those that lose nodes, controllers, jobs and programs: as long together as the rest on SLURM. */
 const lossesOnSlurm = [
   "e2e/src/queues/**/*.test.ts",
-  "e2e/src/slurm/{endings,farm,jobs-command,lost-node,orphans,scheduler-job,walltime}.test.ts",
+  "e2e/src/slurm/{farm,jobs-command,lost-node,orphans,scheduler-job,walltime}.test.ts",
 ];
 
 /** They take longest, so they begin first, lest one of them ends alone. */
@@ -148,7 +151,7 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
-          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long],
+          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, ...onEachVersion],
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
@@ -167,7 +170,7 @@ export default defineConfig({
         test: {
           ...endToEnd,
           name: "systems",
-          include: ["e2e/src/systems/**/*.test.ts", "e2e/src/slurm/endings.test.ts"],
+          include: ["e2e/src/systems/**/*.test.ts", ...onEachVersion],
           maxWorkers: 1,
           sequence: { groupOrder: 6 },
         },
@@ -186,7 +189,7 @@ export default defineConfig({
           ...endToEnd,
           name: "slurm-long",
           include: ["e2e/src/slurm/**/*.test.ts"],
-          exclude: [usualOnSlurm, ...lossesOnSlurm],
+          exclude: [usualOnSlurm, ...lossesOnSlurm, ...onEachVersion],
           maxWorkers: 1,
           sequence: { groupOrder: 5 },
         },

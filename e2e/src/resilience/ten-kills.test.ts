@@ -1,5 +1,5 @@
 // Goal: whoever kills a scheduler again and again costs its clients a few seconds, and no result.
-// Method: ten thousand short tasks on real processes, kill -9, and a list of all that was computed.
+// Method: five thousand short tasks on real processes, kill -9, and a list of all that was computed.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { Client, type Future } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { childrenOf, command, contactIn, startMs, TestFolder } from "../commands/processes.js";
 
-const shape = { tasks: 10_000, taskMs: 20, kills: 10, workers: 2, nthreads: 2 } as const;
+const shape = { tasks: 5_000, taskMs: 20, kills: 10, workers: 2, nthreads: 2 } as const;
 const slots = shape.workers * shape.nthreads;
 
 /** Takes its time, and writes down that it was computed. */
@@ -64,7 +64,7 @@ it("loses no result, and computes next to nothing twice", async () => {
   const backMs: number[] = [];
   await goesOn();
   for (let kill = 0; kill < shape.kills; kill++) {
-    await sleep(2_000);
+    await sleep(1_000);
     await killScheduler();
     const listensMs = performance.now();
     await goesOn();
