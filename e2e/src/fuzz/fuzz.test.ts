@@ -47,7 +47,7 @@ it.each([1, 103_521_789])("decoders refuse what is spoilt, seed %i", async (seed
 const known = { seed: 7, calmMs: 1_500 };
 
 it.each([
-  { ...known, mode: "beside", inputs: 3_000, validate: false },
+  { ...known, mode: "beside", inputs: 6_000, validate: false },
   { ...known, mode: "harsh", inputs: 3_000, validate: true, seed: 8 },
 ] as const)("real processes hold against $inputs inputs, $mode, seed $seed", async (options) => {
   const report = await fuzzProcesses(options);

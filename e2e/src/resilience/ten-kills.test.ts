@@ -1,5 +1,5 @@
 // Goal: whoever kills a scheduler again and again costs its clients a few seconds, and no result.
-// Method: five thousand short tasks on real processes, kill -9, and a list of all that was computed.
+// Method: six thousand short tasks on real processes, kill -9, and a list of all that was computed.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -7,7 +7,7 @@ import { Client, type Future } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { childrenOf, command, contactIn, startMs, TestFolder } from "../commands/processes.js";
 
-const shape = { tasks: 5_000, taskMs: 20, kills: 10, workers: 2, nthreads: 2 } as const;
+const shape = { tasks: 6_000, taskMs: 20, kills: 10, workers: 2, nthreads: 2 } as const;
 const slots = shape.workers * shape.nthreads;
 
 /** Takes its time, and writes down that it was computed. */
