@@ -63,7 +63,9 @@ it("fills environment, folder, standard input and log", async () => {
     "[1,2]",
   ]);
   const log = readFileSync(join(cwd, "logs", "ada.log"), "utf8");
-  expect(log.split("\n").toSorted()).toEqual(["", "[1,2]aside", "hello ada", cwd].toSorted());
+  // Two pipes are read in either order.
+  expect(log).toContain("aside\n");
+  expect(log.replace("aside\n", "")).toBe(`${cwd}\nhello ada\n[1,2]`);
 });
 
 it("keeps in a log what earlier calls wrote", async () => {

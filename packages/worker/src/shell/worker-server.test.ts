@@ -135,11 +135,12 @@ it("takes the first free address of several, and advertises the one it is told t
 });
 
 it("fails a fetch at once when the scheduler says that the peer is gone", async () => {
-  const silent = await listen("tcp://127.0.0.1:0", { onConnection: () => {} });
+  const onConnection = vi.fn();
+  const silent = await listen("tcp://127.0.0.1:0", { onConnection });
   const worker = await startWorker(options());
   const request = { op: "gather", who_has: new Map([["x", [silent.address]]]) };
   const gathered = pool.call(worker.address, request);
-  await new Promise((resolve) => setTimeout(resolve, 100));
+  await vi.waitFor(() => expect(onConnection).toHaveBeenCalled(), { timeout: 20_000 });
   streams[0]?.send([{ op: "remove-worker", worker: silent.address, stimulus_id: "s" }]);
   const reply = (await gathered) as Map<string, unknown>;
   expect([reply.get("status"), reply.get("keys")]).toEqual(["partial-fail", ["x"]]);
