@@ -77,6 +77,7 @@ const connecting: Record<string, Handler> = {
         server_id: options.get("server") ?? `${name}-process`,
         ...(options.has("held") ? { held: pairs(options.get("held")) ?? new Map() } : {}),
         ...(options.has("running") ? { running: pairs(options.get("running")) ?? new Map() } : {}),
+        resumes: true,
       },
     });
   },

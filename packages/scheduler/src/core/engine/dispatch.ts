@@ -11,6 +11,7 @@ import {
 } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { each, firstOf, has, sizeOf, someFrom } from "./collections.js";
+import { adoptRun } from "./former-runs.js";
 import {
   flag,
   isNative,
@@ -24,7 +25,6 @@ import {
 import { isRunning, loadChanged, validWorkers } from "./open-workers.js";
 import { beginProcessing, unreserve } from "./processing.js";
 import { dropQueued } from "./ready-queue.js";
-import { adoptRun } from "./recovery.js";
 import type { EngineState } from "./state.js";
 import { enter } from "./task-states.js";
 import { abort, freeKey, type Turn, toWorker } from "./turn.js";

@@ -1,15 +1,15 @@
 // Tasks whose run was interrupted. Those under way on a lost worker become suspects and run alone from
 // then on: only a task that was alone in a process is to blame for its death. A worker that comes back goes
 // on with what it runs already, so that hours of work are not begun once more elsewhere.
-import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
+import { formerWorker } from "./former-runs.js";
 import { flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
-import { isRunning, validWorkers } from "./open-workers.js";
+import { isRunning } from "./open-workers.js";
 import { requestSteal } from "./steal.js";
 import { recommend } from "./task-states.js";
-import { flushFreed, freeKey, log, type Turn } from "./turn.js";
+import { log, type Turn } from "./turn.js";
 
 /**
  * A worker was lost unexpectedly with this task under way on it.
@@ -68,30 +68,6 @@ function giveUp(
   recommend(turn, task, "erred");
 }
 
-/**
- * The worker is told to drop its runs, which go on silently, until they are wanted again. Those of an
- * earlier scheduler's time are not: nobody can have asked for them yet.
- */
-export function bringRuns(turn: Turn, worker: WorkerState, running: Iterable<WireKey>): void {
-  const { formerRuns } = turn.state;
-  for (const [key, { untilMs }] of formerRuns) {
-    if (untilMs > turn.nowMs) break;
-    formerRuns.delete(key);
-  }
-  const keys = Array.from(running, (wire): TaskKey => taskKey(wire));
-  if (keys.length === 0) return;
-  const untilMs = turn.nowMs + coreLimits.formerRunsMs;
-  for (const key of keys) {
-    if (!turn.state.recovery.isRunBy(key, worker)) freeKey(turn, worker, key);
-    formerRuns.delete(key);
-    formerRuns.set(key, { worker, untilMs });
-  }
-  // A key that comes again after that is the same run.
-  flushFreed(turn);
-  worker.broughtRuns = keys;
-  takeUpRuns(turn, worker);
-}
-
 /** Gives a worker that accepts work the tasks that it runs already; called when that may have changed. */
 export function takeUpRuns(turn: Turn, worker: WorkerState): void {
   if (worker.broughtRuns.length === 0 || !isRunning(worker)) return;
@@ -119,18 +95,4 @@ function takeUp(turn: Turn, task: Task): void {
     if (worker === null || worker === processing.worker || processing.steal !== null) return;
     if (turn.state.settings.workStealing) requestSteal(turn, task, worker);
   }
-}
-
-/** Who has begun the task already and may go on; asked once. */
-export function formerWorker(turn: Turn, task: Task): WorkerState | null {
-  const { formerRuns } = turn.state;
-  if (formerRuns.size === 0) return null;
-  const run = formerRuns.get(task.key);
-  // One that is not ready yet will be asked when it is.
-  if (run === undefined || run.worker.broughtRuns.length > 0) return null;
-  formerRuns.delete(task.key);
-  const { worker, untilMs } = run;
-  if (untilMs <= turn.nowMs || worker.link < 0 || !isRunning(worker)) return null;
-  if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;
-  return validWorkers(turn.state, task.constraint).has(worker) ? worker : null;
 }

@@ -219,7 +219,7 @@ export class WorkerState {
   /** Steal requests that would bring work to it. */
   stealsComing = 0;
   /** What it ran when it registered, until it accepts work. */
-  broughtRuns: readonly TaskKey[] = [];
+  broughtRuns: TaskKey[] = [];
 
   constructor(said: WorkerFacts) {
     Object.assign(this, said);

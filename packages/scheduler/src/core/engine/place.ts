@@ -5,7 +5,7 @@
 import { coreLimits } from "../limits.js";
 import { each, has, sizeOf } from "./collections.js";
 import { dispatch } from "./dispatch.js";
-import { formerWorker } from "./interrupted.js";
+import { formerWorker } from "./former-runs.js";
 import {
   byPriority,
   type Constraint,

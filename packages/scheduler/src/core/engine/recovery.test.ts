@@ -144,10 +144,13 @@ test("what runs meanwhile goes on, and is there if it ends before anybody asks",
   const ended = { type: "worker-messages", link: 2, messages: [{ ...finished, ...rest }] };
   expect(after(100, ended).ops).toEqual([]);
   const { said } = after(100, client(1), says(1, update(["a"], { again: true })));
-  expect(said.map(([, op]) => op)).not.toContain("compute-task");
+  // The worker, of a release that does not say `resumes`, answers this with what it has.
+  expect(said.filter(([link]) => link === 2).map(([, , message]) => message)).toMatchObject([
+    { op: "task-template" },
+    { op: "compute-task", key: "a", run_id: 7 },
+  ]);
+  after(0, ended);
   expect(stateOf("a")).toBe("memory");
-  const { ops } = after(0, says(1, update(["b"], { again: true, sequence: 1 })));
-  expect(ops.indexOf("2 free-keys")).toBeLessThan(ops.indexOf("2 compute-task"));
 });
 
 /** A worker that runs `a` for the scheduler before, under run id 7. */
@@ -197,8 +200,32 @@ test("such a result is dropped if its task is not sent in time", () => {
   after(0, ...asksAgain(["a"]));
   after(coreLimits.settleMs);
   after(0, running(2, { status: "paused" }), ends(2, "a", 7));
-  const dropped = toWorker(after(coreLimits.heldValuesMs));
+  const dropped = toWorker(after(coreLimits.formerRunsMs));
   expect(dropped).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
+});
+
+test("a run counts as well that ends while its worker comes back to the same scheduler", () => {
+  after(0, worker(2), client(1));
+  const [order] = toWorker(after(0, says(1, update(["a"]))));
+  const { run_id } = order as { run_id: number };
+  after(0, { type: "worker-gone", link: 2, reason: "connection lost" });
+  const back = running(2, { running: new Map([["a", run_id]]), workers: 0 });
+  expect(toWorker(after(coreLimits.heldValuesMs, back))).toMatchObject([{ key: "a", run_id }]);
+  expect(after(0, ends(2, "a", run_id)).ops).toEqual(["1 key-in-memory"]);
+});
+
+test("a run is dropped at once if its task is under way elsewhere", () => {
+  after(0, worker(3), client(1), says(1, update(["a"])));
+  const told = toWorker(after(0, running(2, { status: "init" })));
+  expect(told).toMatchObject([{ op: "free-keys", keys: ["a"] }]);
+});
+
+test("a run that fails before its task is sent is made again, under a new run id", () => {
+  after(0, running(2));
+  const failure = { op: "task-erred", key: "a", run_id: 7, exception: Serialized.acme([]) };
+  expect(after(0, tells(2, failure)).ops).toEqual(["2 free-keys"]);
+  const told = toWorker(after(0, ...asksAgain(["a"])));
+  expect(told).toMatchObject([{ op: "compute-task", run_id: expect.not.toBeOneOf([7]) }]);
 });
 
 test("a worker of an earlier release drops its run first, and gets a new run id", () => {

@@ -1,16 +1,15 @@
 // A scheduler that takes the place of another one is empty. Workers tell it what they hold, and clients send
 // their graphs again. Clients wait a moment at first, so that what workers bring is there when the graphs
 // come, and nothing is computed again that somebody holds.
-import { type RunId, Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+import { Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type { UpdateGraph, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
-import { has } from "./collections.js";
 import { bornInMemory } from "./create-task.js";
 import { rareOf, type Task, type WorkerState } from "./model.js";
 import { addReplica, setBytes } from "./replicas.js";
 import type { HeldValue, Recovery } from "./state.js";
 import { changeState, touch } from "./task-states.js";
-import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
+import { freeKey, type Turn, wakeBy } from "./turn.js";
 
 const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.heldValuesMs;
 
@@ -48,7 +47,7 @@ export function isSettling(turn: Turn): boolean {
 export function rememberHeld(
   turn: Turn,
   worker: WorkerState,
-  { held = new Map(), running = new Map(), resumes = false, workers = 0 }: WorkerRegistration,
+  { held = new Map(), running = new Map(), workers = 0 }: WorkerRegistration,
 ): WireKey[] {
   const { recovery, tasks } = turn.state;
   if (turn.nowMs >= endMs(turn)) return [...held.keys()];
@@ -57,9 +56,6 @@ export function rememberHeld(
   recovery.met.add(server);
   if (isNew && workers > recovery.workersBefore) recovery.workersBefore = workers;
   if (isNew && held.size + running.size + workers > 0) beginSettling(turn);
-  for (const [wire, runId] of isNew ? running : []) {
-    recovery.runs.set(taskKey(wire), { worker, runId: resumes ? (runId as RunId) : null });
-  }
   const others: WireKey[] = [];
   for (const [wire, nbytes] of held) {
     const key = taskKey(wire);
@@ -76,45 +72,10 @@ function remember({ held }: Recovery, key: TaskKey, worker: WorkerState, nbytes:
   else held.set(key, { workers: new Set([worker]), nbytes });
 }
 
-/** A run of an earlier scheduler's time has ended before anybody asked for it; false: it is none. */
-export function keepResult(turn: Turn, worker: WorkerState, key: TaskKey, nbytes: number): boolean {
-  const { recovery, formerRuns } = turn.state;
-  if (!recovery.isRunBy(key, worker)) return false;
-  recovery.runs.delete(key);
-  formerRuns.delete(key);
-  remember(recovery, key, worker, nbytes);
-  return true;
-}
-
-/** The worker drops its run, unless the key comes again. */
-export function letRunGo(turn: Turn, key: TaskKey): void {
-  const run = turn.state.recovery.runs.get(key);
-  if (run === undefined) return;
-  turn.state.recovery.runs.delete(key);
-  freeKey(turn, run.worker, key);
-  flushFreed(turn);
-}
-
-/**
- * The task is sent to a worker. One that has begun it for an earlier scheduler keeps its run id and is not
- * told to drop anything: the run may end while the order is on its way.
- *
- * @returns null if it needs a new run id
- */
-export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId | null {
-  const { runs } = turn.state.recovery;
-  const run = runs.size === 0 ? undefined : runs.get(key);
-  if (run === undefined) return null;
-  const kept = run.worker === worker ? run.runId : null;
-  if (kept === null) letRunGo(turn, key);
-  else runs.delete(key);
-  return kept;
-}
-
 /** Nobody has asked for them in time. */
 export function dropHeld(turn: Turn): void {
   const { recovery, tasks } = turn.state;
-  if (recovery.held.size + recovery.runs.size === 0) return;
+  if (recovery.held.size === 0) return;
   if (turn.nowMs < endMs(turn)) {
     wakeBy(turn, endMs(turn));
     return;
@@ -123,10 +84,6 @@ export function dropHeld(turn: Turn): void {
     if (tasks.get(key) !== undefined) continue;
     for (const worker of workers) freeKey(turn, worker, key);
   }
-  for (const [key, { worker }] of recovery.runs) {
-    if (!has(tasks.get(key)?.whoHas ?? null, worker)) freeKey(turn, worker, key);
-  }
-  recovery.runs.clear();
   recovery.held.clear();
   recovery.met.clear();
 }

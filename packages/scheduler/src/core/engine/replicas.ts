@@ -1,7 +1,9 @@
 // Who holds which value: both directions at once, with bytes per worker. Also keeps the list of
 // results that a leaving worker is the only one to hold.
-import { type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+
+import { taskKey, type WireKey } from "@acme/protocol";
 import { added, copyOf, each, firstOf, has, removed, sizeOf } from "./collections.js";
+import { endedEarly } from "./former-runs.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
 import { bytesOf } from "./processing.js";
 import type { EngineState } from "./state.js";
@@ -84,15 +86,6 @@ export function dropReplica(turn: Turn, task: Task, worker: WorkerState): void {
 const isToRunOn = ({ state }: Turn, task: Task, worker: WorkerState): boolean =>
   task.processing?.worker === worker || state.ahead.get(task) === worker;
 
-/** A run for an earlier scheduler has ended before its task was sent anywhere: the worker keeps the result. */
-export const endedEarly = (
-  { state }: Turn,
-  key: TaskKey,
-  task: Task | undefined,
-  worker: WorkerState,
-): boolean =>
-  state.recovery.isRunBy(key, worker) && task?.state !== "processing" && task?.state !== "memory";
-
 /** The worker holds copies that it fetched. Copies of what is not in memory are dropped. */
 export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[]): void {
   for (const wire of keys) {
@@ -100,7 +93,7 @@ export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[
     const task = turn.state.tasks.get(key);
     if (task !== undefined && task.state === "memory") addReplica(turn, task, worker);
     else if (task === undefined && turn.state.recovery.note(key, worker, true)) continue;
-    else if (endedEarly(turn, key, task, worker)) continue;
+    else if (endedEarly(turn, key, worker)) continue;
     else if (task === undefined && turn.state.features.isAwaited(turn, key, worker)) continue;
     else if (task === undefined || !isToRunOn(turn, task, worker)) freeKey(turn, worker, key);
   }

@@ -259,8 +259,6 @@ export class Recovery {
   /** Until then clients wait, so that workers come first; 0: nobody came who has had another scheduler. */
   settledAtMs = 0;
   held: Map<TaskKey, HeldValue> = new Map();
-  /** Who still runs what an earlier scheduler has asked for: the result may be wanted by then. */
-  runs: Map<TaskKey, InheritedRun> = new Map();
   /** Servers of workers that were here: what they bring later is of this scheduler's time. */
   met: Set<string> = new Set();
   /** How many workers the earlier scheduler had; 0: none of them has come. */
@@ -273,23 +271,18 @@ export class Recovery {
     else workers?.delete(worker);
     return workers !== undefined;
   }
-
-  /** Whether the worker runs this for an earlier scheduler, or did until a moment ago. */
-  isRunBy(key: TaskKey, worker: WorkerState): boolean {
-    return this.runs.get(key)?.worker === worker;
-  }
 }
 
-interface InheritedRun {
-  readonly worker: WorkerState;
-  /** null: the worker is of a release that must be told to drop a run before it is asked for it again. */
-  readonly runId: RunId | null;
-}
-
-interface FormerRun {
+/** What a worker ran when it registered. */
+export interface FormerRun {
   readonly worker: WorkerState;
   /** Whoever wants the task comes soon, or not at all. */
   readonly untilMs: number;
+  readonly runId: RunId;
+  /** False: the worker is of a release that must be told to drop a run before it is asked for it again. */
+  resumes: boolean;
+  /** The worker was told that nobody wants it. */
+  isDropped: boolean;
 }
 
 /** Of one cluster, or of all together. */

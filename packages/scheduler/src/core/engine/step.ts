@@ -12,6 +12,7 @@ import {
   workOffBacklog,
 } from "./clients.js";
 import { sendAhead } from "./dispatch.js";
+import { dropFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
 import { place } from "./place.js";
 import { dropHeld } from "./recovery.js";
@@ -124,6 +125,7 @@ function passTime(turn: Turn): void {
   workOffBacklog(turn);
   removeLingering(turn);
   dropHeld(turn);
+  dropFormerRuns(turn);
   probeSilent(turn);
   removeSilent(turn);
   retire(turn);

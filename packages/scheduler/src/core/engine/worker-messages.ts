@@ -7,11 +7,11 @@ import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { each, has } from "./collections.js";
 import { recall } from "./dispatch.js";
+import { endedEarly, failedEarly } from "./former-runs.js";
 import { executorDied } from "./interrupted.js";
 import { flag, rareOf, type Task, type WorkerState } from "./model.js";
 import { believedUs, learn, secede } from "./processing.js";
-import { keepResult, letRunGo } from "./recovery.js";
-import { addKeys, addReplica, dropReplica, endedEarly } from "./replicas.js";
+import { addKeys, addReplica, dropReplica } from "./replicas.js";
 import { answerSteal } from "./steal.js";
 import { edge, recommend } from "./task-states.js";
 import { runTransitions, toMemory, transition } from "./transitions.js";
@@ -63,12 +63,12 @@ function signed({ topic, msg }: Message<"log-event">, worker: WorkerState): unkn
 function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-finished">): void {
   const key = taskKey(message.key);
   const task = turn.state.tasks.get(key);
+  if (endedEarly(turn, key, worker)) return;
   if (task === undefined) {
-    if (!keepResult(turn, worker, key, message.nbytes)) freeKey(turn, worker, key);
+    freeKey(turn, worker, key);
     return;
   }
   const mine = task.processing !== null && task.processing.worker === worker;
-  if (!mine && endedEarly(turn, key, task, worker)) return;
   if (task.state === "memory" && task.runId === message.run_id) {
     addReplica(turn, task, worker);
     return;
@@ -96,8 +96,9 @@ function finishedTooLate(turn: Turn, task: Task): void {
 }
 
 function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred">): void {
-  const task = turn.state.tasks.get(taskKey(message.key));
-  if (task === undefined) letRunGo(turn, taskKey(message.key));
+  const key = taskKey(message.key);
+  const task = turn.state.tasks.get(key);
+  failedEarly(turn, key, worker);
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.processing?.worker !== worker) return;
   if (task.runId !== message.run_id) recommend(turn, task, "released");

@@ -11,7 +11,8 @@ import {
 import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { addTo, sizeOf } from "./collections.js";
-import { bringRuns, takeUpRuns, workerDied } from "./interrupted.js";
+import { bringRuns } from "./former-runs.js";
+import { takeUpRuns, workerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
 import { isRunning, loadChanged, openOf } from "./open-workers.js";
 import { rememberHeld } from "./recovery.js";
@@ -66,7 +67,8 @@ export function registerWorker(turn: Turn, event: Registered): void {
 // scheduler has left behind. All others are dropped, so that both sides agree again.
 function takeStock(turn: Turn, worker: WorkerState, registration: WorkerRegistration): void {
   addKeys(turn, worker, rememberHeld(turn, worker, registration));
-  bringRuns(turn, worker, registration.running?.keys() ?? []);
+  bringRuns(turn, worker, registration);
+  takeUpRuns(turn, worker);
 }
 
 /** Removes whom the newcomer replaces; returns why it must be refused, or null. */
