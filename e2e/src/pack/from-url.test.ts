@@ -16,6 +16,8 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const home = join(folder, "home");
   mkdirSync(home);
+  // The default of npm 12, which npm 11 can be given too.
+  writeFileSync(join(home, ".npmrc"), "allow-git=none\n");
   const [, shown = ""] =
     /```sh[^\n]*\n(.*?)```/s.exec(readFileSync(join(repositoryRoot, "README.md"), "utf8")) ?? [];
   const commands = shown.replace(
