@@ -1,6 +1,5 @@
 // Runs the tests: those that are quick, with `--long` the others, or those that arguments name (they go
-// to vitest as they are). Tests on SLURM wait for it most of the time, so they run beside the others,
-// each project on a farm of its own.
+// to vitest as they are). Tests on SLURM wait for it most of the time, so they run beside the others.
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
@@ -30,24 +29,24 @@ function run(args, { env = {}, keepsOutput = false } = {}) {
 }
 
 /**
- * Projects that run one after the other in one process, and those on SLURM beside them; before both, what
+ * Projects that run one after the other in one process, and that on SLURM beside them; before both, what
  * anything beside it would spoil.
  */
 const sets = {
-  quick: { onThisMachine: ["unit", "unit-fresh", "e2e"], onSlurm: ["slurm"] },
+  quick: { onThisMachine: ["unit", "unit-fresh", "e2e"], onSlurm: "slurm" },
   long: {
     alone: ["measuring"],
     onThisMachine: ["unit-long", "e2e-long"],
-    onSlurm: ["slurm-long", "slurm-losses"],
+    onSlurm: "slurm-long",
   },
 };
 
 /** Above those that the farm chooses by itself, and the same for the same folder. */
-function farmId(turn) {
+function farmId() {
   const [byte] = createHash("sha256")
     .update(import.meta.dirname)
     .digest();
-  return 220 + 17 * turn + (byte % 17);
+  return 220 + (byte % 34);
 }
 
 async function runSet({ alone = [], onThisMachine, onSlurm }) {
@@ -58,12 +57,10 @@ async function runSet({ alone = [], onThisMachine, onSlurm }) {
   const ended = [];
   for (const project of alone)
     ended.push(await run(["--project", project], { env: reportOf(project) }));
-  const beside = onSlurm.map((project, turn) => {
-    const env = { ACME_FARM_ID: String(farmId(turn)), ...reportOf(project) };
-    return run(["--project", project], { env, keepsOutput: true });
-  });
+  const env = { ACME_FARM_ID: String(farmId()), ...reportOf(onSlurm) };
+  const beside = run(["--project", onSlurm], { env, keepsOutput: true });
   const others = await run(onThisMachine.flatMap((project) => ["--project", project]));
-  ended.push(...(await Promise.all(beside)));
+  ended.push(await beside);
   for (const { printed } of ended) process.stdout.write(printed);
   return [others, ...ended].find(({ code }) => code !== 0)?.code ?? 0;
 }

@@ -74,12 +74,9 @@ const longUnits = [
 const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
 
 /** Only `pnpm test:systems` runs them, on each version, though they stand with their topic. */
-const onEachVersion = ["e2e/src/backend/ranks.test.ts", "e2e/src/slurm/endings.test.ts"];
-
-/** Those that lose nodes, controllers, jobs and programs: as long together as the rest on SLURM. */
-const lossesOnSlurm = [
-  "e2e/src/queues/**/*.test.ts",
-  "e2e/src/slurm/{farm,jobs-command,lost-node,orphans,scheduler-job,walltime}.test.ts",
+const onEachVersion = [
+  "e2e/src/backend/ranks.test.ts",
+  "e2e/src/slurm/{endings,lost-node,walltime}.test.ts",
 ];
 
 /** They take longest, so they begin first, lest one of them ends alone. */
@@ -172,7 +169,7 @@ export default defineConfig({
           name: "systems",
           include: ["e2e/src/systems/**/*.test.ts", ...onEachVersion],
           maxWorkers: 1,
-          sequence: { groupOrder: 6 },
+          sequence: { groupOrder: 5 },
         },
       },
       {
@@ -188,17 +185,8 @@ export default defineConfig({
         test: {
           ...endToEnd,
           name: "slurm-long",
-          include: ["e2e/src/slurm/**/*.test.ts"],
-          exclude: [usualOnSlurm, ...lossesOnSlurm, ...onEachVersion],
-          maxWorkers: 1,
-          sequence: { groupOrder: 5 },
-        },
-      },
-      {
-        test: {
-          ...endToEnd,
-          name: "slurm-losses",
-          include: lossesOnSlurm,
+          include: ["e2e/src/{slurm,queues}/**/*.test.ts"],
+          exclude: [usualOnSlurm, ...onEachVersion],
           maxWorkers: 1,
           sequence: { groupOrder: 4 },
         },
