@@ -1,5 +1,6 @@
 // A cluster of jobs without a batch system: processes of this machine, with all that holds for others.
 import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import { Client } from "@acme/client";
 import { LocalJobCluster } from "@acme/jobqueue";
 import { expect, it } from "vitest";
@@ -31,12 +32,16 @@ it("starts processes, replaces one that was killed, and leaves none", async () =
   expect(ids.filter(isThere)).toEqual([]);
 });
 
-it("lets a program end that has asked for what its batch system does not have", () => {
+it("leaves no process of a program that has asked for what its batch system does not have", async () => {
   const program = `
     const { HTCondorCluster } = await import(${JSON.stringify(import.meta.resolve("@acme/jobqueue"))});
     await HTCondorCluster.start({ cores: 1, queue: "short" }).catch(({ code }) => console.log(code));
   `;
   const words = ["--input-type=module", "--eval", program];
-  const options = { encoding: "utf8", timeout: 30_000 } as const;
+  // Its watchdog has a session of its own, but the same environment.
+  const mark = randomUUID();
+  const options = { encoding: "utf8", timeout: 30_000, env: { ...process.env, mark } } as const;
   expect(execFileSync(process.execPath, words, options)).toBe("JOB_OPTION\n");
+  const processes = () => execFileSync("ps", ["axeww"], { encoding: "utf8", maxBuffer: 2 ** 26 });
+  await expect.poll(() => processes().includes(mark), { interval: 250 }).toBe(false);
 });

@@ -19,6 +19,8 @@ class Legacy {
   tag = "";
   readonly refs = new Map<string, JobRef>();
   underWay = 0;
+  /** False: there is nothing to look for, in a queue that may not even be there. */
+  hasSubmitted = false;
   isOver = false;
   folder: string | null = null;
   detached: DetachedCluster | null = null;
@@ -32,6 +34,7 @@ class Legacy {
         return;
       case "submitting":
         this.underWay += 1;
+        this.hasSubmitted = true;
         return;
       case "submitted":
         this.underWay -= 1;
@@ -89,7 +92,7 @@ const { driver, isOver, detached, folder } = legacy;
 if (driver !== undefined && !isOver) {
   const isOrphan = detached === null || (await guardDetached(driver, detached)) === "orphaned";
   if (isOrphan) {
-    await clearQueue(driver, legacy);
+    if (legacy.hasSubmitted) await clearQueue(driver, legacy);
     if (folder !== null) rmSync(folder, { recursive: true, force: true });
   }
 }
