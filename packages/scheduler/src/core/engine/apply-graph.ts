@@ -8,6 +8,7 @@ import { added } from "./collections.js";
 import { createTask, dropTask, GroupFinder, internConstraint } from "./create-task.js";
 import { desire, report, resume } from "./desires.js";
 import { badGraph } from "./errors.js";
+import { disownResult } from "./former-runs.js";
 import { lostTasks, staticOrder } from "./graph-order.js";
 import { BadGraph, cutGraph, partOf, planNative, submittedBy } from "./graph-plan.js";
 import {
@@ -206,6 +207,7 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
     task.order = first === null ? base + place : first + place * nestedStep(total);
     plan.fill(task, i);
     if (state.recovery.held.size > 0) takeResult(turn, task, plan.isAgain === true);
+    if (state.formerRuns.size > 0 && plan.isAgain !== true) disownResult(turn, task.key);
     if (isSet(task, flag.actor)) state.actors.set(task, null);
     created.push(task);
     isNew[i] = 1;

@@ -19,7 +19,8 @@ export function bringRuns(
   for (const [wire, runId] of running) {
     const key = taskKey(wire);
     forget(turn, key);
-    const run = { worker, untilMs, runId: runId as RunId, resumes, isDropped: false };
+    const known = { worker, untilMs, runId: runId as RunId, resumes };
+    const run = { ...known, hasEnded: false, isDropped: false };
     formerRuns.set(key, run);
     if (isElsewhere(turn, turn.state.tasks.get(key))) drop(turn, key, run);
     worker.broughtRuns.push(key);
@@ -68,7 +69,8 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   const { formerRuns } = turn.state;
   const run = formerRuns.size === 0 ? undefined : formerRuns.get(key);
   if (run === undefined) return null;
-  if (run.worker !== worker || !run.resumes) drop(turn, key, run);
+  // A worker of any release answers an order with the result that it has.
+  if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
   // A worker that does not accept work yet may still take its task from the other one.
   if (run.worker === worker || run.worker.broughtRuns.length === 0) formerRuns.delete(key);
   return run.isDropped ? null : run.runId;
@@ -82,9 +84,13 @@ export function endedEarly(turn: Turn, key: TaskKey, worker: WorkerState): boole
     turn.state.formerRuns.delete(key);
     return false;
   }
-  // A worker of any release answers an order with the result that it has.
-  run.resumes = true;
+  run.hasEnded = true;
   return true;
+}
+
+/** A graph that is sent for the first time has this key: what ended early was another task. */
+export function disownResult(turn: Turn, key: TaskKey): void {
+  if (turn.state.formerRuns.get(key)?.hasEnded === true) forget(turn, key);
 }
 
 /** A run has failed before its task was sent there: the worker need not remember why. */

@@ -214,6 +214,14 @@ test("a run counts as well that ends while its worker comes back to the same sch
   expect(after(0, ends(2, "a", run_id)).ops).toEqual(["1 key-in-memory"]);
 });
 
+test("a result that ended early is not that of a new graph with its key", () => {
+  after(0, running(2), ends(2, "a", 7), client(1));
+  expect(toWorker(after(0, says(1, update(["a"]))))).toMatchObject([
+    { op: "free-keys", keys: ["a"] },
+    { op: "compute-task", run_id: expect.not.toBeOneOf([7]) },
+  ]);
+});
+
 test("a run is dropped at once if its task is under way elsewhere", () => {
   after(0, worker(3), client(1), says(1, update(["a"])));
   const told = toWorker(after(0, running(2, { status: "init" })));

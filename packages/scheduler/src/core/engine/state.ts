@@ -280,7 +280,9 @@ export interface FormerRun {
   readonly untilMs: number;
   readonly runId: RunId;
   /** False: the worker is of a release that must be told to drop a run before it is asked for it again. */
-  resumes: boolean;
+  readonly resumes: boolean;
+  /** The worker has its result. */
+  hasEnded: boolean;
   /** The worker was told that nobody wants it. */
   isDropped: boolean;
 }
