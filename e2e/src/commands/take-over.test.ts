@@ -1,7 +1,7 @@
 // A scheduler that takes the place of one that runs: workers and clients go there with all their work, and
 // the first one ends by itself.
-import { readFileSync } from "node:fs";
-import { Client, Lock } from "@acme/client";
+import { readFileSync, writeFileSync } from "node:fs";
+import { Client, Lock, secede } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { command, startMs, TestFolder } from "./processes.js";
 
@@ -44,6 +44,43 @@ it("goes on with all work, computes nothing twice, and ends the first one", asyn
   expect(await results).toEqual(numbers.map((x) => x * 2));
   expect(begun().sort((a, b) => a - b)).toEqual(numbers);
   expect(await client.submit((x: number) => x + 1, [1]).result()).toBe(2);
+}, 90_000);
+
+/** Leaves the only slot, and ends when a file is there. */
+const waitsAside = async (x: number, ledger: string, door: string) => {
+  const { appendFileSync, existsSync } = await import("node:fs");
+  secede();
+  appendFileSync(ledger, `${x}\n`);
+  while (!existsSync(door)) await new Promise((resolve) => setTimeout(resolve, 20));
+  return x;
+};
+
+it("knows which tasks have left their slot, and lets them go on", async () => {
+  using folder = new TestFolder();
+  const start = (...flags: string[]) =>
+    command("scheduler", ["--name", "aside", "--port", "0", "--no-dashboard", ...flags]);
+  let scheduler = start();
+  const client = await Client.connect({ name: "aside" }, { timeoutMs: startMs });
+  const worker = command("worker", ["--cluster", "aside", "--nthreads", "1"]);
+  onTestFinished(async () => {
+    await client.close();
+    scheduler.kill("SIGTERM");
+    await Promise.all([scheduler, worker]);
+  });
+  const [ledger, door] = [folder.file("ledger"), folder.file("door")];
+  const begun = () => readFileSync(ledger, "utf8").trim().split("\n").map(Number).sort();
+  const numbers = [0, 1, 2, 3];
+  const waiting = client.map(waitsAside, [numbers], { args: [ledger, door] });
+  await expect.poll(begun, { timeout: startMs }).toEqual(numbers);
+  const former = scheduler;
+  scheduler = start("--take-over");
+  await former;
+  // These would wait in the scheduler's queue if it took the slot for occupied.
+  const others = client.map((x: number) => x, [numbers]);
+  expect(await client.gather(others)).toEqual(numbers);
+  writeFileSync(door, "");
+  expect(await client.gather(waiting)).toEqual(numbers);
+  expect(begun()).toEqual(numbers);
 }, 90_000);
 
 it("leaves a lock with its holder when it is ended and started again by hand", async () => {

@@ -1,5 +1,5 @@
 // What is wrong with folders and results, for real: each gives a clear error, and harms nothing else.
-import { existsSync, mkdirSync, readdirSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Client, LocalCluster, ParallelMap, range, verify } from "@acme/client";
@@ -39,6 +39,28 @@ test("a log file that is refused leaves nothing, and the next try begins", async
   await expect(pmap.compute({ ...options, logfile: folder })).rejects.toThrow("name a file");
   expect(readdirSync(folder)).toEqual([]);
   expect(await pmap.compute(options)).toHaveLength(2);
+});
+
+test("a container that cannot be finished fails the run, but hides no earlier error", async () => {
+  const outputDir = join(temporaryFolder(), "out");
+  const same = (x: number) => x;
+  const container = join(outputDir, "same.h5");
+  const block = () => {
+    rmSync(container, { recursive: true, force: true });
+    mkdirSync(join(container, "in the way"), { recursive: true });
+  };
+  const compute = (onProgress?: () => void) =>
+    new ParallelMap(same, [1, 2])
+      .compute({ ...here(), outputDir, ...(onProgress && { onProgress }) })
+      .finally(() => onProgress && rmSync(container, { recursive: true }));
+  await expect(compute(block)).rejects.toThrow(container);
+  const blockAndThrow = () => {
+    block();
+    throw new Error("no terminal");
+  };
+  await expect(compute(blockAndThrow)).rejects.toThrow("no terminal");
+  expect(await compute()).toHaveLength(2);
+  expect((await verify(outputDir)).problems).toEqual([]);
 });
 
 test("a run is let go when onProgress throws at results that were there already", async () => {
