@@ -80,12 +80,13 @@ describe.each(ways)("by $way", ({ startProgram }) => {
 
   it("tells the end of one that has closed its streams before, or left them to others", async () => {
     expect(await shell("exec >&- 2>&-; sleep 0.3; exit 4")).toMatchObject({ exitCode: 4 });
+    const beforeMs = performance.now();
     const { ended, closed } = await start("sh", ["-c", "sleep 1 & exit 5"]);
     const atMs = performance.now();
     expect(await ended).toMatchObject({ exitCode: 5 });
     expect(performance.now() - atMs).toBeLessThan(700);
     await closed;
-    expect(performance.now() - atMs).toBeGreaterThan(900);
+    expect(performance.now() - beforeMs).toBeGreaterThan(900);
   });
 
   it("finds programs as the system does", async () => {
