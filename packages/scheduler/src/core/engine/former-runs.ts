@@ -1,9 +1,10 @@
-// What a worker runs when it registers: it has lost its connection, or its scheduler. Such a run goes on as
-// it is, and so does its result wait there, until its task is sent to that worker again. The worker is told
-// to drop it only when the task runs elsewhere, or when nobody has asked in time.
+// What a worker runs when it registers: it has lost its connection, or its scheduler. Such a run goes on, and
+// its result waits there, until its task is sent to that worker again. The worker is told to drop it when the
+// task runs elsewhere, when the run has failed, or when nobody has asked in time.
 import { type RunId, type TaskKey, taskKey } from "@acme/protocol";
 import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { has } from "./collections.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
 import { isRunning, validWorkers } from "./open-workers.js";
 import type { FormerRun } from "./state.js";
@@ -25,6 +26,7 @@ export function bringRuns(
     if (isElsewhere(turn, turn.state.tasks.get(key))) drop(turn, key, run);
     worker.broughtRuns.push(key);
   }
+  flushFreed(turn);
 }
 
 /** The task was sent to another worker, or is over. */
@@ -34,12 +36,15 @@ function isElsewhere({ state }: Turn, task: Task | undefined): boolean {
   return isOver || task.state === "processing" || state.ahead.has(task);
 }
 
-/** The run goes on silently. A key that comes again after that is the same run, unless it has ended. */
+/**
+ * The run goes on silently. A key that comes again after that is the same run, unless it has ended; so callers
+ * flush before it can.
+ */
 function drop(turn: Turn, key: TaskKey, run: FormerRun): void {
   if (run.isDropped) return;
   run.isDropped = true;
-  freeKey(turn, run.worker, key);
-  flushFreed(turn);
+  const isCopy = has(turn.state.tasks.get(key)?.whoHas ?? null, run.worker);
+  if (!isCopy) freeKey(turn, run.worker, key);
 }
 
 function forget(turn: Turn, key: TaskKey): void {
@@ -71,6 +76,7 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   if (run === undefined) return null;
   // A worker of any release answers an order with the result that it has.
   if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
+  if (run.isDropped) flushFreed(turn);
   // A worker that does not accept work yet may still take its task from the other one.
   if (run.worker === worker || run.worker.broughtRuns.length === 0) formerRuns.delete(key);
   return run.isDropped ? null : run.runId;
@@ -90,21 +96,28 @@ export function endedEarly(turn: Turn, key: TaskKey, worker: WorkerState): boole
 
 /** A graph that is sent for the first time has this key: what ended early was another task. */
 export function disownResult(turn: Turn, key: TaskKey): void {
-  if (turn.state.formerRuns.get(key)?.hasEnded === true) forget(turn, key);
+  if (turn.state.formerRuns.get(key)?.hasEnded !== true) return;
+  forget(turn, key);
+  flushFreed(turn);
 }
 
 /** A run has failed before its task was sent there: the worker need not remember why. */
 export function failedEarly(turn: Turn, key: TaskKey, worker: WorkerState): void {
-  if (turn.state.formerRuns.get(key)?.worker === worker) forget(turn, key);
+  if (turn.state.formerRuns.get(key)?.worker !== worker) return;
+  forget(turn, key);
+  flushFreed(turn);
 }
 
 /** Nobody has asked for them in time. */
 export function dropFormerRuns(turn: Turn): void {
-  for (const [key, { untilMs }] of turn.state.formerRuns) {
+  const { formerRuns } = turn.state;
+  if (formerRuns.size === 0) return;
+  for (const [key, { untilMs }] of formerRuns) {
     if (untilMs > turn.nowMs) {
       wakeBy(turn, untilMs);
-      return;
+      break;
     }
     forget(turn, key);
   }
+  flushFreed(turn);
 }

@@ -222,6 +222,19 @@ test("a result that ended early is not that of a new graph with its key", () => 
   ]);
 });
 
+test("runs that nobody has asked for are dropped in one message", () => {
+  const runs = new Map(Object.entries({ a: 7, b: 8 }));
+  after(0, running(2, { running: runs }));
+  expect(toWorker(after(coreLimits.formerRunsMs))).toMatchObject([{ keys: ["a", "b"] }]);
+});
+
+test("a run's result stays that has become a copy of what another worker brought", () => {
+  after(0, running(2), worker(3, { a: 8 }), ...asksAgain(["a"]));
+  after(0, tells(2, { op: "add-keys", keys: ["a"] }));
+  expect(stateOf("a")).toBe("memory");
+  expect(toWorker(after(coreLimits.formerRunsMs))).toEqual([]);
+});
+
 test("a run is dropped at once if its task is under way elsewhere", () => {
   after(0, worker(3), client(1), says(1, update(["a"])));
   const told = toWorker(after(0, running(2, { status: "init" })));

@@ -1,6 +1,5 @@
 // Who holds which value: both directions at once, with bytes per worker. Also keeps the list of
 // results that a leaving worker is the only one to hold.
-
 import { taskKey, type WireKey } from "@acme/protocol";
 import { added, copyOf, each, firstOf, has, removed, sizeOf } from "./collections.js";
 import { endedEarly } from "./former-runs.js";
