@@ -93,6 +93,6 @@ export const parallelMap: Workload = {
   bound:
     "code that runs for the first time: see the map of two calls, which opens the folder, loads what stores " +
     "results into the workers, and writes records and containers",
-  next: "less code on the whole way; to do any of it earlier gains nothing, since both cores are busy",
+  next: "run less code on the whole way, since both cores are busy",
   run,
 };

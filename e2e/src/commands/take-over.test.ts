@@ -5,6 +5,9 @@ import { Client, Lock, secede } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { command, startMs, TestFolder } from "./processes.js";
 
+const start = (name: string, ...flags: string[]) =>
+  command("scheduler", ["--name", name, "--port", "0", "--no-dashboard", ...flags]);
+
 /** Of unlike lengths, so that with many slots some end at every moment of a move. */
 const note = async (x: number, path: string) => {
   const { appendFileSync } = await import("node:fs");
@@ -15,9 +18,7 @@ const note = async (x: number, path: string) => {
 
 it("goes on with all work, computes nothing twice, and ends the first one", async () => {
   using folder = new TestFolder();
-  const start = (...flags: string[]) =>
-    command("scheduler", ["--name", "moves", "--port", "0", "--no-dashboard", ...flags]);
-  let scheduler = start();
+  let scheduler = start("moves");
   const client = await Client.connect({ name: "moves" }, { timeoutMs: startMs });
   const worker = command("worker", ["--cluster", "moves", "--nworkers", "2", "--nthreads", "8"]);
   onTestFinished(async () => {
@@ -37,7 +38,7 @@ it("goes on with all work, computes nothing twice, and ends the first one", asyn
     const enough = Math.min(before + 64, numbers.length);
     await expect.poll(() => begun().length).toBeGreaterThanOrEqual(enough);
     const former = scheduler;
-    scheduler = start("--take-over");
+    scheduler = start("moves", "--take-over");
     expect((await former).exitCode).toBe(0);
     before = begun().length;
   }
@@ -57,9 +58,7 @@ const waitsAside = async (x: number, ledger: string, door: string) => {
 
 it("knows which tasks have left their slot, and lets them go on", async () => {
   using folder = new TestFolder();
-  const start = (...flags: string[]) =>
-    command("scheduler", ["--name", "aside", "--port", "0", "--no-dashboard", ...flags]);
-  let scheduler = start();
+  let scheduler = start("aside");
   const client = await Client.connect({ name: "aside" }, { timeoutMs: startMs });
   const worker = command("worker", ["--cluster", "aside", "--nthreads", "1"]);
   onTestFinished(async () => {
@@ -73,7 +72,7 @@ it("knows which tasks have left their slot, and lets them go on", async () => {
   const waiting = client.map(waitsAside, [numbers], { args: [ledger, door] });
   await expect.poll(begun, { timeout: startMs }).toEqual(numbers);
   const former = scheduler;
-  scheduler = start("--take-over");
+  scheduler = start("aside", "--take-over");
   await former;
   // These would wait in the scheduler's queue if it took the slot for occupied.
   const others = client.map((x: number) => x, [numbers]);
@@ -84,16 +83,15 @@ it("knows which tasks have left their slot, and lets them go on", async () => {
 }, 90_000);
 
 it("leaves a lock with its holder when it is ended and started again by hand", async () => {
-  const start = () => command("scheduler", ["--name", "locked", "--port", "0", "--no-dashboard"]);
   const connect = () => Client.connect({ name: "locked" }, { timeoutMs: startMs, onLog: () => {} });
-  const first = start();
+  const first = start("locked");
   const holder = await connect();
   const held = new Lock("one at a time", holder);
   await held.acquire();
   first.kill("SIGTERM");
   expect((await first).exitCode).toBe(0);
 
-  const second = start();
+  const second = start("locked");
   const newcomer = await connect();
   onTestFinished(async () => {
     await Promise.all([holder.close(), newcomer.close()]);
