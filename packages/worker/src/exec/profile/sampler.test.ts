@@ -122,11 +122,18 @@ it("gives the author's lines of TypeScript that a loader has put on one", async 
   expect(found?.description).toMatchObject({ filename: path, line_number: line });
 });
 
+/** Empty for a thread that has ended since it was listed. */
+function nameOfThread(id: string): string {
+  try {
+    return readFileSync(`/proc/self/task/${id}/comm`, "utf8");
+  } catch {
+    return "";
+  }
+}
+
 /** Threads of V8 that take samples; there is one for each that is sampled. */
 function samplingThreads(): number {
-  const names = readdirSync("/proc/self/task").map((id) => {
-    return readFileSync(`/proc/self/task/${id}/comm`, "utf8").trim();
-  });
+  const names = readdirSync("/proc/self/task").map(nameOfThread);
   return names.filter((name) => name.startsWith("v8:ProfEvnt")).length;
 }
 
