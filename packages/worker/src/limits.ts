@@ -10,13 +10,15 @@ type Numbers<T> = { readonly [Name in keyof T]: number };
 
 /** The messages of a task that takes no longer are a good part of what it costs. */
 const shortMs = 5;
+/** The end of a task is known to the core after this at the latest. */
+const knownMs = 20;
 
 /** Of the core. */
 export const workerLimits = Object.freeze({
   /** Work handed over to one slot ahead of time, where durations are known. */
   handOverMs: 2,
   /** The same of short tasks without inputs, so that their ends can be told together. */
-  shortHandOverMs: 20,
+  shortHandOverMs: 30,
   shortMs,
   /** Behind a running order that is known to take no longer, the next one may wait in its slot. */
   nextHandOverMs: 100,
@@ -27,7 +29,7 @@ export const workerLimits = Object.freeze({
   /** Results of the orders that wait in one slot: they come even if the worker pauses. */
   handOverBytes: 4 * MiB,
   /** A running order is overdue when it takes this much longer than its tasks did so far. */
-  overdueMs: 10,
+  overdueMs: knownMs,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
   readAheadTasks: 1,
   /** Bytes asked of a peer in one message; one larger value goes alone. */
@@ -116,10 +118,10 @@ export const execLimits = Object.freeze({
   quickMs: 0.2,
   /** … for no longer than this; … */
   ringLaterMs: 1,
-  /** … before a short one, while as many tasks wait as results. */
+  /** … before a short one, until the executor yields or comes to its last task. */
   shortMs,
   /** The control thread looks by itself after this, should one of them take long. */
-  lookMs: 10,
+  lookMs: knownMs,
   /** With this many tasks at a time V8 compiles later than usual, … */
   manyRuns: 8,
   /** … until they have taken this much longer than quick ones. */

@@ -97,6 +97,7 @@ function give(core: Core, task: Task, slot: SlotState): void {
     startedMs: core.nowMs,
     aborted: false,
     retracting: false,
+    claimed: false,
     steals: null,
     seceded: false,
   };
@@ -232,7 +233,7 @@ function takeBack(core: Core): void {
 
 /** Asks an executor to give an order back unless it started. */
 export function retract(core: Core, order: Order): void {
-  if (order.retracting || order.aborted) return;
+  if (order.retracting || order.claimed || order.aborted) return;
   order.retracting = true;
   core.out.exec.push({ type: "retract", orderId: order.orderId });
 }
@@ -260,7 +261,7 @@ function takeForIdle(core: Core): void {
 export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
   const order = task?.order ?? null;
-  if (task?.state === "executing" && order !== null && !isHead(core, order)) {
+  if (task?.state === "executing" && order !== null && !order.claimed && !isHead(core, order)) {
     order.steals ??= [];
     order.steals.push(stimulusId);
     retract(core, order);
@@ -275,6 +276,7 @@ export function orderClaimed(core: Core, orderId: number): void {
   const order = core.state.orders.get(orderId);
   if (order === undefined) return;
   order.retracting = false;
+  order.claimed = true;
   answerSteals(core, order, order.task.state);
 }
 

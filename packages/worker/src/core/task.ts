@@ -57,6 +57,8 @@ export interface Order {
   aborted: boolean;
   /** A `retract` is out. */
   retracting: boolean;
+  /** A `retract` came too late: it has started, though the end of those before it may be untold. */
+  claimed: boolean;
   /** Steal requests to answer once it is known whether the order started. */
   steals: string[] | null;
   /** No longer in its slot. */

@@ -203,6 +203,8 @@ export abstract class Executor {
     const cells = this.#cells;
     if (cells === null) return;
     cells.answer();
+    // While the executor rings in time, a look between its rings would be one more message.
+    this.#lookTimer?.refresh();
     let ended = false;
     for (const run of this.runs.values()) {
       if (cells.state(run.cell) !== cellState.endedHere) break;

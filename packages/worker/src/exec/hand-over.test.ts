@@ -69,12 +69,11 @@ it("tells the ends of short tasks together, but before it has run out of them", 
   room = await Room.open({ nthreads: 1, limits });
   const template = await room.teach(busy);
   await room.ok(await room.run(template, [1]));
-  const rows = Array.from({ length: 12 }, () => [50]);
+  const rows = [...Array.from({ length: 11 }, () => [20]), [60_000]];
   const orders = await room.runRows(template, rows, [{}]);
   await room.ok(orders[0] as number);
   const ended = orders.filter((orderId) => room.outcomes.has(orderId)).length;
-  expect(ended).toBeGreaterThanOrEqual(6);
-  expect(ended).toBeLessThan(12);
+  expect(ended).toBe(11);
 });
 
 it("reports what ended in a cell behind an error that was posted", async () => {

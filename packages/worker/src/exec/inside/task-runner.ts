@@ -84,8 +84,6 @@ export class TaskRunner {
   #closed = false;
   #clockMs = 0;
   #rungMs = 0;
-  /** Runs that were begun since the last ring. */
-  #unrung = 0;
 
   constructor(port: RunnerPort) {
     this.#port = port;
@@ -184,14 +182,12 @@ export class TaskRunner {
     const mayWait =
       expectedMs < quickMs
         ? nowMs - this.#rungMs < ringLaterMs
-        : expectedMs < shortMs && this.#unrung <= this.#queue.length;
+        : expectedMs < shortMs && this.#queue.length > 0;
     if (!mayWait) this.#ring(nowMs);
-    this.#unrung += 1;
   }
 
   #ring(nowMs: number): void {
     this.#rungMs = nowMs;
-    this.#unrung = 0;
     this.#port.ring();
   }
 
