@@ -42,7 +42,7 @@ export async function runCommand(spec: CommandSpec, ...inputs: unknown[]): Promi
   const output = new ProgramOutput(call);
   const guard = GroupGuard.take();
   try {
-    const env = { ...words.env, ACME_GUARD: guard.begin() };
+    const env = Object.assign(words.env, { ACME_GUARD: guard.begin() });
     const { folder, stdin } = call;
     const start = { ...words, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {
@@ -65,11 +65,18 @@ export async function runCommand(spec: CommandSpec, ...inputs: unknown[]): Promi
 async function wordsOf(call: ProgramCall): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
   const { ranks } = spec;
-  if (ranks === undefined) return { program, args, env: { ...process.env, ...env } };
+  if (ranks === undefined) return { program, args, env: Object.assign(ownEnvironment(), env) };
   const { launchArgs, launchEnvironment, launcherHere } = await import("@acme/mpi/launch");
   const launcher = launcherHere();
   const words = await launchArgs({ launcher, ranks, program: [program, ...args] });
   return { program: launcher, args: words, env: { ...launchEnvironment(launcher), ...env } };
+}
+
+/** Spreading `process.env` would ask node twice for each variable. */
+function ownEnvironment(): Record<string, string | undefined> {
+  const copy: Record<string, string | undefined> = Object.create(null);
+  for (const name of Object.getOwnPropertyNames(process.env)) copy[name] = process.env[name];
+  return copy;
 }
 
 function fillCall(spec: CommandSpec, inputs: readonly unknown[]): ProgramCall {
@@ -201,11 +208,16 @@ async function endGroup(pid: number, graceMs: number): Promise<void> {
 
 /** Whether anybody is in the group `pid`. */
 export function isGroupThere(pid: number): boolean {
+  // That nobody is, as after nearly every program, is an error whose stack costs more than the question.
+  const { stackTraceLimit } = Error;
+  Reflect.set(Error, "stackTraceLimit", 0);
   try {
     process.kill(-pid, 0);
     return true;
   } catch {
     return false;
+  } finally {
+    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
   }
 }
 

@@ -254,9 +254,8 @@ const defaultPath = "/bin:/usr/bin";
  */
 function spawnFound(prepared: Prepared, start: ProgramStart, streams: readonly number[]): number {
   const { program, args, folder, env } = start;
-  const variables = Object.entries(env)
-    .filter(([, value]) => value !== undefined)
-    .map(([name, value]) => `${name}=${value}`);
+  const variables: string[] = [];
+  for (const name in env) if (env[name] !== undefined) variables.push(`${name}=${env[name]}`);
   const spawn = (file: string, argv: readonly string[]) =>
     spawnFile(prepared, { file, argv, variables, folder, streams });
   const folders = (env.PATH ?? defaultPath).split(":");
