@@ -57,6 +57,8 @@ def to_one_worker_by_its_name(c):
 
 @case("Client.scatter")
 def to_everybody(c):
+    # It would drop the copies, which no task needs, before they are counted.
+    c.amm.stop()
     return holders(c, c.scatter([101, 102], broadcast=True))
 
 
@@ -129,6 +131,7 @@ def of_all_and_of_one(c):
 
 @case("Client.replicate")
 def everywhere(c):
+    c.amm.stop()
     futures = c.scatter([11, 12], hash=False)
     c.replicate(futures)
     return holders(c, futures)
@@ -144,6 +147,7 @@ def computed_values_on_some(c):
 
 @case("Client.replicate")
 def onto_a_worker(c):
+    c.amm.stop()
     future = c.scatter(1, workers=["left"], hash=False)
     c.replicate(future, workers=[address_of(c, "right")])
     return set(*c.who_has(future).values())
@@ -151,6 +155,7 @@ def onto_a_worker(c):
 
 @case("Client.replicate")
 def fewer_than_before(c):
+    c.amm.stop()
     future = c.scatter(1, broadcast=True, hash=False)
     before = holders(c, [future])
     c.replicate(future, n=1)

@@ -135,6 +135,8 @@ describe("values", () => {
   });
 
   test("scattered values: lists, objects, one copy on every worker", async () => {
+    // The memory manager would drop a copy that no task needs before it is counted.
+    await client.session.call({ op: "amm_handler", method: "stop" });
     const [list] = await client.scatter([[1, 2, 3]], { broadcast: true });
     const { a } = await client.scatter({ a: 5 });
     const f = (x: number[], y: number) => x.length + y;

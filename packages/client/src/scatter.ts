@@ -27,7 +27,10 @@ import type { WorkerPeers } from "./shell/worker-peers.js";
 export interface ScatterOptions extends CallOptions {
   /** Addresses or names of the workers to use; default: all, in turn. */
   readonly workers?: readonly string[] | undefined;
-  /** true: a copy on every worker; a number: on that many. Default false. */
+  /**
+   * true: a copy on every worker; a number: on that many. Default false. As in Dask, copies that no
+   * waiting task needs are dropped within two seconds, and fetched again when one does.
+   */
   readonly broadcast?: boolean | number | undefined;
   /** true: the same value has the same key, so that it is kept once. Default false. */
   readonly hash?: boolean | undefined;
