@@ -17,7 +17,7 @@ interface Case {
 
 const kernel = {
   bound: "the kernel, which takes more than half of the time to start and to end programs",
-  next: "copy less of the environment for each program",
+  next: "tell the guard of a program in fewer writes",
 };
 
 const cases: readonly Case[] = [
@@ -43,7 +43,7 @@ const cases: readonly Case[] = [
     keeps: false,
     isMap: false,
     bound: "the messages of each task between four threads, on the cores that programs need too",
-    next: "hand a program that has ended and the next one over in fewer turns",
+    next: kernel.next,
   },
 ];
 
