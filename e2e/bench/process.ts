@@ -14,6 +14,12 @@ export interface Command {
 
 const keptLines = 40;
 
+/** No signal to this process reaches their groups, and the next run would be measured beside them. */
+const running = new Set<BenchProcess>();
+process.on("exit", () => {
+  for (const each of running) void each.kill();
+});
+
 /** A running process whose standard output is read as lines. */
 export class BenchProcess {
   readonly #child: ChildProcess;
@@ -32,6 +38,7 @@ export class BenchProcess {
       cwd,
     });
     this.#child = child;
+    running.add(this);
     createInterface({ input: child.stdout! }).on("line", (line) => {
       this.#lines.push(line);
       this.#arrived?.();
@@ -44,6 +51,7 @@ export class BenchProcess {
     child.on("error", (error) => this.#said.push(error.message));
     const closed = () => {
       this.#closed = true;
+      running.delete(this);
       this.#arrived?.();
     };
     this.ended = once(child, "close").then(closed, closed);
