@@ -110,7 +110,11 @@ test("a second Ctrl-C leaves at once, even from calls that never wait", async ()
 
 test("a program that listens for Ctrl-C itself is left alone", async () => {
   const { running, mark } = await begun("own-handler");
+  const heard = new Promise<void>((resolve) => {
+    running.stdout.on("data", (text) => String(text).includes("mine") && resolve());
+  });
   running.kill("SIGINT");
+  await heard;
   await delay(500);
   expect(processesWith(mark).length).toBeGreaterThan(1);
   running.kill("SIGKILL");

@@ -14,6 +14,13 @@ from distributed.diagnostics.progressbar import MultiProgressBar
 def inc(x):
     return x + 1
 
+def until_told(folder):
+    open(os.path.join(folder, "begun"), "w").close()
+    # Long enough to be in the profile.
+    time.sleep(2)
+    while not os.path.exists(os.path.join(folder, "told")):
+        time.sleep(0.05)
+
 class Bars(MultiProgressBar):
     def _draw_bar(self, **counts):
         self.last = counts
@@ -31,10 +38,12 @@ if __name__ == "__main__":
     print(sorted(key for keys in client.has_what().values() for key in map(str, keys)))
     print(client.nbytes(), client.nbytes(summary=False)["x-1"])
     print([len(keys) for keys in client.processing().values()])
-    slow = client.submit(time.sleep, 2, key="slow")
-    time.sleep(0.5)
+    slow = client.submit(until_told, os.getcwd(), key="slow")
+    while not os.path.exists("begun"):
+        time.sleep(0.05)
     (stack,) = client.call_stack([slow]).values()
     print(list(stack), sum(map(len, client.processing().values())))
+    open("told", "w").close()
     wait(slow)
     print(client.profile()["identifier"], client.profile()["count"] > 0)
     print(client.get_scheduler_logs(1)[0][0], len(client.get_worker_logs()), len(client.get_worker_logs(nanny=True)))

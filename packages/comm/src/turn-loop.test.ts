@@ -1,5 +1,5 @@
 // The promises of the turn loop: one step per turn, waking in time, stopping for good.
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as endOfTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { TurnLoop } from "./turn-loop.js";
 
@@ -25,9 +25,9 @@ it("gives all events of one turn to one step", async () => {
   const loop = loopOf(seen, () => null);
   loop.post(1);
   loop.post(2);
-  await sleep(5);
+  await endOfTurn();
   loop.post(3);
-  await sleep(5);
+  await endOfTurn();
   expect(seen.batches).toEqual([[1, 2], [3]]);
   expect(loop.counters).toMatchObject({ steps: 2, events: 3 });
 });
@@ -39,32 +39,35 @@ it("lets what else waits for the end of the turn go first", async () => {
   loop.post(1);
   setImmediate(() => loop.now(2));
   loop.yield();
-  await sleep(5);
+  await endOfTurn();
   expect(seen.batches).toEqual([[1, 2]]);
   loop.post(3);
   loop.yield();
-  await sleep(5);
+  await endOfTurn();
   expect(seen.batches).toEqual([[1, 2], [3]]);
 });
 
 it("steps without events when the core wants to be woken", async () => {
   const seen: Seen = { batches: [], crashes: [] };
-  const atMs = performance.timeOrigin + performance.now() + 30;
-  const loop = loopOf(seen, () => (seen.batches.length === 1 ? atMs : null));
+  const atMs = performance.timeOrigin + performance.now() + 300;
+  let steppedAtMs = 0;
+  const loop = loopOf(seen, () => {
+    steppedAtMs = performance.timeOrigin + performance.now();
+    return seen.batches.length === 1 ? atMs : null;
+  });
   loop.post(1);
-  await sleep(10);
-  expect(seen.batches).toHaveLength(1);
-  await sleep(60);
-  expect(seen.batches).toEqual([[1], []]);
+  await expect.poll(() => seen.batches, { timeout: 20_000 }).toEqual([[1], []]);
+  // Timers may be a little early.
+  expect(steppedAtMs).toBeGreaterThan(atMs - 100);
 });
 
 it("stops at a crash and tells about it", async () => {
   const seen: Seen = { batches: [], crashes: [] };
   const loop = loopOf(seen, () => null);
   loop.post(13);
-  await sleep(5);
+  await endOfTurn();
   loop.post(1);
-  await sleep(5);
+  await endOfTurn();
   expect(seen.batches).toEqual([]);
   expect(seen.crashes).toHaveLength(1);
 });

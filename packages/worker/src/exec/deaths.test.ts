@@ -64,7 +64,7 @@ it("ends a thread stuck in a loop within 2 s and gives back what waited behind i
 });
 
 it("aborts a task that listens to its signal before the grace is over", async () => {
-  room = await Room.open({ nthreads: 1 });
+  room = await Room.open({ nthreads: 1, limits: { cancelGraceMs: 20_000 } });
   const listening = await room.teach(async () => {
     const { signal } = Reflect.get(globalThis, Symbol.for("acme.task"));
     await new Promise((_, reject) => {
@@ -90,7 +90,7 @@ it("aborts a task that listens to its signal before the grace is over", async ()
     const startMs = Date.now();
     room.executors.apply([{ type: "cancel", orderId }]);
     expect((await room.outcome(orderId)).type).toBe("aborted");
-    expect(Date.now() - startMs).toBeLessThan(400);
+    expect(Date.now() - startMs).toBeLessThan(10_000);
   }
   expect(room.count("executor-lost")).toBe(0);
   await expectAlive(1);

@@ -1,5 +1,5 @@
 // Orders on their way: taken back or claimed exactly once, seceding, closing, rescheduling.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, it, onTestFinished } from "vitest";
@@ -171,11 +171,19 @@ it("forgets a function and learns it again", async () => {
 
 it("closes with a grace for what runs, and gives back the rest", async () => {
   room = await Room.open({ nthreads: 2 });
-  const template = await room.teach(sleep);
-  const rows = [[200], [20_000], [0], [0]];
+  const folder = mkdtempSync(join(tmpdir(), "closing-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const template = await room.teach(async (path: string) => {
+    console.log("begun");
+    while (!existsSync(path)) await sleep(5);
+  });
+  const [soon, never] = [join(folder, "soon"), join(folder, "never")];
+  const rows = [[soon], [never], [soon], [soon]];
   const orders = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
-  await sleep(100);
-  await room.executors.close({ graceMs: 600 });
+  while (room.output !== "begun\nbegun\n") await sleep(5);
+  const closing = room.executors.close({ graceMs: 2_000 });
+  writeFileSync(soon, "");
+  await closing;
   const types = orders.map((orderId) => room.outcomes.get(orderId)?.type);
   expect(types).toEqual(["ok", "aborted", "returned", "returned"]);
 });
