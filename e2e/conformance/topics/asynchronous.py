@@ -55,7 +55,7 @@ async def coroutine_functions_as_tasks(c):
 
 @case("Client.scatter", "Client.who_has", "Client.has_what", "Client.nthreads")
 async def data_awaited(c):
-    # It would drop the copies, which no task needs, before they are counted.
+    # The memory manager would drop the copies, which no task needs, before they are counted.
     await c.amm.stop()
     futures = await c.scatter([1, 2, 3], broadcast=True)
     who = await c.who_has(futures)

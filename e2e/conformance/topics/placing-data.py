@@ -57,7 +57,7 @@ def to_one_worker_by_its_name(c):
 
 @case("Client.scatter")
 def to_everybody(c):
-    # It would drop the copies, which no task needs, before they are counted.
+    # The memory manager would drop the copies, which no task needs, before they are counted.
     c.amm.stop()
     return holders(c, c.scatter([101, 102], broadcast=True))
 

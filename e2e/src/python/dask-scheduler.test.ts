@@ -38,7 +38,7 @@ if __name__ == "__main__":
     print(client.submit(js("sum"), many, resources=JS).result())
     one = client.submit(js("ramp"), 10, resources=JS)
     wait(one)
-    # It would drop the copies, which no task needs, before they are counted.
+    # The memory manager would drop the copies, which no task needs, before they are counted.
     client.amm.stop()
     client.replicate([one], n=3)
     print(len(client.who_has([one])[one.key]))

@@ -28,7 +28,7 @@ if __name__ == "__main__":
     print(x.T.dot(x).sum().compute() == (x.T.dot(x)).sum().compute())
     data = client.submit(js("ramp"), 1000)
     wait(data)
-    # It would drop the copies, which no task needs, before they are counted.
+    # The memory manager would drop the copies, which no task needs, before they are counted.
     client.amm.stop()
     client.replicate([data], n=3)
     print(len(client.who_has([data])[data.key]), data.result().sum())

@@ -208,16 +208,11 @@ async function endGroup(pid: number, graceMs: number): Promise<void> {
 
 /** Whether anybody is in the group `pid`. */
 export function isGroupThere(pid: number): boolean {
-  // That nobody is, as after nearly every program, is an error whose stack costs more than the question.
-  const { stackTraceLimit } = Error;
-  Reflect.set(Error, "stackTraceLimit", 0);
   try {
     process.kill(-pid, 0);
     return true;
   } catch {
     return false;
-  } finally {
-    Reflect.set(Error, "stackTraceLimit", stackTraceLimit);
   }
 }
 
