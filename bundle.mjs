@@ -141,19 +141,13 @@ async function bundlePackage(name) {
   const groups = [[...library, ...named(shipped[name] ?? [])], ...alone.map((entry) => [entry])];
   const files = new Map();
   for (const group of groups) {
-    const inside = ours.some(([program]) => program === group[0][0]) ? (carried[name] ?? []) : [];
+    const isProgram = ours.some(([program]) => program === group[0][0]);
+    const inside = isProgram ? (carried[name] ?? []) : [];
     const external = Object.keys(manifest.dependencies ?? {}).filter(
       (each) => !inside.includes(each),
     );
-    for (const [file, contents] of await bundle({
-      root,
-      target,
-      entries: group,
-      inside,
-      external,
-    })) {
-      files.set(file, contents);
-    }
+    const made = await bundle({ root, target, entries: group, inside, external, isProgram });
+    for (const [file, contents] of made) files.set(file, contents);
   }
   for (const [entry, source] of named(whole[name] ?? [])) {
     const inside = carried[name] ?? [];
@@ -214,7 +208,15 @@ const named = (sources) => sources.map((source) => [basename(source, ".ts"), sou
 const thirdParties = ({ dependencies }) =>
   Object.keys(dependencies ?? {}).filter((each) => !each.startsWith("@acme/"));
 
-async function bundle({ root, target, entries, inside, external, isWhole = false }) {
+async function bundle({
+  root,
+  target,
+  entries,
+  inside,
+  external,
+  isWhole = false,
+  isProgram = isWhole,
+}) {
   const { outputFiles, metafile } = await build({
     metafile: true,
     absWorkingDir: root,
@@ -228,6 +230,7 @@ async function bundle({ root, target, entries, inside, external, isWhole = false
       : { external: external.flatMap((each) => [each, `${each}/*`]), plugins: [required(inside)] }),
     ...(isWhole ? asCommonJs : { splitting: true, chunkNames: "part-[hash]", format: "esm" }),
     ...(inside.length === 0 || isWhole ? {} : { banner: { js: requireBanner } }),
+    ...(isProgram ? compact : {}),
     platform: "node",
     target: "node20.19",
     sourcemap: "linked",
@@ -235,7 +238,10 @@ async function bundle({ root, target, entries, inside, external, isWhole = false
     write: false,
     logLevel: "warning",
   });
-  const files = outputFiles.map(({ path, text }) => [basename(path), withClassNames(text)]);
+  const files = outputFiles.map(({ path, text }) => [
+    basename(path),
+    inAscii(withClassNames(text)),
+  ]);
   const notices = noticesOf(root, Object.keys(metafile.inputs));
   if (notices !== "") files.push([`${entries[0][0]}.third-party.txt`, notices]);
   return files;
@@ -255,11 +261,14 @@ function noticesOf(root, inputs) {
   return texts.join(`\n${"-".repeat(80)}\n\n`);
 }
 
+/**
+ * Every character is read at each start and stays in memory, comments too. Names stay, for stack traces.
+ * Not for libraries: node shows users the line that threw.
+ */
+const compact = { minifyWhitespace: true, lineLimit: 100 };
+
 const asCommonJs = {
   format: "cjs",
-  // Every character is read at each start, comments too. Names stay, for stack traces.
-  minifyWhitespace: true,
-  lineLimit: 100,
   outExtension: { ".js": ".cjs" },
   conditions: ["@acme/source"],
   define: { "import.meta.url": "moduleUrl" },
@@ -294,6 +303,10 @@ function withClassNames(text) {
     text,
   );
 }
+
+/** One "…" in a comment, which esbuild leaves as it is, and V8 keeps two bytes for each character of the file. */
+const inAscii = (text) =>
+  text.replace(/[^\0-\x7f]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
 
 /** Never half a file under its name: programs may be starting. */
 function replace(file, contents) {
