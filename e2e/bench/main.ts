@@ -62,6 +62,4 @@ async function main(): Promise<void> {
 delete process.env.NODE_EXTRA_CA_CERTS;
 // Python keeps what it compiled, as it does for users, instead of compiling it at each start.
 delete process.env.PYTHONDONTWRITEBYTECODE;
-process.once("SIGINT", () => process.exit(130));
-process.once("SIGTERM", () => process.exit(143));
 await main();

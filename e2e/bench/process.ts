@@ -2,6 +2,7 @@
 // it said when it fails. Knows no command.
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
+import { constants } from "node:os";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
 
@@ -19,6 +20,9 @@ const running = new Set<BenchProcess>();
 process.on("exit", () => {
   for (const each of running) void each.kill();
 });
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+  process.once(signal, () => process.exit(128 + constants.signals[signal]));
+}
 
 /** A running process whose standard output is read as lines. */
 export class BenchProcess {
