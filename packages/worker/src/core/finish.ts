@@ -222,7 +222,7 @@ export function orderSeceded(core: Core, orderId: number): void {
   const slot = core.state.slots[order.slot];
   takeFromSlot(core, order);
   order.seceded = true;
-  order.retracting = false;
+  order.retraction = "claimed";
   if (slot !== undefined) slot.ready = false;
   if (task.state === "executing") {
     move(core, task, "long-running");

@@ -96,8 +96,7 @@ function give(core: Core, task: Task, slot: SlotState): void {
     expectedMs: expectedMsOf(computation),
     startedMs: core.nowMs,
     aborted: false,
-    retracting: false,
-    claimed: false,
+    retraction: null,
     steals: null,
     seceded: false,
   };
@@ -233,8 +232,8 @@ function takeBack(core: Core): void {
 
 /** Asks an executor to give an order back unless it started. */
 export function retract(core: Core, order: Order): void {
-  if (order.retracting || order.claimed || order.aborted) return;
-  order.retracting = true;
+  if (order.retraction !== null || order.aborted) return;
+  order.retraction = "asked";
   core.out.exec.push({ type: "retract", orderId: order.orderId });
 }
 
@@ -261,7 +260,8 @@ function takeForIdle(core: Core): void {
 export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
   const order = task?.order ?? null;
-  if (task?.state === "executing" && order !== null && !order.claimed && !isHead(core, order)) {
+  const mayWait = order !== null && order.retraction !== "claimed" && !isHead(core, order);
+  if (task?.state === "executing" && mayWait) {
     order.steals ??= [];
     order.steals.push(stimulusId);
     retract(core, order);
@@ -275,8 +275,7 @@ export function stealRequested(core: Core, wire: WireKey, stimulusId: string): v
 export function orderClaimed(core: Core, orderId: number): void {
   const order = core.state.orders.get(orderId);
   if (order === undefined) return;
-  order.retracting = false;
-  order.claimed = true;
+  order.retraction = "claimed";
   answerSteals(core, order, order.task.state);
 }
 

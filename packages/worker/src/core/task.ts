@@ -55,10 +55,11 @@ export interface Order {
   startedMs: number;
   /** A `cancel` is out: however it ends, its result is not used. */
   aborted: boolean;
-  /** A `retract` is out. */
-  retracting: boolean;
-  /** A `retract` came too late: it has started, though the end of those before it may be untold. */
-  claimed: boolean;
+  /**
+   * `asked`: a `retract` is out. `claimed`: it came too late, so the order has started, though the end
+   * of those before it may be untold.
+   */
+  retraction: "asked" | "claimed" | null;
   /** Steal requests to answer once it is known whether the order started. */
   steals: string[] | null;
   /** No longer in its slot. */
