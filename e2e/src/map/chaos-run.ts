@@ -49,6 +49,8 @@ export async function chaosRun(site: ChaosSite, turn: number, chaos: Chaos): Pro
     sessions += 1;
   }
   const wrong = last.exitCode === 0 ? [] : [`the last session failed: ${last.all}`];
+  // When files come to be written by other calls, a point proves nothing any more.
+  if ("point" in chaos && !struck) wrong.push("no process came by this point");
   if ("kill" in chaos && chaos.kill === "scheduler" && sessions > 1) {
     wrong.push("the map did not outlive its scheduler, which was there again");
   }
