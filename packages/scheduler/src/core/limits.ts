@@ -135,8 +135,11 @@ export const coreLimits = Object.freeze({
   helperAttempts: 3,
   /** Before that process is tried again after it could not be started. */
   helperRetryMs: 20_000,
-  /** Workers that may fail at a small graph while there is no such process; a large one is given to one. */
-  questionWorkers: 2,
+  /**
+   * Workers that may fail at a small graph while there is no such process: as many as a task may cost, since
+   * those that are killed from outside count too. A large one is given to one.
+   */
+  questionWorkers: 4,
   /** Bytes up to which a graph is small: whoever died meanwhile has hardly died of it. */
   smallGraphBytes: MiB,
   /** Memory that unfolding takes for each byte of a pickle: copies of it, and its values, which may be short. */

@@ -102,6 +102,17 @@ it("puts no second worker at risk where the process beside the scheduler can do 
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
 });
 
+it("lets a small graph outlive as many workers as a task does, and no more", () => {
+  const world = new World({ helper: null, isHelperFirst: false });
+  for (const link of [2, 3, 4, 5, 6]) world.worker(link, "2026.8.0");
+  world.submit();
+  const die = () => world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  for (const next of [3, 4, 5]) expect(asked(die())).toEqual([`tcp://10.0.0.${next}:1`]);
+  const out = die();
+  expect(asked(out)).toEqual([]);
+  expect(out.links.get(1)).toMatchObject([{ op: "task-erred", key: "x" }]);
+});
+
 it("gives up a large graph that a worker died over", () => {
   const world = new World({ helper: null, isHelperFirst: false });
   world.worker(2, "2026.8.0");
