@@ -53,13 +53,12 @@ export async function measure(
 ): Promise<void> {
   const { tls, workers, nodeFlags } = setting;
   const scheduler = await SchedulerProcess.start(tls, nodeFlags);
-  const stopWorkers = await startFakeWorkers({
-    ...setting,
-    count: workers,
-    address: scheduler.address,
-  });
-  const driver = await Driver.connect(scheduler.address, tls && securityOf(tls));
+  let stopWorkers: (() => Promise<void>) | undefined;
+  let driver: Driver | undefined;
   try {
+    const { address } = scheduler;
+    stopWorkers = await startFakeWorkers({ ...setting, count: workers, address });
+    driver = await Driver.connect(address, tls && securityOf(tls));
     await sleep(500);
     for (let round = 0; round < setting.rounds; round++) {
       const workload = make(`${1000 + round}`);
@@ -72,8 +71,8 @@ export async function measure(
       });
     }
   } finally {
-    driver.close();
-    await stopWorkers();
+    driver?.close();
+    await stopWorkers?.();
     await scheduler.stop();
   }
 }

@@ -120,17 +120,37 @@ export interface FakeWorkersOptions {
   readonly tls: TlsFiles | undefined;
 }
 
-/** Starts fake workers in one process; gives how to stop them, once all are registered. */
+/** Each needs two descriptors, and a process of them is to need no more than their scheduler. */
+const fakesPerProcess = 4_000;
+
+/** Starts fake workers; gives how to stop them, once all are registered. They end with this process too. */
 export async function startFakeWorkers(options: FakeWorkersOptions): Promise<() => Promise<void>> {
   const { address, count, nthreads, inlineBytes, tls } = options;
-  if (count === 0) return async () => {};
-  const args = ["--address", address, "--count", `${count}`, "--nthreads", `${nthreads}`];
+  const args = ["--address", address, "--nthreads", `${nthreads}`];
   args.push("--inline-bytes", `${inlineBytes}`, ...tlsFlags(tls));
-  const child = spawn(process.execPath, [fromHere("fake-workers.js"), ...args], {
-    stdio: ["pipe", "pipe", "inherit"],
-  });
-  await untilSaid(child, child.stdout!, /ready/);
-  return () => stop(child, () => child.stdin!.end());
+  const children: ChildProcess[] = [];
+  const stopAll = async () => {
+    await Promise.all(children.map((child) => stop(child, () => child.stdin!.end())));
+  };
+  try {
+    for (let first = 0; first < count; first += fakesPerProcess) {
+      const part = [
+        "--first",
+        `${first}`,
+        "--count",
+        `${Math.min(fakesPerProcess, count - first)}`,
+      ];
+      const child = spawn(process.execPath, [fromHere("fake-workers.js"), ...args, ...part], {
+        stdio: ["pipe", "pipe", "inherit"],
+      });
+      children.push(child);
+      await untilSaid(child, child.stdout!, /ready/);
+    }
+  } catch (error) {
+    await stopAll();
+    throw error;
+  }
+  return stopAll;
 }
 
 function stop(child: ChildProcess, ask: () => void): Promise<void> {
