@@ -7,8 +7,11 @@ import { parseArgs } from "node:util";
 import { plantedBugs } from "./planted.js";
 import type { SeedsReport } from "./seeds.js";
 
+/** The rarest bug shows in about one seed of 180; a search ends with the first that shows it. */
+const seedsMax = "2000";
+
 const { values } = parseArgs({
-  options: { seeds: { type: "string", default: "400" }, only: { type: "string" } },
+  options: { seeds: { type: "string", default: seedsMax }, only: { type: "string" } },
 });
 const main = fileURLToPath(new URL("./main.js", import.meta.url));
 const wanted = values.only?.split(",").map(Number) ?? [...plantedBugs.keys()];
