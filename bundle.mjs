@@ -304,9 +304,14 @@ function withClassNames(text) {
   );
 }
 
-/** One "…" in a comment, which esbuild leaves as it is, and V8 keeps two bytes for each character of the file. */
-const inAscii = (text) =>
-  text.replace(/[^\0-\x7f]/g, (one) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`);
+/**
+ * One "…" in a comment, and V8 keeps two bytes for each character of the file. esbuild escapes such signs
+ * elsewhere, but for tagged templates, whose text an escape would change.
+ */
+function inAscii(text) {
+  const escaped = (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return text.replace(/^ *(?:\/[/*]|\*).*/gm, (comment) => comment.replace(/[^ -~]/g, escaped));
+}
 
 /** Never half a file under its name: programs may be starting. */
 function replace(file, contents) {

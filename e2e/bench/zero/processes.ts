@@ -123,7 +123,7 @@ export interface FakeWorkersOptions {
 /** Each needs two descriptors, and a process of them is to need no more than their scheduler. */
 const fakesPerProcess = 4_000;
 
-/** Starts fake workers; gives how to stop them, once all are registered. They end with this process too. */
+/** Starts fake workers; gives how to stop them, once all are registered. */
 export async function startFakeWorkers(options: FakeWorkersOptions): Promise<() => Promise<void>> {
   const { address, count, nthreads, inlineBytes, tls } = options;
   const args = ["--address", address, "--nthreads", `${nthreads}`];
@@ -134,12 +134,8 @@ export async function startFakeWorkers(options: FakeWorkersOptions): Promise<() 
   };
   try {
     for (let first = 0; first < count; first += fakesPerProcess) {
-      const part = [
-        "--first",
-        `${first}`,
-        "--count",
-        `${Math.min(fakesPerProcess, count - first)}`,
-      ];
+      const size = Math.min(fakesPerProcess, count - first);
+      const part = ["--first", `${first}`, "--count", `${size}`];
       const child = spawn(process.execPath, [fromHere("fake-workers.js"), ...args, ...part], {
         stdio: ["pipe", "pipe", "inherit"],
       });
