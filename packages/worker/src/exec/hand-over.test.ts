@@ -2,7 +2,7 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, expect, it, onTestFinished } from "vitest";
+import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { Room } from "./fixtures/room.js";
 
 let room: Room;
@@ -74,6 +74,40 @@ it("tells the ends of short tasks together, but before it has run out of them", 
   await room.ok(orders[0] as number);
   const ended = orders.filter((orderId) => room.outcomes.has(orderId)).length;
   expect(ended).toBe(11);
+});
+
+it("looks by itself only when it has heard nothing of its thread for long", async () => {
+  const lookMs = 60_000;
+  room = await Room.open({ nthreads: 1, limits: { shortMs: 60_000, lookMs, yieldMs: 60_000 } });
+  const folder = mkdtempSync(join(tmpdir(), "acme-look-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const template = await room.teach(async (path: string) => {
+    const { existsSync, writeFileSync } = await import("node:fs");
+    writeFileSync(`${path}.begun`, "");
+    while (!existsSync(path)) await new Promise((resolve) => setTimeout(resolve, 5));
+    if (path.endsWith("fails")) throw new Error("this is posted at once");
+  });
+  const letEnd = (name: string) => writeFileSync(join(folder, name), "");
+  letEnd("first");
+  await room.ok(await room.run(template, [join(folder, "first")]));
+
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  try {
+    const rows = ["fails", "quiet", "long", "last"].map((name) => [join(folder, name)]);
+    const [fails, quiet] = await room.runRows(template, rows, [{}]);
+    vi.advanceTimersByTime(lookMs - 1);
+    letEnd("fails");
+    await room.outcome(fails as number);
+    letEnd("quiet");
+    while (!existsSync(join(folder, "long.begun"))) await new Promise(setImmediate);
+    vi.advanceTimersByTime(lookMs - 1);
+    await new Promise(setImmediate);
+    expect(room.outcomes.has(quiet as number)).toBe(false);
+    vi.advanceTimersByTime(1);
+    await room.ok(quiet as number);
+  } finally {
+    vi.useRealTimers();
+  }
 });
 
 it("reports what ended in a cell behind an error that was posted", async () => {
