@@ -8,6 +8,9 @@ export const coreLimits = Object.freeze({
   silentMs: 6_000,
   /** ... or after as many missing ones, if that is longer. */
   silentHeartbeats: 4,
+  /** So many machines are looked for at once, since each takes a socket; the next ones after this. */
+  probesAtOnce: 500,
+  probePauseMs: 3_000,
   /** Known duration of work that one slot may hold under way. */
   inFlightPerSlotMs: 10,
   /** A task known to be shorter may have the next one wait behind it, so that no slot is idle. */

@@ -27,6 +27,20 @@ it("looks for the machine of each silent worker once, and again after as long", 
   expect(at(2 * silentMs + 2).probes).toHaveLength(2);
 });
 
+it("looks for a crowd of silent workers in parts, and forgets none", () => {
+  const { probesAtOnce, probePauseMs } = coreLimits;
+  const text = Array.from({ length: probesAtOnce + 7 }, (_, i) => `worker w${i}\n----\n`);
+  const { state, nowMs } = play(text.join("\n")).world;
+  const probed = (afterMs: number) => {
+    const out = newOutbox();
+    step(state, [], nowMs + afterMs, out);
+    return out.probes.map(({ address }) => address);
+  };
+  const parts = [0, probePauseMs - 1, probePauseMs].map((ms) => probed(60_000 + ms));
+  expect(parts.map(({ length }) => length)).toEqual([probesAtOnce, 0, 7]);
+  expect(new Set(parts.flat()).size).toBe(probesAtOnce + 7);
+});
+
 it("removes a worker that nobody can reach, and says why", () => {
   const { state, at } = silentWorkers();
   const [first] = at(silentMs + 1).probes;

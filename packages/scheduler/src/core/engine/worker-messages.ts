@@ -260,6 +260,10 @@ export function probeSilent(turn: Turn): void {
         nextMs = Math.min(nextMs, dueMs);
         continue;
       }
+      if (turn.out.probes.length >= coreLimits.probesAtOnce) {
+        nextMs = nowMs + coreLimits.probePauseMs;
+        break;
+      }
       worker.probedMs = nowMs;
       turn.out.probes.push({ link: worker.link, address: worker.address });
     }
