@@ -132,15 +132,13 @@ export const coreLimits = Object.freeze({
   /** A worker that could not be told of it is called again after this, so many times. */
   inputsDoneRetryMs: 100,
   inputsDoneFailures: 100,
-  /** Failures at something that only Python can do before it is given up: each of another worker, ... */
-  questionAttempts: 6,
-  /** ... or of the process beside the scheduler, which starts again each time. */
+  /** Failures of the process beside the scheduler at one graph; it starts again each time. */
   helperAttempts: 3,
   /** Before that process is tried again after it could not be started. */
   helperRetryMs: 20_000,
   /**
-   * Workers that may fail at a small graph while there is no such process: as many as a task may cost, since
-   * those that are killed from outside count too. A large one is given to one.
+   * Workers that may fail at a small graph while there is no such process, or as many as a task may cost if
+   * that is more: those that are killed from outside count too. A large one is given to one.
    */
   questionWorkers: 4,
   /** Bytes up to which a graph is small: whoever died meanwhile has hardly died of it. */

@@ -13,8 +13,9 @@ class World {
   nowMs = 1_000;
   state: SchedulerState;
 
-  constructor(python: PythonSettings | null) {
-    this.state = newState({ id: "Scheduler-1", startedMs: 0, validate: true, python });
+  constructor(python: PythonSettings | null, allowedFailures = 3) {
+    const options = { id: "Scheduler-1", startedMs: 0, validate: true };
+    this.state = newState({ ...options, python, allowedFailures });
     const versions = new Map([["packages", new Map([["dask", "2026.8.0"]])]]);
     const client = clientId("c");
     this.step({ type: "client-registered", requestId: 1, link: 1, client, versions });
@@ -102,12 +103,17 @@ it("puts no second worker at risk where the process beside the scheduler can do 
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
 });
 
-it("lets a small graph outlive as many workers as a task does, and no more", () => {
-  const world = new World({ helper: null, isHelperFirst: false });
-  for (const link of [2, 3, 4, 5, 6]) world.worker(link, "2026.8.0");
-  world.submit();
+it.each([
+  [0, 4],
+  [3, 4],
+  [9, 10],
+])("with allowed-failures %i lets a small graph cost %i workers, and no more", (allowed, cost) => {
+  const world = new World({ helper: null, isHelperFirst: false }, allowed);
+  for (let link = 2; link < 15; link++) world.worker(link, "2026.8.0");
+  const tried = new Set(asked(world.submit()));
   const die = () => world.step({ type: "question-failed", questionId: 1, message: "it died" });
-  for (const next of [3, 4, 5]) expect(asked(die())).toEqual([`tcp://10.0.0.${next}:1`]);
+  for (let i = 1; i < cost; i++) for (const at of asked(die())) tried.add(at);
+  expect(tried.size).toBe(cost);
   const out = die();
   expect(asked(out)).toEqual([]);
   expect(out.links.get(1)).toMatchObject([{ op: "task-erred", key: "x" }]);

@@ -240,28 +240,25 @@ function waitsUntil(turn: Turn, question: Question): number {
 
 /** Who has died over it is mostly started again; that it has died may be heard of a little later. */
 function waitsAfterFailure(turn: Turn, question: Question): number {
-  const { failures, failed, failedAtMs } = question;
-  if (failures >= coreLimits.questionAttempts || failed.size === 0) return turn.nowMs;
-  if (isTooRisky(question)) return turn.nowMs;
+  const { failed, failedAtMs } = question;
+  if (failed.size === 0 || isTooRisky(turn, question)) return turn.nowMs;
   for (const { link } of failed) if (link < 0) return failedAtMs + coreLimits.questionWaitMs;
   return failedAtMs + coreLimits.questionGraceMs;
 }
 
-const mayHelp = ({ task, failures, helperFailures }: Question): boolean =>
-  task.type === "unfold" &&
-  failures < coreLimits.questionAttempts &&
-  helperFailures < coreLimits.helperAttempts;
+const mayHelp = ({ task, helperFailures }: Question): boolean =>
+  task.type === "unfold" && helperFailures < coreLimits.helperAttempts;
 
 /** Asks whoever is next; false if there is nobody at present. */
 function assign(turn: Turn, question: Question): boolean {
   const { questions, settings } = turn.state;
-  if (settings.python === null || question.failures >= coreLimits.questionAttempts) return false;
+  if (settings.python === null) return false;
   // Whoever else would try may die of it as well, and only a worker has something to lose.
   const first = questions.helper?.isFirst === true || question.failed.size > 0;
   if (first && helps(turn, question)) return hand(turn, question, helper);
   // It is worth waiting for whoever was chosen to do this.
   if (first && questions.helper?.isAsked && mayHelp(question)) return false;
-  const worker = isTooRisky(question) ? null : leastBusy(turn, question);
+  const worker = isTooRisky(turn, question) ? null : leastBusy(turn, question);
   if (worker !== null) return hand(turn, question, worker);
   return !first && helps(turn, question) && hand(turn, question, helper);
 }
@@ -418,9 +415,9 @@ const couldTake = (worker: WorkerState, bytes: number): boolean =>
   bytes <= coreLimits.smallGraphBytes || roomOf(worker) >= taken(bytes);
 
 /** A worker was lost over it, and the next might be. */
-function isTooRisky(question: Question): boolean {
-  const { size } = question.failed;
-  return size >= coreLimits.questionWorkers || (size > 0 && isLarge(question));
+function isTooRisky({ state }: Turn, question: Question): boolean {
+  const allowed = Math.max(coreLimits.questionWorkers, state.settings.allowedFailures + 1);
+  return question.failed.size >= (isLarge(question) ? 1 : allowed);
 }
 
 const isLarge = (question: Question): boolean => bytesFor(question) > coreLimits.smallGraphBytes;
