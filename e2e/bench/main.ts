@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { type Incumbent, install } from "./incumbent.js";
 import { parseOptions } from "./options.js";
 import { writePage } from "./page.js";
+import { atExit } from "./process.js";
 import { versionsOf, writeRecord } from "./record.js";
 import { type Result, runWorkload } from "./run-workload.js";
 import { makeSite } from "./site.js";
@@ -37,7 +38,7 @@ async function main(): Promise<void> {
   const ray = takesPart("ray") ? tryToInstall(["ray"], python) : undefined;
   const hyperqueue = takesPart("hyperqueue") ? tryToInstall(["hyperqueue"], python) : undefined;
   const [site, removeSite] = makeSite({ dask, esiAcme, ray, hyperqueue });
-  process.on("exit", removeSite);
+  atExit(removeSite);
   // Compiled once, before anything is timed.
   execFileSync(dask.python, ["-c", "import distributed"]);
   say(JSON.stringify(versionsOf(site)));

@@ -15,14 +15,20 @@ export interface Command {
 
 const keptLines = 40;
 
-/** No signal to this process reaches their groups, and the next run would be measured beside them. */
-const running = new Set<BenchProcess>();
-process.on("exit", () => {
-  for (const each of running) void each.kill();
-});
+/** Cleans up when this process ends, also by a signal, which alone would leave no time for it. */
+export function atExit(cleanUp: () => void): void {
+  process.once("exit", cleanUp);
+}
+
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
   process.once(signal, () => process.exit(128 + constants.signals[signal]));
 }
+
+/** No signal to this process reaches their groups, and the next run would be measured beside them. */
+const running = new Set<BenchProcess>();
+atExit(() => {
+  for (const each of running) void each.kill();
+});
 
 /** A running process whose standard output is read as lines. */
 export class BenchProcess {

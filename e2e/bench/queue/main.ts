@@ -5,6 +5,7 @@ import { cpus, freemem, loadavg, totalmem } from "node:os";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { install } from "../incumbent.js";
+import { atExit } from "../process.js";
 import { startDask } from "./dask.js";
 import { startFarm } from "./farm.js";
 import { type OurStart, startOurs } from "./ours.js";
@@ -40,37 +41,28 @@ function earlier(): Record<string, unknown> {
 }
 
 const farm = startFarm();
-for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  process.once(signal, () => {
-    farm.end();
-    process.exit(1);
-  });
-}
+atExit(() => farm.end());
 Object.assign(process.env, farm.env);
 const found: Record<string, unknown> = {};
-try {
-  if (values.only !== "dask") {
-    const start = await startOurs(farm, workers, Number(values.steady));
-    const loadAverage = loadavg()[0];
-    found.acme = {
-      ...start,
-      loadAverage,
-      freeMb: Math.round(freemem() / 2 ** 20),
-      faults: faults(start),
-    };
-    if (faults(start).length > 0) process.exitCode = 1;
-  }
-  if (values.only !== "acme") {
-    const packages = ["dask-jobqueue", "dask", "distributed"];
-    const incumbent = install("dask-jobqueue", packages);
-    found["dask-jobqueue"] = {
-      ...(await startDask(farm, incumbent, workers)),
-      loadAverage: loadavg()[0],
-      versions: incumbent.versions,
-    };
-  }
-} finally {
-  farm.end();
+if (values.only !== "dask") {
+  const start = await startOurs(farm, workers, Number(values.steady));
+  const loadAverage = loadavg()[0];
+  found.acme = {
+    ...start,
+    loadAverage,
+    freeMb: Math.round(freemem() / 2 ** 20),
+    faults: faults(start),
+  };
+  if (faults(start).length > 0) process.exitCode = 1;
+}
+if (values.only !== "acme") {
+  const packages = ["dask-jobqueue", "dask", "distributed"];
+  const incumbent = install("dask-jobqueue", packages);
+  found["dask-jobqueue"] = {
+    ...(await startDask(farm, incumbent, workers)),
+    loadAverage: loadavg()[0],
+    versions: incumbent.versions,
+  };
 }
 process.stdout.write(`${JSON.stringify(found, null, 2)}\n`);
 if (values.record) {

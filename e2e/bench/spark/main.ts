@@ -1,12 +1,13 @@
 // Workers in Spark's executors beside PySpark itself, in turn on the same master with two executors of one
 // core each: `node e2e/dist/bench/spark/main.js [ROUNDS]`.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, constants, loadavg, tmpdir } from "node:os";
+import { availableParallelism, loadavg, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { install } from "../incumbent.js";
+import { atExit } from "../process.js";
 import { startDaemon } from "./daemon.js";
 
 const rounds = Number(process.argv[2] ?? 5);
@@ -22,11 +23,7 @@ const folder = mkdtempSync(join(tmpdir(), "acme-spark-bench-"));
 const place = (name: string) => ({ sparkHome, log: join(folder, `${name}.log`) });
 const deploy = "org.apache.spark.deploy";
 const local = ["--host", "127.0.0.1"];
-// Servers end when this process exits, which a signal alone would not let them know.
-process.once("exit", () => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
-for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
-  process.once(signal, () => process.exit(128 + constants.signals[signal]));
-}
+atExit(() => rmSync(folder, { recursive: true, force: true, maxRetries: 5 }));
 
 await startDaemon([`${deploy}.master.Master`, ...local, "--port", "0", "--webui-port", "0"], {
   ...place("master"),
