@@ -1,8 +1,10 @@
 // `acme-worker` without a scheduler, with one that refuses it, goes away or comes back, and
 // without the nanny that was to watch it.
 import { writeFileSync } from "node:fs";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
 import {
+  ask,
+  childrenOf,
   command,
   contactIn,
   freePort,
@@ -33,6 +35,38 @@ it("waits for a scheduler that comes later, and ends with one that is closed", a
   const { exitCode, stderr } = await worker;
   expect(exitCode).toBe(0);
   expect(stderr).toMatch(/waiting for a scheduler: There are no credentials/);
+});
+
+it("ends whole with its scheduler, also if one of its workers is being started again", async () => {
+  const { scheduler, address } = schedulerAt(await freePort());
+  const flags = ["--nworkers", "2", "--nthreads", "1", "--death-timeout", "10m"];
+  const worker = command("worker", [address, ...flags]);
+  onTestFinished(() => void worker.kill("SIGTERM"));
+  await registered(address, 2);
+  const [absent = 0, present] = childrenOf(worker.pid as number);
+  // Stopped first, so that it never hears of the end, however fast its successor starts.
+  process.kill(absent, "SIGSTOP");
+  scheduler.kill("SIGTERM");
+  const isGone = () => !childrenOf(worker.pid as number).includes(present as number);
+  await expect.poll(isGone, { timeout: startMs }).toBe(true);
+  process.kill(absent, "SIGKILL");
+  // Or a supervisor would never start the other one again.
+  expect((await worker).exitCode).toBe(0);
+  await scheduler;
+});
+
+it("goes on with its other workers when one is retired", async () => {
+  const { scheduler, address } = schedulerAt(await freePort());
+  const worker = command("worker", [address, "--nworkers", "2", "--nthreads", "1"]);
+  await registered(address, 2);
+  const [retired, other] = await workersAt(address);
+  const request = { op: "retire_workers", workers: [retired], close_workers: true };
+  await ask(address, request);
+  await expect.poll(() => childrenOf(worker.pid as number), { timeout: startMs }).toHaveLength(1);
+  await new Promise((resolve) => setTimeout(resolve, 500));
+  expect(await workersAt(address)).toEqual([other]);
+  scheduler.kill("SIGTERM");
+  await Promise.all([scheduler, worker]);
 });
 
 it("waits for a contact file, and registers again with a scheduler that was killed", async () => {

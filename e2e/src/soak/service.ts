@@ -20,6 +20,7 @@ import { growthPerMinute, lowestPerMinute, type Point } from "./slope.js";
 
 const defaultMinutes = 10;
 const clients = 200;
+const workers = 2;
 /** How long after a scheduler ended somebody may still hear of it. */
 const restartMs = 10_000;
 const killWorkerEveryMs = 7_000;
@@ -60,6 +61,7 @@ export async function service(findings: Findings, options: SoakOptions): Promise
   const health = (await (await fetch(`${url}/healthz`)).json()) as Record<string, unknown>;
   findings.note("health at the end", health);
   findings.check(health.ok === true && health.pending === 0, "the service is not well at the end");
+  findings.check(health.workers === workers, `${health.workers} of ${workers} workers are left`);
 }
 
 /** One client: asks, checks, and every third time leaves before the answer may come. */
@@ -245,7 +247,7 @@ class Site implements AsyncDisposable {
 
   async #keepWorkers(): Promise<void> {
     while (!this.#isClosing) {
-      const args = ["--cluster", "service", "--nworkers", "2", "--nthreads", "1"];
+      const args = ["--cluster", "service", "--nworkers", `${workers}`, "--nthreads", "1"];
       this.#workers = command("worker", args, [], { env: this.#env, buffer: false });
       this.#workers.all?.resume();
       await this.#workers;

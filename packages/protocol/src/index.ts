@@ -77,6 +77,7 @@ export {
   lostInputsReason,
   type SchedulerToClient,
   type SchedulerToWorker,
+  schedulerCloseReason,
   schedulerToClient,
   schedulerToWorker,
   unknownKeyReason,

@@ -214,6 +214,9 @@ export const unknownKeyReason = "unknown key";
 /** Why keys are cancelled that need others which the scheduler does not have; dask says the same. */
 export const lostInputsReason = "lost dependencies";
 
+/** Dask's reason of a `close` to all workers, when the scheduler ends. Ours adds `": "` and why. */
+export const schedulerCloseReason = "scheduler-close";
+
 const messagesToClient = {
   /** `known` is ours: the scheduler has heard what this client wants before. */
   "stream-start": { warning: optional(text), error: optional(text), known: optional(bool) },

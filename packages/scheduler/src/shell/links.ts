@@ -12,6 +12,7 @@ import {
   type PayloadHeader,
   plainErrorFields,
   Serialized,
+  schedulerCloseReason,
   taskKey,
   tasksFinished,
   type UnknownOp,
@@ -123,7 +124,8 @@ export class Links {
   dismissAll(reason: string, mayReturn: boolean): void {
     for (const { peer, stream } of this.#open.values()) {
       if (peer.kind === "client" && (peer.isPython || mayReturn)) continue;
-      stream.push({ op: peer.kind === "worker" ? "close" : "stream-closed", reason });
+      if (peer.kind === "client") stream.push({ op: "stream-closed", reason });
+      else stream.push({ op: "close", reason: `${schedulerCloseReason}: ${reason}` });
       stream.flush();
     }
   }

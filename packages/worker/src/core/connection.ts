@@ -1,6 +1,6 @@
 // A worker and its scheduler: registered, heartbeats, status, what is given up when the connection
 // breaks, and how the worker leaves. Making connections is the shell's.
-import type { WorkerStatus } from "@acme/protocol";
+import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
 import type { Left } from "./outbox.js";
@@ -220,6 +220,16 @@ function hasValues(core: Core): boolean {
 /** Asked to go at once. */
 export function leaveNow(core: Core, message: string): void {
   leaveWith(core, { reason: "asked", exitCode: exitCodes.asked, message });
+}
+
+/** The scheduler's `close`: of this worker alone, or of everybody. */
+export function closeOrdered(core: Core, reason: string): void {
+  const [word, ...details] = reason.split(": ");
+  if (word !== schedulerCloseReason) leaveNow(core, `The scheduler closed this worker: ${reason}`);
+  else {
+    const message = ["The scheduler has ended", ...details].join(": ");
+    leaveWith(core, { reason: "asked", exitCode: exitCodes.asked, message, schedulerEnded: true });
+  }
 }
 
 function leaveLost(core: Core, reason: Left["reason"], message: string): void {

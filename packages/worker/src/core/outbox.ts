@@ -83,6 +83,8 @@ export interface Left {
   /** 0 when asked, which the nanny takes as deliberate. */
   exitCode: number;
   message: string;
+  /** It was asked by a scheduler that ends itself. */
+  schedulerEnded?: true;
 }
 
 /** One for each step. */

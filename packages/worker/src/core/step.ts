@@ -126,8 +126,7 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
   "worker-status-change": (core, { status }) => connection.statusOrdered(core, status),
   "task-template": (core, { id, name, body }) => learnTemplate(core, id, name, body),
   "forget-template": (core, { id }) => forgetTemplate(core, id),
-  close: (core, { reason = "no reason" }) =>
-    connection.leaveNow(core, `The scheduler closed this worker: ${reason}`),
+  close: (core, { reason = "no reason" }) => connection.closeOrdered(core, reason),
 };
 
 /** Rpcs of peers and of the scheduler that change something here; the shell answers all others. */

@@ -44,6 +44,8 @@ export interface NannyServerOptions {
   spare?: ChildProcess | undefined;
   /** Takes the lines that nanny and worker log, in place of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
+  /** The scheduler has told the worker that it ends; the nanny ends too. */
+  onSchedulerEnded?: (() => void) | undefined;
   /** The worker is not started before this; default: at once. */
   startAfter?: Promise<unknown> | undefined;
   /** Between two looks at the worker's memory; default 200. */
@@ -203,6 +205,7 @@ class Nanny implements NannyServer {
     for (const signal of out.signals) this.#child.signal(signal);
     for (const pid of out.killDescendants) this.#child.endForMemory(pid);
     for (const reply of out.replies) this.#replies.answer(reply);
+    if (out.schedulerEnded) this.#options.onSchedulerEnded?.();
     if (out.exit !== null) void this.#leaveFor(out.exit.code);
   }
 
@@ -278,10 +281,20 @@ interface NanniesOptions {
  * @throws ListenError if a nanny cannot listen; the others have ended then
  */
 export async function runWithNannies(options: NanniesOptions): Promise<number> {
-  const { workers, entry, signal } = options;
+  const { workers, entry } = options;
+  // A worker that is being started does not hear of that end. It would keep the command alive, and
+  // whoever supervises that would never start the others again.
+  const schedulerEnded = new AbortController();
+  const onSchedulerEnded = () => schedulerEnded.abort();
   const starts = await Promise.allSettled(
     workers.map(({ worker, nannyListen }) =>
-      startNanny({ worker, entry, listen: nannyListen, security: worker.security }),
+      startNanny({
+        worker,
+        entry,
+        listen: nannyListen,
+        security: worker.security,
+        onSchedulerEnded,
+      }),
     ),
   );
   const nannies = starts.flatMap((start) => (start.status === "fulfilled" ? start.value : []));
@@ -296,7 +309,9 @@ export async function runWithNannies(options: NanniesOptions): Promise<number> {
   const go = () => {
     for (const nanny of nannies) nanny.leave(graceMs + shellLimits.nannyExtraMs);
   };
-  signal.addEventListener("abort", go, { once: true });
-  if (signal.aborted) go();
+  for (const signal of [options.signal, schedulerEnded.signal]) {
+    signal.addEventListener("abort", go, { once: true });
+    if (signal.aborted) go();
+  }
   return Math.max(0, ...(await ended));
 }

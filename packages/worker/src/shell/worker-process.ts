@@ -3,7 +3,7 @@
 import type { LogRecord } from "@acme/comm";
 import { endsForMemory } from "../exec/process-executor.js";
 import { allowLateCompiling } from "../exec/tiny-tasks.js";
-import { exitCodes, shellLimits } from "../limits.js";
+import { exitCodes, schedulerEndedCode, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
 
@@ -37,7 +37,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     };
     const worker = await startWorker({ ...options, scheduler }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
-    return (await worker.ended).exitCode;
+    const { exitCode, schedulerEnded } = await worker.ended;
+    return schedulerEnded ? schedulerEndedCode : exitCode;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     if (options.tellsLog) {

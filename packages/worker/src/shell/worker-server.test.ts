@@ -97,6 +97,20 @@ it("registers again when the connection is lost, and says so each time", async (
   expect((await worker.ended).exitCode).toBe(0);
 });
 
+it.each([
+  // Dask's two reasons, and ours.
+  ["scheduler-close-worker", "The scheduler closed this worker: scheduler-close-worker", undefined],
+  ["scheduler-close", "The scheduler has ended", true],
+  ["scheduler-close: a cause: why", "The scheduler has ended: a cause: why", true],
+])(
+  "knows from the reason %j whether the scheduler ends",
+  async (reason, message, schedulerEnded) => {
+    const worker = await startWorker(options());
+    streams[0]?.send([{ op: "close", reason }]);
+    expect(await worker.ended).toEqual({ exitCode: 0, message, schedulerEnded });
+  },
+);
+
 it("ends when it is refused on its way back", async () => {
   const worker = await startWorker(options());
   refuse = "not you again";

@@ -31,7 +31,7 @@ import { SchedulerLink } from "./scheduler-link.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
 /** Why a worker ended; `exitCode` 0 means that it was asked to. */
-export type WorkerEnd = Pick<core.Left, "exitCode" | "message">;
+export type WorkerEnd = Pick<core.Left, "exitCode" | "message" | "schedulerEnded">;
 
 /** A worker that is registered with its scheduler. */
 export interface WorkerServer {
@@ -348,7 +348,7 @@ class RunningWorker implements WorkerServer {
     }
   }
 
-  async #shutDown({ exitCode, message }: WorkerEnd): Promise<void> {
+  async #shutDown({ exitCode, message, schedulerEnded }: WorkerEnd): Promise<void> {
     if (this.#ending) return;
     this.#ending = true;
     clearInterval(this.#memoryProbe);
@@ -361,7 +361,7 @@ class RunningWorker implements WorkerServer {
     await this.#executors?.close({ graceMs: shellLimits.closeExecutorsMs });
     await this.#store?.close();
     await this.#translator.close();
-    this.#end({ exitCode, message });
+    this.#end({ exitCode, message, ...(schedulerEnded && { schedulerEnded }) });
   }
 }
 
