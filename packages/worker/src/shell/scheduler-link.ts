@@ -172,7 +172,8 @@ export class SchedulerLink {
     const seconds = reply.get("heartbeat-interval");
     const workers = reply.get("workers");
     const warning = reply.get("warning");
-    if (typeof warning === "string") this.#log("versions-differ", warning);
+    // Dask's scheduler always sends one, if only an empty text.
+    if (typeof warning === "string" && warning !== "") this.#log("versions-differ", warning);
     this.#stream = new Stream(connection, {
       onBatch: (batch) => this.#receive(link, batch),
       onClose: ({ reason }) => {

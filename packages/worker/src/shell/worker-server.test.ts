@@ -15,12 +15,14 @@ let scheduler: Listener;
 /** Streams of the workers that registered here. */
 let streams: Connection[];
 let refuse: string | undefined;
+let warning: string;
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "acme-worker-server-"));
   pool = new RpcPool();
   streams = [];
   refuse = undefined;
+  warning = "";
   scheduler = await listen("tcp://127.0.0.1:0", { onConnection: (c) => void accept(c) });
 });
 afterEach(async () => {
@@ -38,7 +40,7 @@ async function accept(connection: Connection): Promise<void> {
     if (request.get("op") !== "register-worker") connection.send({ status: "OK" });
     else if (refuse !== undefined) connection.send({ status: "error", message: refuse });
     else {
-      connection.send({ status: "OK", "heartbeat-interval": 10, acme: 1 });
+      connection.send({ status: "OK", "heartbeat-interval": 10, acme: 1, warning });
       streams.push(connection);
       return;
     }
@@ -95,6 +97,19 @@ it("registers again when the connection is lost, and says so each time", async (
   await expect.poll(() => times).toBe(2);
   streams[1]?.send([{ op: "close", reason: "over" }]);
   expect((await worker.ended).exitCode).toBe(0);
+});
+
+it.each([
+  ["", []],
+  ["the versions differ", ["the versions differ"]],
+])("logs a scheduler's warning %j only if it says something", async (text, expected) => {
+  warning = text;
+  const lines: string[] = [];
+  const onLog = ({ message }: { message: string }) => void lines.push(message);
+  const worker = await startWorker({ ...options(), logLevel: "warn" }, { onLog });
+  worker.leave(0, "the test is over");
+  await worker.ended;
+  expect(lines).toEqual(expected);
 });
 
 it.each([
