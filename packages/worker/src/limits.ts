@@ -94,9 +94,6 @@ export type WorkerLimits = Numbers<typeof workerLimits>;
  */
 export const exitCodes = Object.freeze({ asked: 0, mistake: 70, schedulerLost: 75, refused: 78 });
 
-/** How a worker process tells its nanny that the scheduler has ended; to all others that is `asked`. */
-export const schedulerEndedCode = 79;
-
 /** Of executors: sizes, counts, and how long code that hangs is waited for. */
 export const execLimits = Object.freeze({
   /** Frames of at least this many bytes live in memory of their own, shared between threads. */

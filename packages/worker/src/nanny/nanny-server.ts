@@ -44,7 +44,7 @@ export interface NannyServerOptions {
   spare?: ChildProcess | undefined;
   /** Takes the lines that nanny and worker log, in place of standard error. */
   onLog?: ((record: LogRecord) => void) | undefined;
-  /** The scheduler has told the worker that it ends; the nanny ends too. */
+  /** The scheduler has told the worker that it ends. */
   onSchedulerEnded?: (() => void) | undefined;
   /** The worker is not started before this; default: at once. */
   startAfter?: Promise<unknown> | undefined;
@@ -192,6 +192,7 @@ class Nanny implements NannyServer {
   #hear(message: FromWorkerProcess): void {
     if (message.type === "ready") this.#sayReady();
     else if (message.type === "registered") this.#loop.post({ type: "registered" });
+    else if (message.type === "scheduler-ended") this.#options.onSchedulerEnded?.();
     else if (message.type === "log") this.#options.onLog?.(message.record);
     else {
       this.#logger.error(`${message.reason}; the worker process is ended`);
@@ -205,7 +206,6 @@ class Nanny implements NannyServer {
     for (const signal of out.signals) this.#child.signal(signal);
     for (const pid of out.killDescendants) this.#child.endForMemory(pid);
     for (const reply of out.replies) this.#replies.answer(reply);
-    if (out.schedulerEnded) this.#options.onSchedulerEnded?.();
     if (out.exit !== null) void this.#leaveFor(out.exit.code);
   }
 

@@ -56,6 +56,8 @@ export type FromWorkerProcess =
   | { type: "registered" }
   /** Once: it can run tasks. */
   | { type: "ready" }
+  /** Just before it exits, if that is why. */
+  | { type: "scheduler-ended" }
   /** If it was told to tell. */
   | { type: "log"; record: LogRecord }
   /** An executor hangs in native code: only the end of the whole process helps. */

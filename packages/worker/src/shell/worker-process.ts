@@ -3,14 +3,16 @@
 import type { LogRecord } from "@acme/comm";
 import { endsForMemory } from "../exec/process-executor.js";
 import { allowLateCompiling } from "../exec/tiny-tasks.js";
-import { exitCodes, schedulerEndedCode, shellLimits } from "../limits.js";
+import { exitCodes, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
 
 import { startWorker } from "./worker-server.js";
 
-const tell = (message: FromWorkerProcess): void => {
-  if (process.connected) process.send?.(message, () => {});
+/** @param then - when it is on its way, or there is nobody to tell */
+const tell = (message: FromWorkerProcess, then = () => {}): void => {
+  if (process.connected) process.send?.(message, () => then());
+  else then();
 };
 
 // Before there is a worker there is nothing to hand over.
@@ -38,7 +40,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     const worker = await startWorker({ ...options, scheduler }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
     const { exitCode, schedulerEnded } = await worker.ended;
-    return schedulerEnded ? schedulerEndedCode : exitCode;
+    if (schedulerEnded) await new Promise<void>((sent) => tell({ type: "scheduler-ended" }, sent));
+    return exitCode;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     if (options.tellsLog) {

@@ -2,13 +2,7 @@
 // starts, when it has to go, what follows its exit, and when to give up. It must not know
 // processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
 import type { NannyRequest } from "@acme/protocol";
-import {
-  exitCodes,
-  type NannyLimits,
-  nannyExitCodes,
-  nannyLimits,
-  schedulerEndedCode,
-} from "../../limits.js";
+import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../limits.js";
 
 export { type NannyLimits, nannyExitCodes, nannyLimits };
 
@@ -54,8 +48,6 @@ export class NannyOutbox {
   wakeAtMs: number | null = null;
   /** The nanny is done; its process may end with this code. */
   exit: { code: number } | null = null;
-  /** It is done because the scheduler has ended. */
-  schedulerEnded = false;
 }
 
 /** An empty outbox. */
@@ -357,9 +349,7 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
     answer(core, requestId, { status: "OK" });
   }
   state.awaitExit = [];
-  core.out.schedulerEnded = code === schedulerEndedCode;
-  const isDeliberate = core.out.schedulerEnded || (code === exitCodes.asked && !asked);
-  if (state.afterExit === "leave" || isDeliberate) {
+  if (state.afterExit === "leave" || (code === exitCodes.asked && !asked)) {
     leave(core, nannyExitCodes.asked);
     return;
   }

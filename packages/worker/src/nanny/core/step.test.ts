@@ -1,7 +1,7 @@
 // Goal: a worker that dies comes back, one that was asked to go stays away, and a nanny never
 // waits for ever. Method: events in, outbox read, time as a number.
 import { describe, expect, it } from "vitest";
-import { nannyExitCodes, schedulerEndedCode } from "../../limits.js";
+import { nannyExitCodes } from "../../limits.js";
 import {
   type NannyEvent,
   type NannyOptions,
@@ -44,14 +44,6 @@ function running(options: Partial<NannyOptions> = {}): Bench {
 }
 
 describe("a nanny and its child", () => {
-  it("ends with a scheduler that has ended, also while its child is being replaced", () => {
-    const bench = running();
-    bench.step({ type: "request", requestId: 1, request: { op: "kill" } });
-    const out = bench.step({ type: "exited", code: schedulerEndedCode, signal: null });
-    expect(out).toMatchObject({ start: null, exit: { code: 0 }, schedulerEnded: true });
-    expect(running().step({ type: "exited", code: 0, signal: null }).schedulerEnded).toBe(false);
-  });
-
   it("restarts at once at first, then waits longer each time", () => {
     const bench = new Bench();
     bench.step();
