@@ -23,7 +23,6 @@ interface Question {
   isWhole: boolean;
   /** Who is at it; null: nobody yet. */
   doer: WorkerState | typeof helper | null;
-  failures: number;
   helperFailures: number;
   /** Workers that could not do it; one that comes back is another one. */
   failed: Set<WorkerState>;
@@ -94,7 +93,6 @@ export function beginQuestion(turn: Turn, task: QuestionTask): number {
     task,
     isWhole: false,
     doer: null,
-    failures: 0,
     helperFailures: 0,
     failed: new Set(),
     failedAtMs: 0,
@@ -130,7 +128,6 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
   if (question === undefined || question.doer === null) return;
   const { doer, task } = question;
   question.doer = null;
-  question.failures += 1;
   question.failedAtMs = turn.nowMs;
   question.lastError = message;
   if (doer === helper) {
@@ -226,7 +223,7 @@ function waitsUntil(turn: Turn, question: Question): number {
   const known = turn.state.questions.helper;
   if (question.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
   if (known?.isAsked && mayHelp(question)) return Number.POSITIVE_INFINITY;
-  if (question.failures > 0) return waitsAfterFailure(turn, question);
+  if (failuresOf(question) > 0) return waitsAfterFailure(turn, question);
   if (isTooLarge(turn.state, question)) return turn.nowMs;
   if (question.giveUpAtMs === Number.POSITIVE_INFINITY) {
     question.giveUpAtMs = turn.nowMs + coreLimits.questionWaitMs;
@@ -245,6 +242,8 @@ function waitsAfterFailure(turn: Turn, question: Question): number {
   for (const { link } of failed) if (link < 0) return failedAtMs + coreLimits.questionWaitMs;
   return failedAtMs + coreLimits.questionGraceMs;
 }
+
+const failuresOf = ({ failed, helperFailures }: Question): number => failed.size + helperFailures;
 
 const mayHelp = ({ task, helperFailures }: Question): boolean =>
   task.type === "unfold" && helperFailures < coreLimits.helperAttempts;
@@ -362,7 +361,8 @@ function isTooLarge({ questions }: Turn["state"], question: Question): boolean {
 }
 
 function whyNot({ state }: Turn, question: Question): string {
-  const { task, failures, lastError } = question;
+  const { task, lastError } = question;
+  const failures = failuresOf(question);
   if (task.type === "lay-out") {
     return failures === 0 ? "no Python worker is connected" : lastError;
   }
