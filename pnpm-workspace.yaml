@@ -28,9 +28,9 @@ catalog:
   "@dagrejs/dagre": 3.1.5
   "@rgrove/parse-xml": 4.2.3
   "@types/node": 20.19.43
-  "@types/tar-stream": 3.1.4
+  "@types/tar-stream": 3.1.5
   "@types/ws": 8.18.2
-  acorn: 8.19.0
+  acorn: 8.19.2
   commander: 14.0.3
   csv-parse: 7.0.3
   d3-flame-graph: 5.0.0
@@ -40,20 +40,22 @@ catalog:
   fast-check: 4.10.2
   fastify: 5.12.10
   h5wasm: 0.10.3
+  # Newer ones depend on a package that needs Node 22.
   knip: 6.55.0
-  koffi: 3.3.4
+  koffi: 3.3.6
   ml-matrix: 6.15.1
-  msgpackr: 2.1.3
+  msgpackr: 2.1.4
   pino: 10.4.0
   piscina: 5.4.0
   playwright-core: 1.66.1
   preact: 11.3.0
   pure-rand: 8.4.2
   selfsigned: 5.5.0
+  # Newer ones bring binaries for Bare, another runtime, into each installation.
   tar-stream: 3.1.7
-  tsx: 4.23.15
-  typescript: 7.0.2
+  tsx: 4.23.16
+  typescript: 7.1.2
   uplot: 1.6.32
   vitest: 4.1.12
-  ws: 8.23.0
+  ws: 8.23.4
   yaml: 2.9.1
