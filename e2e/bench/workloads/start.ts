@@ -14,9 +14,15 @@ const ms = (name: string, more: Pick<Figure, "must" | "moonshot"> = {}): Figure 
 });
 
 /** Runs a program by itself until it says a word; also measures from the start of its process. */
-async function untilSaid(repetition: Repetition, name: string, word: string): Promise<Sample> {
+async function untilSaid(
+  repetition: Repetition,
+  name: string,
+  word: string,
+  options: readonly string[] = [],
+): Promise<Sample> {
   const end = measureCpu([]);
-  const program = repetition.start(repetition.commands.program(name, {}));
+  const command = repetition.commands.program(name, {});
+  const program = repetition.start({ ...command, args: [...options, ...command.args] });
   const figures = JSON.parse(await program.line(word, withinMs)) as Sample;
   const sinceStartMs = performance.now() - program.startedMs;
   repetition.disturbedBy(end());
@@ -29,14 +35,28 @@ export const coldStart: Workload = {
   measures:
     "a new local cluster of 2 workers, from the call that starts it: until the first result, for " +
     "which ours needs one worker and dask waits for both, and until both are there; and from the " +
-    "start of the process until then",
-  figures: [ms("milliseconds", bars), ms("allWorkersMilliseconds"), ms("processMilliseconds")],
+    "start of the process until then, also if that is started with tsx, as programs in TypeScript are",
+  figures: [
+    ms("milliseconds", bars),
+    ms("allWorkersMilliseconds"),
+    ms("processMilliseconds"),
+    ms("tsxProcessMilliseconds"),
+  ],
   systems: ["acme", "dask"],
   bound:
     "node itself: 70 ms of processor time for each process and 30 for each thread, on the cores " +
     "that the client needs too",
   next: "read less of the program that a first function stands in",
-  run: (repetition) => untilSaid(repetition, "cold-start", "first"),
+  async run(repetition) {
+    const plain = await untilSaid(repetition, "cold-start", "first");
+    const tsx = ["--import", import.meta.resolve("tsx")];
+    // Python has one way to start, with which both of ours are compared.
+    const withTsx =
+      repetition.system === "acme"
+        ? await untilSaid(repetition, "cold-start", "first", tsx)
+        : plain;
+    return { ...plain, tsxProcessMilliseconds: withTsx.processMilliseconds! };
+  },
 };
 
 export const importTime: Workload = {

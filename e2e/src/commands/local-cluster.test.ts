@@ -1,7 +1,7 @@
 // Local clusters that are scaled, restarted, forgotten, or lose the program that started them.
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { join } from "node:path";
+import { join, parse } from "node:path";
 import { Client, LocalCluster } from "@acme/client";
 import { execa } from "execa";
 import { expect, it } from "vitest";
@@ -90,7 +90,7 @@ it("refuses what it cannot make, and leaves nothing behind", async () => {
 });
 
 /** Runs a program that starts a cluster in this folder, prints its workers' pids, then this. */
-function program(folder: TestFolder, then: string) {
+function program(folder: TestFolder, then: string, execArgv: string[] = []) {
   const code = `
     import { Client, LocalCluster } from ${JSON.stringify(import.meta.resolve("@acme/client"))};
     const cluster = await LocalCluster.start({
@@ -102,8 +102,33 @@ function program(folder: TestFolder, then: string) {
     ${then}`;
   const file = folder.file("program.mjs");
   writeFileSync(file, code);
-  return execa(process.execPath, [file], { reject: false });
+  return execa(process.execPath, [...execArgv, file], { cwd: folder.path, reject: false });
 }
+
+const executors = ["process-main", "thread-main"];
+
+it.each([
+  { options: [], loadedBy: [...executors, "program"] },
+  {
+    options: ["--no-warnings"],
+    loadedBy: [...executors, "program", "scheduler-thread", "worker-process"],
+  },
+])("with tsx and $options, has it loaded by $loadedBy", async ({ options, loadedBy }) => {
+  using folder = new TestFolder();
+  // In the place of tsx, one that tells who loads it; the tests of packages have the real one.
+  mkdirSync(folder.file("node_modules/tsx"), { recursive: true });
+  const tell = `require("node:fs").appendFileSync("loaded", process.argv[1] + "\\n");`;
+  writeFileSync(folder.file("node_modules/tsx/index.js"), tell);
+  const calls = `
+    await client.submit(() => 1, []).result();
+    await client.submit(() => 2, [], { executor: "process" }).result();
+    await client.close();
+    await cluster.close();`;
+  const { exitCode, stderr } = await program(folder, calls, ["--import", "tsx", ...options]);
+  expect(exitCode, stderr).toBe(0);
+  const files = readFileSync(folder.file("loaded"), "utf8").trim().split("\n");
+  expect(new Set(files.map((file) => parse(file).name))).toEqual(new Set(loadedBy));
+});
 
 it.each([
   ["is killed", 'process.kill(process.pid, "SIGKILL");'],

@@ -11,6 +11,7 @@ it("keeps loaders and flags, drops scripts, debugger ports and this repository's
 });
 
 it("leaves threads what they inherit by themselves", () => {
-  expect(threadExecArgv(["--import", "tsx"])).toBeUndefined();
+  expect(threadExecArgv(["--import", "tsx", "--expose-gc"])).toBeUndefined();
+  expect(threadExecArgv(["--import", "tsx"])).toEqual(["--import", "tsx"]);
   expect(threadExecArgv(["-C", "@acme/source", "--import", "tsx"])).toEqual(["--import", "tsx"]);
 });

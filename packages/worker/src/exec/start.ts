@@ -2,6 +2,7 @@
 // which GPUs they see. Threads and processes always run compiled files, also when this package runs
 // from its sources.
 import { Worker, type WorkerOptions } from "node:worker_threads";
+import { isOnlyTsx } from "@acme/config";
 
 /** The compiled programs of executors. */
 export const entryFiles = Object.freeze({
@@ -38,7 +39,8 @@ export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv
 /** Options for threads; undefined where they inherit them all by themselves, which suits best. */
 export function threadExecArgv(execArgv: readonly string[] = process.execArgv) {
   const runsSources = execArgv.some((option) => option.endsWith(sourceCondition));
-  return runsSources ? inheritedExecArgv(execArgv) : undefined;
+  // The worker's own thread may have been started without tsx; see `spawnWorker`.
+  return runsSources || isOnlyTsx(execArgv) ? inheritedExecArgv(execArgv) : undefined;
 }
 
 const bytesPerMiB = 2 ** 20;

@@ -2,6 +2,7 @@
 // decides.
 import { type ChildProcess, fork } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
+import { isOnlyTsx } from "@acme/config";
 import { inheritedExecArgv } from "../exec/start.js";
 import type {
   FromWorkerProcess,
@@ -117,11 +118,14 @@ function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
  * ```
  */
 export function spawnWorker(entry: string): ChildProcess {
+  const options = inheritedExecArgv();
+  // Its own thread runs no code of users: it gets tsx as arguments, to pass on to its executors.
+  const [execArgv, forExecutors] = isOnlyTsx(options) ? [[], options] : [options, []];
   // Its own process group, so that what a task started dies with it.
-  const child = fork(entry, [], {
+  const child = fork(entry, forExecutors, {
     detached: true,
     env: childEnvironment(process.env),
-    execArgv: inheritedExecArgv(),
+    execArgv,
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
   // Whoever uses it listens for this as well; until then nobody does.

@@ -51,6 +51,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   }
 }
 
+// Options of node that only executors need, which take them from there.
+process.execArgv.push(...process.argv.splice(2));
 allowLateCompiling();
 process.on("SIGTERM", () => leave(leaveGraceMs, "SIGTERM"));
 // Batch systems send these to the whole job; the nanny has them too, and decides.
