@@ -1,6 +1,5 @@
 // A cluster's whole life on a real Grid Engine, and on the commands of PBS in front of SLURM.
 import { mkdirSync } from "node:fs";
-import { Client } from "@acme/client";
 import { ExecaError } from "execa";
 import { afterAll, afterEach, expect, it, type TestContext, vi } from "vitest";
 import { skipWithReason } from "../skip-with-reason.js";
@@ -38,30 +37,6 @@ async function enterGrid(context: TestContext): Promise<QueueUnderTest> {
 it("lives on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
 });
-
-it("outlives a time limit of which Grid Engine says nothing", async (context) => {
-  const queue = await enterGrid(context);
-  // As the limit of a queue is: no option names it, and a job that has reached it is gone.
-  const limit = { jobExtraDirectives: ["-l h_rt=00:00:40"] };
-  const small = { cores: 1, memory: "400 MB", logLevel: "silent" } as const;
-  await using cluster = await queue.start({ ...small, ...limit, nWorkers: 4 });
-  const errors: string[] = [];
-  cluster.on("event", (event) => event.type === "error" && errors.push(event.message));
-  await cluster.waitForWorkers(4, { timeoutMs: 60_000 });
-  const first = cluster.jobs().map(({ name }) => name);
-  const live = () => cluster.jobs().filter(({ phase }) => phase !== "over");
-  await using client = await Client.connect(cluster);
-  const slow = async (x: number) => {
-    await new Promise((resolve) => setTimeout(resolve, 300));
-    return x * x;
-  };
-  while (live().some(({ name }) => first.includes(name))) {
-    expect(await client.gather(client.map(slow, [[1, 2, 3, 4]]))).toEqual([1, 4, 9, 16]);
-  }
-  await cluster.waitForWorkers(4, { timeoutMs: 60_000 });
-  expect(await client.gather(client.map(slow, [[5, 6, 7, 8]]))).toEqual([25, 36, 49, 64]);
-  expect([live().length, errors]).toEqual([4, []]);
-}, 240_000);
 
 it("lives on the commands of PBS in front of SLURM", async (context) => {
   const farm = await slurmFarm(context);

@@ -43,6 +43,28 @@ it("replaces jobs that are cut short at their time limit", { timeout: 300_000 },
   expect(await queue.queued()).toEqual([]);
 });
 
+it("outlives a time limit of which Grid Engine says nothing", { timeout: 240_000 }, async () => {
+  // As the limit of a queue is: no option names it, and a job that has reached it is gone.
+  const limit = { jobExtraDirectives: ["-l h_rt=00:00:40"] };
+  await using cluster = await queue.start({ ...small, ...limit, nWorkers: 4 });
+  const errors: string[] = [];
+  cluster.on("event", (event) => event.type === "error" && errors.push(event.message));
+  await cluster.waitForWorkers(4, { timeoutMs: 60_000 });
+  const first = cluster.jobs().map(({ name }) => name);
+  const live = () => cluster.jobs().filter(({ phase }) => phase !== "over");
+  await using client = await Client.connect(cluster);
+  const slow = async (x: number) => {
+    await new Promise((resolve) => setTimeout(resolve, 300));
+    return x * x;
+  };
+  while (live().some(({ name }) => first.includes(name))) {
+    expect(await client.gather(client.map(slow, [[1, 2, 3, 4]]))).toEqual([1, 4, 9, 16]);
+  }
+  await cluster.waitForWorkers(4, { timeoutMs: 60_000 });
+  expect(await client.gather(client.map(slow, [[5, 6, 7, 8]]))).toEqual([25, 36, 49, 64]);
+  expect([live().length, errors]).toEqual([4, []]);
+});
+
 it("says that the scheduler's job has ended before it answered", async () => {
   const scheduler = { in: "job", jobScriptPrologue: ["sleep 60"] } as const;
   const outcome = queue
