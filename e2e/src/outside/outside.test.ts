@@ -95,6 +95,18 @@ describe("in a package without a type, as npm makes it", () => {
   });
 });
 
+it.for([
+  { isOther: false, workers: "local" },
+  { isOther: true, workers: "bare" },
+])("$workers workers load modules with tsx if the program does", async (row, context) => {
+  requireSuccess(context, installation);
+  if (row.isOther) requireSuccess(context, otherInstallation);
+  const node = row.isOther ? (otherNode as string) : process.execPath;
+  const options = { cwd: join(installed, "mixed"), timeout: 90_000 };
+  const { stdout } = await execa(node, ["--import", "tsx", "program.mts", row.workers], options);
+  expect(stdout.split("\n")).toEqual(["7", "7", "7", "7"]);
+});
+
 it("the tests of a service run with jest", async (context) => {
   requireSuccess(context, installation);
   const jest = join(installed, "node_modules/jest/bin/jest.js");

@@ -11,7 +11,6 @@ export {
 } from "./errors.js";
 export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
-export { isOnlyTsx } from "./node-options.js";
 export { readPythonFile, readTextFile, type TextFile } from "./text-file.js";
 export {
   formatBytes,

@@ -86,6 +86,7 @@ export {
   workerToScheduler,
 } from "./messages/streams.js";
 export { type FromTeam, messageFromTeam, messageToTeam, type ToTeam } from "./messages/teams.js";
+export { tsxIn } from "./node-options.js";
 export {
   decodeBytes,
   decodeNumpy,

@@ -4,8 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import type { LogRecord } from "@acme/comm";
-import { isOnlyTsx } from "@acme/config";
-import { AcmeError } from "@acme/protocol";
+import { AcmeError, tsxIn } from "@acme/protocol";
 import { withSettings } from "../configured-settings.js";
 import { schedulerHeapMb } from "./memory.js";
 import { Restarts, tooOften } from "./restarts.js";
@@ -99,7 +98,7 @@ function startThread(
   const thread = new Worker(entry, {
     workerData: { ...options, tellsLog: onLog !== undefined } satisfies SchedulerThreadData,
     name: "acme-scheduler",
-    ...(isOnlyTsx(process.execArgv) && { execArgv: [] }),
+    ...(tsxIn(process.execArgv) === "alone" && { execArgv: [] }),
     resourceLimits: { maxOldGenerationSizeMb: schedulerHeapMb() },
   });
   return new Promise((resolve, reject) => {

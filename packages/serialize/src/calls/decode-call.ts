@@ -3,6 +3,7 @@
 import { serializeLimits } from "../limits.js";
 import { decodeValue, loadFunction } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
+import { noteTsxSender } from "../load/typescript.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { areVersions, checkVersions } from "../modules/versions.js";
@@ -78,12 +79,13 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
     if (!Array.isArray(parts) || typeof parts[0] !== "string" || typeof parts[1] !== "number") {
       throw badDocument("its header is not that of a call template");
     }
-    const [, , , versions = [], classes = []] = parts as unknown[];
+    const [, , , versions = [], classes = [], loaders] = parts as unknown[];
     if (!areVersions(versions) || !areClasses(classes)) {
       throw badDocument("its header names modules or classes that are none");
     }
     // Once for each template; a refused one is looked at again the next time.
     checkVersions(versions);
+    if (Array.isArray(loaders) && loaders.includes("tsx")) noteTsxSender();
     const split = 1 + parts[1];
     const argumentFrames = frames.slice(split);
     layout = {

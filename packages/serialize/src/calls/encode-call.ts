@@ -4,6 +4,7 @@
 import type { Description } from "../functions/describe.js";
 import { type PackedFunction, packedBefore, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
+import { usesTsx } from "../load/typescript.js";
 import { isPromise } from "../maybe-promise.js";
 import type { NeededModules } from "../modules/versions.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
@@ -104,10 +105,9 @@ async function encodeShared(args: readonly unknown[], options: EncodeOptions): P
 
 function joined(packed: PackedFunction, shared: SharedPart, classes: SentClasses): EncodedTemplate {
   // Not in the document of the arguments, which is read for every task.
-  const extra = classes.length > 0 ? [shared.sources, classes] : [shared.sources];
-  const isBare = extra.length === 1 && shared.sources.length === 0;
-  const parts = [packed.hash, packed.frames.length, shared.count, ...(isBare ? [] : extra)];
-  const header = packHeader(parts);
+  const extra = [shared.sources, classes, usesTsx() ? ["tsx"] : []];
+  while (extra.at(-1)?.length === 0) extra.pop();
+  const header = packHeader([packed.hash, packed.frames.length, shared.count, ...extra]);
   const frames = [header, ...packed.frames, ...shared.frames];
   return {
     id: hashFrames(frames),

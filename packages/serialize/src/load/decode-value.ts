@@ -18,16 +18,20 @@ import {
 } from "../values/document.js";
 import { makeFunction } from "./make-function.js";
 import {
-  ensureTypeScript,
-  hasTypeScript,
   importedModule,
   isReady,
-  isTypeScript,
   type LoadedFunction,
   loadModule,
   loadOnce,
   loadReference,
 } from "./modules.js";
+import {
+  ensureTypeScript,
+  followSenders,
+  hasTypeScript,
+  isTypeScript,
+  lagsBehindSenders,
+} from "./typescript.js";
 
 /**
  * Decodes a value made by `encodeValue`. The result comes at once, without a promise, unless a
@@ -120,6 +124,7 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
       if (!areSame(sent)) loads.unshift(async () => checkVersions(sent));
     } else if (node[1] === tag.source) {
       const { imports, url, importsLater, text } = node[2] as SourceRecord;
+      if (importsLater && lagsBehindSenders()) loads.push(() => followSenders(url));
       if (importsLater && mayImportTypeScript(url, text)) loads.push(() => ensureTypeScript(url));
       for (const record of imports) {
         if (importedModule(record, url) === undefined) loads.push(() => loadModule(record, url));

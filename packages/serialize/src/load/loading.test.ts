@@ -17,6 +17,7 @@ test("modules in other processes", async () => {
     changedBeforePacking: "MODULE_MISMATCH",
     missing: "MODULE_NOT_FOUND",
     missingImport: "MODULE_NOT_FOUND",
+    missingImportOfModule: "MODULE_NOT_FOUND",
     failsOnImport: "MODULE_FAILED",
     topLevelAwait: { kind: "reference", value: 2 },
     permission: { kind: "reference", refused: "NO_INSPECTOR" },
@@ -26,6 +27,7 @@ test("modules in other processes", async () => {
     enumWithoutTsx: "TYPESCRIPT_SUPPORT",
   });
   expect(answers.missing?.error?.message).toContain(`on host ${hostname()}`);
+  expect(answers.missingImportOfModule?.error?.message).toMatch(/h\.mjs imports one .*lost\.mjs/);
   expect(answers.enumWithoutTsx?.error?.message).toContain("npm install tsx");
   expect(answers.failsOnImport?.error?.message).toContain("onlyHere is not defined");
 });

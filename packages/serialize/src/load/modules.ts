@@ -11,6 +11,14 @@ import { filePath, resolveSpecifier } from "../modules/specifiers.js";
 import { checkVersion, firstSeenHash, noteVersions } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord, Interop, ReferenceRecord } from "../values/document.js";
+import {
+  ensureTypeScript,
+  followSenders,
+  isTypeScript,
+  needsTypeScript,
+  noTypeScript,
+  registerTsx,
+} from "./typescript.js";
 
 type Namespace = Readonly<Record<string, unknown>>;
 
@@ -82,6 +90,7 @@ async function withTypeScript(
 ): Promise<Namespace> {
   noteVersions(specifier, parentUrl);
   try {
+    if (isOwnFile(specifier)) await followSenders(specifier);
     if (isTypeScript(specifier)) await ensureTypeScript(parentUrl);
     return (await load()) as Namespace;
   } catch (error) {
@@ -100,6 +109,9 @@ async function withTypeScript(
   }
 }
 
+const isOwnFile = (specifier: string): boolean =>
+  specifier.startsWith("file:") && !specifier.includes("/node_modules/");
+
 function requireFrom(parentUrl: string, specifier: string): unknown {
   const base = parentUrl.startsWith("file:") ? stripQuery(parentUrl) : import.meta.url;
   return createRequire(base)(filePath(specifier) ?? specifier);
@@ -109,7 +121,9 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
   if (cause instanceof FunctionShipError) return cause;
   const { code } = (cause ?? {}) as { code?: unknown };
   if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
-    return notFound(specifier, parentUrl, cause);
+    const path = filePath(urlHere(specifier));
+    const isThere = path !== undefined && existsSync(path);
+    return isThere ? lacksImport(specifier, cause as Error) : notFound(specifier, parentUrl, cause);
   }
   const reason = cause instanceof Error ? cause.message : String(cause);
   return new FunctionShipError("MODULE_FAILED", {
@@ -127,6 +141,16 @@ function notFound(specifier: string, parentUrl: string, cause: unknown): Functio
     hint:
       "workers import modules from the same path: share the folder, install the package there, " +
       "or send the function by value with task(fn, { by: 'value' })",
+    location: specifier,
+    cause,
+  });
+}
+
+function lacksImport(specifier: string, cause: Error): FunctionShipError {
+  const [reason] = cause.message.split("\n");
+  return new FunctionShipError("MODULE_NOT_FOUND", {
+    what: `the module ${specifier} imports one that is not found on host ${hostname()}: ${reason}`,
+    hint: "workers import modules from the same path: share the folder, or install the package there",
     location: specifier,
     cause,
   });
@@ -233,79 +257,5 @@ function noFile(module: string, path: string, baseUrl: string): FunctionShipErro
     what: `the module ${path}${from} does not exist on host ${hostname()}`,
     hint: "give a path that is the same on all workers: an absolute one in a shared folder",
     location: module,
-  });
-}
-
-interface Registrar {
-  register(): unknown;
-}
-
-let registered: Promise<boolean> | undefined;
-let available = false;
-
-/** True for files that only a TypeScript loader can import. */
-export function isTypeScript(url: string): boolean {
-  return /\.[cm]?tsx?$/.test(stripQuery(url));
-}
-
-/** True when this process can already import TypeScript of some kind. */
-export function hasTypeScript(): boolean {
-  const features = process.features as { readonly typescript?: unknown };
-  return available || Boolean(features.typescript);
-}
-
-/** Makes TypeScript importable if it is not; without tsx, importing will tell what is missing. */
-export async function ensureTypeScript(userUrl: string): Promise<void> {
-  if (!hasTypeScript()) await registerTsx(userUrl);
-}
-
-/**
- * Registers tsx for both module systems; registering one alone breaks the other.
- * Gives false when no tsx is installed.
- */
-function registerTsx(userUrl: string): Promise<boolean> {
-  registered ??= tryRegister(userUrl).then((found) => {
-    available = found;
-    // Another module may lie where tsx can be found.
-    if (!found) registered = undefined;
-    return found;
-  });
-  return registered;
-}
-
-async function tryRegister(userUrl: string): Promise<boolean> {
-  for (const from of [userUrl, import.meta.url]) {
-    try {
-      const esm = (await importFrom(from, "tsx/esm/api")) as unknown as Registrar;
-      const cjs = (await importFrom(from, "tsx/cjs/api")) as unknown as Registrar;
-      esm.register();
-      cjs.register();
-      return true;
-    } catch (error) {
-      if ((error as { code?: unknown }).code !== "ERR_MODULE_NOT_FOUND") throw error;
-    }
-  }
-  return false;
-}
-
-/** True for failures that a TypeScript loader would have avoided. */
-function needsTypeScript(error: unknown): boolean {
-  const { code, message } = (error ?? {}) as { code?: unknown; message?: unknown };
-  if (code === "ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX") return true;
-  if (code === "ERR_UNSUPPORTED_NODE_MODULES_TYPE_STRIPPING") return true;
-  return code === "ERR_UNKNOWN_FILE_EXTENSION" && /"?\.[cm]?tsx?"?/.test(String(message));
-}
-
-/** The error that names the remedy when TypeScript cannot be loaded. */
-function noTypeScript(url: string, cause: unknown): FunctionShipError {
-  const code = (cause as { code?: unknown } | undefined)?.code;
-  const why =
-    code === "ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX"
-      ? "it uses syntax that cannot be stripped, such as enum or namespace"
-      : `node ${process.versions.node} cannot import it by itself`;
-  return new FunctionShipError("TYPESCRIPT_SUPPORT", {
-    what: `the TypeScript module ${url} cannot be loaded: ${why}`,
-    hint: "install tsx where the worker runs (npm install tsx), or ship compiled JavaScript",
-    cause,
   });
 }

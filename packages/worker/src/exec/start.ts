@@ -2,7 +2,7 @@
 // which GPUs they see. Threads and processes always run compiled files, also when this package runs
 // from its sources.
 import { Worker, type WorkerOptions } from "node:worker_threads";
-import { isOnlyTsx } from "@acme/config";
+import { tsxIn } from "@acme/protocol";
 
 /** The compiled programs of executors. */
 export const entryFiles = Object.freeze({
@@ -40,7 +40,7 @@ export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv
 export function threadExecArgv(execArgv: readonly string[] = process.execArgv) {
   const runsSources = execArgv.some((option) => option.endsWith(sourceCondition));
   // The worker's own thread may have been started without tsx; see `spawnWorker`.
-  return runsSources || isOnlyTsx(execArgv) ? inheritedExecArgv(execArgv) : undefined;
+  return runsSources || tsxIn(execArgv) === "alone" ? inheritedExecArgv(execArgv) : undefined;
 }
 
 const bytesPerMiB = 2 ** 20;

@@ -2,7 +2,7 @@
 // decides.
 import { type ChildProcess, fork } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
-import { isOnlyTsx } from "@acme/config";
+import { tsxIn } from "@acme/protocol";
 import { inheritedExecArgv } from "../exec/start.js";
 import type {
   FromWorkerProcess,
@@ -120,7 +120,7 @@ function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
 export function spawnWorker(entry: string): ChildProcess {
   const options = inheritedExecArgv();
   // Its own thread runs no code of users: it gets tsx as arguments, to pass on to its executors.
-  const [execArgv, forExecutors] = isOnlyTsx(options) ? [[], options] : [options, []];
+  const [execArgv, forExecutors] = tsxIn(options) === "alone" ? [[], options] : [options, []];
   // Its own process group, so that what a task started dies with it.
   const child = fork(entry, forExecutors, {
     detached: true,
