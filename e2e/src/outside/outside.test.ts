@@ -107,6 +107,19 @@ it.for([
   expect(stdout.split("\n")).toEqual(["7", "7", "7", "7"]);
 });
 
+it(`acme map on node ${otherMajor} says how a module that imports a type can be loaded`, async (context) => {
+  requireSuccess(context, installation);
+  requireSuccess(context, otherInstallation);
+  const acme = join(installed, "node_modules/.bin/acme");
+  const words = [acme, "map", "imports-type.mts#importsType", "--times", "1", "--output", "memory"];
+  const run = execa({ cwd: join(installed, "mixed"), timeout: 90_000, reject: false });
+  const { stderr } = await run(otherNode as string, words);
+  const [, advised = ""] = /NODE_OPTIONS="(.+)"/.exec(stderr) ?? [];
+  expect(advised, stderr).not.toBe("");
+  const second = await run(otherNode as string, words, { env: { NODE_OPTIONS: advised } });
+  expect(second.stdout, second.stderr).toContain("7");
+});
+
 it("the tests of a service run with jest", async (context) => {
   requireSuccess(context, installation);
   const jest = join(installed, "node_modules/jest/bin/jest.js");

@@ -126,9 +126,13 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
     return isThere ? lacksImport(specifier, cause as Error) : notFound(specifier, parentUrl, cause);
   }
   const reason = cause instanceof Error ? cause.message : String(cause);
+  // Where node strips types itself, it takes an import for that of a value unless it is told.
+  const mayBeType = isTypeScript(specifier) && reason.includes("does not provide an export named");
   return new FunctionShipError("MODULE_FAILED", {
     what: `the module ${specifier} failed while it was loaded on ${hostname()}: ${reason}`,
-    hint: "a module that a worker imports must load without the rest of the program",
+    hint: mayBeType
+      ? 'if that is a type, write "import type", or install tsx and set NODE_OPTIONS="--import tsx"'
+      : "a module that a worker imports must load without the rest of the program",
     location: parentUrl,
     cause,
   });
