@@ -5,7 +5,7 @@ import type { Description } from "../functions/describe.js";
 import { type PackedFunction, packedBefore, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
 import { usesTsx } from "../load/typescript.js";
-import { isPromise } from "../maybe-promise.js";
+import { isPromise, type MaybePromise } from "../maybe-promise.js";
 import type { NeededModules } from "../modules/versions.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { registeredClasses, type SentClasses, type StoredEncoding } from "../values/classes.js";
@@ -191,7 +191,7 @@ async function encodeClass({ kind, encode, decode }: StoredEncoding) {
 
 /**
  * Encodes many values, each on its own: identity is kept inside a value, not between them. What they
- * are when this is called travels, unless a function inside has to be looked for in its module.
+ * are when this is called travels, unless a function inside the same value has to be looked for in its module.
  *
  * @param values - data of any kind, class instances, functions and classes
  * @param options - `refOf` names values that live elsewhere
@@ -221,12 +221,14 @@ export async function encodeValues(
     else unfinished.push({ index, encoder });
   }
   // A function or class that many rows share is examined once for all of them.
-  const memo = new Map<object, Description>();
-  for (const { index, encoder } of unfinished) {
+  const memo = new Map<object, MaybePromise<Description>>();
+  // No value waits for another one: what its functions have captured may change meanwhile.
+  const finishing = unfinished.map(async ({ index, encoder }) => {
     const writing = writeFunctions(encoder, { snapshot: options.snapshot, memo });
     const { warnings } = isPromise(writing) ? await writing : writing;
     encoded[index] = encoder.finish(warnings);
-  }
+  });
+  if (finishing.length > 0) await Promise.all(finishing);
   return encoded;
 }
 

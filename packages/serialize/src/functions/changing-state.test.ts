@@ -12,6 +12,7 @@ test("classes arrive as they are now, and stay the same class", async () => {
     ],
     versions: [true, [true, true]],
     ownClass: true,
+    behindImported: [true, [2, 1], true],
   });
 });
 

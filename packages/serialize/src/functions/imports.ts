@@ -265,20 +265,28 @@ async function searchImported(
   target: object,
   located: LocatedFunction,
 ): Promise<string[] | undefined> {
+  const { url } = located;
+  const imported = importing.get(url) ?? importAgain(url);
+  importing.set(url, imported);
+  const namespace = await imported;
+  if (namespace === undefined) return undefined;
+  return namespace === evaluating ? staticExport(located) : searchExports(namespace, target);
+}
+
+/** Under way; the closures that a module has made may be thousands, and all be packed at once. */
+const importing = new Map<string, Promise<object | typeof evaluating | undefined>>();
+
+async function importAgain(url: string): Promise<object | typeof evaluating | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const waited = new Promise<typeof evaluating>((resolve) => {
     timer = setTimeout(() => resolve(evaluating), serializeLimits.namespaceWaitMs);
   });
   // A module that cannot be imported again is no reference; the function then goes by value.
-  const imported = importUrl(located.url).catch(() => undefined);
-  const namespace = await Promise.race([imported, waited]);
+  const namespace = await Promise.race([importUrl(url).catch(() => undefined), waited]);
   clearTimeout(timer);
-  if (namespace === undefined) return undefined;
-  if (namespace !== evaluating) {
-    namespaces.set(located.url, namespace);
-    return searchExports(namespace, target);
-  }
-  return staticExport(located);
+  importing.delete(url);
+  if (typeof namespace === "object") namespaces.set(url, namespace);
+  return namespace;
 }
 
 /**

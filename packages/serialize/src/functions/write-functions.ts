@@ -56,8 +56,8 @@ interface WrittenFunctions {
 interface WriteOptions extends Pick<EncodeOptions, "snapshot"> {
   /** Classes and per-worker values get an identity that holds across documents, unless this is false. */
   readonly identify?: boolean;
-  /** What is known of functions met before in the same batch. */
-  readonly memo?: Map<object, Description>;
+  /** What is known of functions met before in the same batch, or is being found out. */
+  readonly memo?: Map<object, MaybePromise<Description>>;
 }
 
 /** Describes and writes every pending function of a walk. */
@@ -68,7 +68,7 @@ export function writeFunctions(
   const written: WrittenFunctions = { warnings: [], functions: [] };
   const add = (next: PendingFunction, description: Description): void => {
     const { target } = next;
-    if (!memo.has(target) && "warnings" in description) {
+    if (memo.get(target) !== description && "warnings" in description) {
       written.warnings.push(...description.warnings);
     }
     memo.set(target, description);
@@ -95,6 +95,7 @@ export function writeFunctions(
     return written;
   };
   const waitAndGoOn = async (next: PendingFunction, described: Promise<Description>) => {
+    memo.set(next.target, described);
     add(next, await described);
     return goOn();
   };
