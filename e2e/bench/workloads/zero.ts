@@ -48,14 +48,15 @@ const figuresOf = ({ speed, memory }: Bars): readonly Figure[] => [
 
 const both = (must: Bar[], moonshot: Bar[]) => ({ must, moonshot });
 const workers = 64;
-/** The scheduler has warmed up, so that little is left to compile. */
-const warm = "messages: packing and reading them takes a quarter, garbage collection another";
+/** These programs begin as soon as their workers are there. */
+const bound =
+  "what is left of the scheduler's warm-up, whose last graphs are those with inputs; then messages";
 
 const map10k: Workload = {
   name: "zero-map-10k",
   measures: "a scheduler by itself: 10,000 no-ops on 64 workers that compute nothing",
   figures: figuresOf({ speed: both([times(2.5, "dask")], [times(5, "dask")]) }),
-  bound: warm,
+  bound,
   next: "less code on the way of a message: read it into its object without a Map in between",
   run: (repetition) => run(repetition, { shape: "map", size: 10_000, workers }),
 };
@@ -79,7 +80,7 @@ const tree: Workload = {
   name: "zero-tree",
   measures: "a scheduler by itself: pairwise sums over 5,000 leaves, 64 workers",
   figures: figuresOf({ speed: dependent }),
-  bound: warm,
+  bound,
   next: "less code on the way of a message: read it into its object without a Map in between",
   run: (repetition) => run(repetition, { shape: "tree", size: 5_000, workers }),
 };
@@ -88,7 +89,7 @@ const shuffle: Workload = {
   name: "zero-shuffle",
   measures: "a scheduler by itself: a shuffle of 100 by 100, 64 workers",
   figures: figuresOf({ speed: dependent }),
-  bound: warm,
+  bound,
   next: "less code on the way of a message: read it into its object without a Map in between",
   run: (repetition) => run(repetition, { shape: "shuffle", size: 100, workers }),
 };

@@ -148,6 +148,18 @@ describe("graphs of tasks", () => {
     expect(batches[1]?.items[0]?.refs).toEqual(["x"]);
   });
 
+  test("tasks of one function keep their own arguments, however many, and their options", async () => {
+    const join = (...parts: unknown[]) => parts.join();
+    const first = delayed(join, { retries: 2 })(1, 2);
+    const roots = [first, delayed(add)(3, 4), delayed(join)(5), delayed(join)(first, 6)];
+    const batches = await packDelayed(roots as Delayed[], refuseRemote, same);
+    expect(batches.map(({ keys }) => keys)).toEqual(roots.map(({ key }) => [key]));
+    expect(batches.map(({ options }) => options.retries)).toEqual([2, 0, 0, 0]);
+    expect(batches.map(({ items }) => items[0]?.refs)).toEqual([[], [], [], [first.key]]);
+    const values = await Promise.all(batches.map((batch) => call(batch)));
+    expect(values).toEqual(["1,2", 7, "5", `<${first.key}>,6`]);
+  });
+
   test("a cycle is refused", async () => {
     const graph = { a: [add, ref("b"), 1], b: [add, ref("a"), 1] };
     const packed = packTaskGraph(graph, new Set(), refuseRemote, { onCluster: same });

@@ -45,15 +45,24 @@ export async function packDelayed(
     return onCluster(value.key);
   };
   const nameOne: NameRemote = Object.assign(nameAll, { isDask: name.isDask === true });
+  const nodeOf = ({ fn, args, options, key }: Delayed): Node => ({
+    fn,
+    args,
+    options,
+    key: onCluster(key),
+    isDesired: desired.has(key),
+  });
   for (let at = 0; at < fresh.length; ) {
-    const packing: Promise<CallBatch>[] = [];
+    const packing: Promise<CallBatch[]>[] = [];
     // Packing finds what is below at once, so that all calls see the values of one moment.
-    for (; at < fresh.length; at++) {
-      const call = fresh[at] as Delayed;
-      const node = { ...call, key: onCluster(call.key), isDesired: desired.has(call.key) };
-      packing.push(packNode(node, nameOne, templates));
+    while (at < fresh.length) {
+      const level = fresh.slice(at).map(nodeOf);
+      at = fresh.length;
+      packing.push(packNodes(level, nameOne, templates));
     }
-    for (const batch of await Promise.all(packing)) batches.set(batch.keys[0] as TaskKey, batch);
+    for (const batch of (await Promise.all(packing)).flat()) {
+      batches.set(batch.keys[0] as TaskKey, batch);
+    }
   }
   return sortByNeed(batches);
 }
@@ -82,10 +91,10 @@ export async function packTaskGraph(
   }
   const nodes = Object.entries(graph).map(([name, task]) => {
     const key = taskKey(name);
-    return { ...callOf(task), key: onCluster(key), isDesired: desired.has(key), options };
+    const { fn, args } = callOf(task);
+    return { fn, args, options, key: onCluster(key), isDesired: desired.has(key) };
   });
-  const templates = templatesOfGraph();
-  const packed = await Promise.all(nodes.map((node) => packNode(node, nameAll, templates)));
+  const packed = await packNodes(nodes, nameAll, templatesOfGraph());
   return sortByNeed(new Map(packed.map((batch) => [batch.keys[0] as TaskKey, batch])));
 }
 
@@ -96,20 +105,47 @@ function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
   return { fn: itself, args: [task] };
 }
 
-async function packNode(
-  { key, fn, args, options, isDesired }: Node,
+/**
+ * Packs like calls together, as those of a map: a chain of promises for each costs more than its packing.
+ *
+ * @returns a batch for each node, in their order
+ */
+async function packNodes(
+  nodes: readonly Node[],
   name: NameRemote,
   templates: MakeTemplate,
-): Promise<CallBatch> {
-  const calls = { fn, rows: [args], shared: [], ranks: options.ranks };
-  const { template, items } = await packCalls(calls, name, templates);
-  return {
-    template,
-    keys: [key],
-    items,
-    desired: isDesired,
-    options: batchOptions(options),
-  };
+): Promise<CallBatch[]> {
+  const batches = new Array<CallBatch>(nodes.length);
+  const packing = likeCalls(nodes).map(async (places) => {
+    const like = places.map((at) => nodes[at] as Node);
+    const [{ fn, options }] = like as [Node];
+    const calls = { fn, rows: like.map(({ args }) => args), shared: [], ranks: options.ranks };
+    const { template, items } = await packCalls(calls, name, templates);
+    for (const [row, { key, options, isDesired }] of like.entries()) {
+      batches[places[row] as number] = {
+        template,
+        keys: [key],
+        items: [items[row] as PackedValue],
+        desired: isDesired,
+        options: batchOptions(options),
+      };
+    }
+  });
+  await Promise.all(packing);
+  return batches;
+}
+
+/** Places of the nodes that have one function, and equally many arguments and ranks. */
+function likeCalls(nodes: readonly Node[]): number[][] {
+  const byFunction = new Map<AnyFunction, Map<string, number[]>>();
+  for (const [at, { fn, args, options }] of nodes.entries()) {
+    const byShape = byFunction.get(fn) ?? new Map<string, number[]>();
+    const shape = `${args.length} ${options.ranks}`;
+    const places = byShape.get(shape) ?? [];
+    if (places.length === 0) byFunction.set(fn, byShape.set(shape, places));
+    places.push(at);
+  }
+  return [...byFunction.values()].flatMap((byShape) => [...byShape.values()]);
 }
 
 /** Depth first without recursion, so that a chain of any length is fine. */
