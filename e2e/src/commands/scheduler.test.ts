@@ -30,6 +30,21 @@ it("writes its files, ends with 0 on SIGTERM and takes the files along", async (
   expect([existsSync(file), existsSync(pidFile)]).toEqual([false, false]);
 });
 
+// The child has one more word for the command then; whether that is dead by then is a matter of luck.
+it("throws nothing when it is killed as its file appears", async () => {
+  using folder = new TestFolder();
+  const env = { ACME_HOME: folder.path };
+  for (let i = 0; i < 8; i++) {
+    const file = folder.file(`clusters/killed-${i}/scheduler.json`);
+    const scheduler = command("scheduler", ["--port", "0", "--name", `killed-${i}`], [], { env });
+    const deadlineMs = performance.now() + startMs;
+    while (!existsSync(file) && performance.now() < deadlineMs);
+    scheduler.kill("SIGKILL");
+    expect((await scheduler).stderr).not.toContain("Error");
+    expect(existsSync(file)).toBe(true);
+  }
+});
+
 it("ends on `terminate` though somebody holds a connection", async () => {
   using folder = new TestFolder();
   const { scheduler, address } = await started(folder);

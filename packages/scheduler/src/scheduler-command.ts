@@ -39,12 +39,15 @@ if (watched !== undefined) stayWithWatcher();
 function stayWithWatcher(): void {
   // Processes that this one starts are others.
   delete process.env[lifeVariable];
-  const follow = () => process.kill(process.pid, "SIGKILL");
-  process.on("disconnect", follow);
-  if (!process.connected) follow();
+  process.on("disconnect", followWatcher);
+  if (!process.connected) followWatcher();
   process.channel?.unref();
   // It ends the watcher, or nobody.
   process.on("SIGHUP", () => {});
+}
+
+function followWatcher(): void {
+  process.kill(process.pid, "SIGKILL");
 }
 
 async function main(): Promise<void> {
@@ -134,7 +137,9 @@ async function tellWatcher(
     process.on("message", (said) => {
       if (said === heard) resolve();
     });
-    process.send?.({ place, cluster: { folder, passes } } satisfies Belongings);
+    // It may have been killed since this process last looked.
+    const sent = (error: Error | null) => error && followWatcher();
+    process.send?.({ place, cluster: { folder, passes } } satisfies Belongings, sent);
   });
 }
 
