@@ -117,7 +117,7 @@ it(`acme map on node ${otherMajor} says how a module that imports a type can be 
   const [, advised = ""] = /NODE_OPTIONS="(.+)"/.exec(stderr) ?? [];
   expect(advised, stderr).not.toBe("");
   const second = await run(otherNode as string, words, { env: { NODE_OPTIONS: advised } });
-  expect(second.stdout, second.stderr).toContain("7");
+  expect(second.stdout, second.stderr).toBe("7");
 });
 
 it("the tests of a service run with jest", async (context) => {
