@@ -14,7 +14,7 @@ export interface MpiFamily {
   readonly packages: string;
 }
 
-export const families: readonly MpiFamily[] = [
+export const families: readonly [openMpi: MpiFamily, mpich: MpiFamily] = [
   {
     name: "OpenMPI",
     launcher: "mpirun.openmpi",

@@ -1,7 +1,13 @@
-// A map whose calls run on teams, with each family of MPI. All else about teams is tested in roots of
-// Debian (`pnpm test:systems mpi`).
-import { Client, getTaskContext, LocalCluster, MPICluster, ParallelMap } from "@acme/acme";
-import { expect, it } from "vitest";
+// A map whose calls run on teams, with each family of MPI, and starts that overlap. All else about teams
+// is tested in roots of Debian (`pnpm test:systems mpi`).
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Worker } from "node:worker_threads";
+import { Client, command, getTaskContext, LocalCluster, MPICluster, ParallelMap } from "@acme/acme";
+import { expect, it, vi } from "vitest";
 import { families, leaveRoot, needLauncher } from "./launchers.js";
 
 leaveRoot();
@@ -11,6 +17,42 @@ const sumOfTeam = (x: number) => {
   const seeds = new Set(comm.allgather(seed));
   return [comm.size, seeds.size, comm.allreduce(x * 10 + comm.rank)];
 };
+
+const [openMpi] = families;
+
+it("starts OpenMPI while other launchers clear away the folder that they share", async (context) => {
+  needLauncher(context, openMpi);
+  const folder = mkdtempSync(join(tmpdir(), "mpi-"));
+  vi.stubEnv("TMPDIR", folder);
+  vi.stubEnv("ACME_MPI_LAUNCHER", openMpi.launcher);
+  // OpenMPI 5 shares none.
+  const ask = ["-n", "1", "sh", "-c", 'printf %s "$OMPI_MCA_orte_top_session_dir"'];
+  const workerData = execFileSync(openMpi.launcher, ask, { encoding: "utf8" });
+  // What a launcher does once as it starts, done all the time so as to meet the moment.
+  const clear = `Error.stackTraceLimit = 0;
+    const { workerData } = require("node:worker_threads");
+    for (;;) try { require("node:fs").rmdirSync(workerData) } catch {}`;
+  const others = [0, 1].map(() => new Worker(clear, { eval: true, workerData }));
+  context.onTestFinished(async () => {
+    await Promise.all(others.map((other) => other.terminate()));
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  await Promise.all(others.map((other) => once(other, "online")));
+  const echo = command("echo", ["{0}"], { ranks: 1, output: "json" });
+  for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
+});
+
+it("has as many teams as the last of several calls of scale() asks for", async (context) => {
+  needLauncher(context, openMpi);
+  await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: openMpi.launcher });
+  const started: string[] = [];
+  cluster.on("team", ({ name, state }) => state === "starting" && started.push(name));
+  await Promise.all([cluster.scale(1), cluster.scale(0)]);
+  expect(started).toEqual([]);
+  await Promise.all([cluster.scale(1), cluster.scale(1)]);
+  expect(started).toEqual(["mpi-0"]);
+});
 
 it.for(families)("maps on teams of $name", async (family, context) => {
   needLauncher(context, family);

@@ -12,6 +12,7 @@ import { dashboardLink } from "@acme/credentials/dashboard-link";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import type { HostedScheduler } from "@acme/scheduler/host";
 import { MpiStartError } from "./errors.js";
+import { prepareLaunch } from "./launch-command.js";
 import { mpiLimits } from "./limits.js";
 import { LaunchedTeam, type TeamPlan } from "./team/launched-team.js";
 
@@ -221,10 +222,13 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
 
   /** @throws MpiStartError if there is no launcher */
   async #fill(): Promise<void> {
+    if (this.#teams.size >= this.#wanted) return;
+    const launch = await prepareLaunch(this.#plan);
+    // Nothing waits from here on, so that calls that overlap count each other's teams.
     while (this.#teams.size < this.#wanted && this.#closing === undefined) {
       const name = `mpi-${this.#started}`;
       this.#started += 1;
-      const team = await LaunchedTeam.start({ ...this.#plan, name });
+      const team = LaunchedTeam.start({ ...this.#plan, name }, launch);
       this.#teams.add(team);
       this.#processes.add(team);
       void team.ended.then(() => this.#processes.delete(team));

@@ -66,10 +66,10 @@ async function wordsOf(call: ProgramCall): Promise<Pick<ProgramStart, "program" 
   const { program, args, env, spec } = call;
   const { ranks } = spec;
   if (ranks === undefined) return { program, args, env: Object.assign(ownEnvironment(), env) };
-  const { launchArgs, launchEnvironment, launcherHere } = await import("@acme/mpi/launch");
+  const { launcherHere, prepareLaunch } = await import("@acme/mpi/launch");
   const launcher = launcherHere();
-  const words = await launchArgs({ launcher, ranks, program: [program, ...args] });
-  return { program: launcher, args: words, env: { ...launchEnvironment(launcher), ...env } };
+  const launch = await prepareLaunch({ launcher, ranks, env });
+  return { program: launcher, args: [...launch.args, program, ...args], env: launch.env };
 }
 
 /** Spreading `process.env` would ask node twice for each variable. */

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { launchArgs, launchEnvironment } from "../launch-command.js";
+import type { PreparedLaunch } from "../launch-command.js";
 import { mpiLimits } from "../limits.js";
 import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
 
@@ -58,16 +58,14 @@ export class LaunchedTeam {
     });
   }
 
-  /** @throws MpiStartError if there is no launcher */
-  static async start(plan: TeamPlan): Promise<LaunchedTeam> {
+  static start(plan: TeamPlan, { args, env }: PreparedLaunch): LaunchedTeam {
     const { ranks, launcherArgs, ...options } = plan;
     const main = fileURLToPath(new URL("./member-main.js", import.meta.url));
     const program = [process.execPath, main, JSON.stringify(options satisfies MemberOptions)];
-    const args = await launchArgs({ launcher: plan.launcher, launcherArgs, ranks, program });
-    const launcher = spawn(plan.launcher, args, {
+    const launcher = spawn(plan.launcher, [...args, ...program], {
       // Ctrl-C is for the program, which decides what becomes of its teams.
       detached: true,
-      env: launchEnvironment(plan.launcher),
+      env,
       stdio: ["pipe", "pipe", "pipe"],
     });
     return new LaunchedTeam(plan.name, launcher);
