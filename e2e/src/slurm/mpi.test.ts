@@ -9,7 +9,7 @@ import { slurmFarm } from "./farm.js";
 
 const program = fileURLToPath(new URL("./fixtures/teams.mjs", import.meta.url));
 const nobody = 65_534;
-const [openMpi, mpich] = families as [(typeof families)[0], (typeof families)[0]];
+const [openMpi, mpich] = families;
 
 it.for([
   ["srun, with MPICH", mpich, ["srun", "--mpi=pmi2"], 2],
