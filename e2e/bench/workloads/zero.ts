@@ -49,8 +49,7 @@ const figuresOf = ({ speed, memory }: Bars): readonly Figure[] => [
 const both = (must: Bar[], moonshot: Bar[]) => ({ must, moonshot });
 const workers = 64;
 /** These programs begin as soon as their workers are there. */
-const bound =
-  "what is left of the scheduler's warm-up, whose last graphs are those with inputs; then messages";
+const bound = "V8, which still compiles what the scheduler has warmed up with; then messages";
 
 const map10k: Workload = {
   name: "zero-map-10k",
