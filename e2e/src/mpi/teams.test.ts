@@ -43,15 +43,19 @@ it("starts OpenMPI while other launchers clear away the folder that they share",
   for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
 });
 
-it("has as many teams as the last of several calls of scale() asks for", async (context) => {
-  needLauncher(context, openMpi);
-  await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: openMpi.launcher });
-  const started: string[] = [];
-  cluster.on("team", ({ name, state }) => state === "starting" && started.push(name));
+it.for(families)("follows calls of scale() that overlap, with $name", async (family, context) => {
+  needLauncher(context, family);
+  await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: family.launcher });
+  const reports: unknown[] = [];
+  cluster.on("team", (report) => reports.push(report));
   await Promise.all([cluster.scale(1), cluster.scale(0)]);
-  expect(started).toEqual([]);
+  expect(reports).toEqual([]);
   await Promise.all([cluster.scale(1), cluster.scale(1)]);
-  expect(started).toEqual(["mpi-0"]);
+  await cluster.scale(0);
+  expect(reports).toEqual([
+    { name: "mpi-0", state: "starting" },
+    { name: "mpi-0", state: "ended", reason: "it was no longer wanted before it was ready" },
+  ]);
 });
 
 it.for(families)("maps on teams of $name", async (family, context) => {

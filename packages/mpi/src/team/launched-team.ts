@@ -24,6 +24,7 @@ export class LaunchedTeam {
   readonly #process: ChildProcess;
   #end!: (why: string) => void;
   #isOver = false;
+  #isWanted = true;
   #tail = "";
   #killTimer: NodeJS.Timeout | undefined;
 
@@ -52,7 +53,10 @@ export class LaunchedTeam {
         clearTimeout(this.#killTimer);
         const how =
           signal === null ? `its launcher ended with exit code ${code}` : `it got ${signal}`;
-        this.#end(this.isReady ? how : `${how}\n${this.#tail.trim()}`);
+        if (this.isReady) this.#end(how);
+        // Members that are still starting kill themselves to leave, which launchers tell as a crash.
+        else if (!this.#isWanted) this.#end("it was no longer wanted before it was ready");
+        else this.#end(`${how}\n${this.#tail.trim()}`);
         resolve();
       });
     });
@@ -73,12 +77,14 @@ export class LaunchedTeam {
 
   /** Lets its worker finish and hand over; then it ends. */
   leave(): void {
+    this.#isWanted = false;
     this.#process.stdin?.end("leave\n");
     this.#killAfter(mpiLimits.leaveMs + mpiLimits.launcherEndMs);
   }
 
   /** Ends it, whatever it does. */
   close(): void {
+    this.#isWanted = false;
     this.#process.stdin?.end();
     this.#killAfter(mpiLimits.launcherEndMs);
   }
