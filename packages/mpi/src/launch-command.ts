@@ -51,6 +51,13 @@ export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
   return withOwn("--oversubscribe", "--bind-to", "none");
 }
 
+/** The arguments of {@link prepareLaunch}, with the program. */
+export async function launchArgs(
+  launch: Launch & { readonly program: readonly string[] },
+): Promise<string[]> {
+  return [...(await prepareLaunch(launch)).args, ...launch.program];
+}
+
 /**
  * Before OpenMPI 5 all launchers of a user share one session directory on a machine. Each removes it if
  * it is empty, at its start and its end, and one that has just made it then fails: open-mpi/ompi#8510.
@@ -71,7 +78,7 @@ function keepSessionDirectory({ TMPDIR, TEMP, TMP }: Environment): void {
 export const launcherHere = (): string => process.env[launcherVariable] ?? "mpirun";
 
 /** What a launcher finds in its environment, which may be that of another one's process. */
-const launchEnvironment = (launcher: string): Environment => ({
+export const launchEnvironment = (launcher: string): Environment => ({
   ...withoutLauncher(process.env),
   // In a job of SLURM mpirun has a step on all machines, for which the next one would wait.
   ...(basename(launcher) === "srun" ? {} : { SLURM_OVERLAP: "1" }),
