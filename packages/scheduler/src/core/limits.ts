@@ -48,6 +48,8 @@ export const coreLimits = Object.freeze({
   overdueFactor: 2,
   /** … and at least this long. */
   overdueMinMs: 100,
+  /** A task has stalled when its inputs are as overdue, and have taken at least this long. */
+  stalledMinMs: 1_000,
   /** Known tasks shorter than this are not worth moving. */
   stealMinMs: 5,
   /** For so long after a worker registered, its runs go on if somebody wants them. */

@@ -10,8 +10,9 @@ import {
 } from "@acme/protocol";
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo, each } from "./engine/collections.js";
-import { codeOf, Slab, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
+import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
 import { isRunning, named } from "./engine/open-workers.js";
+import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
 import { runsIn, type StreamQuery } from "./features/run-records.js";
 import { keysIn } from "./features/status.js";

@@ -8,14 +8,13 @@ import {
   codeOf,
   flag,
   isSet,
-  Slab,
   Task,
   TaskGroup,
   TaskPrefix,
   type TaskStateName,
-  Template,
 } from "./model.js";
 import { openOf } from "./open-workers.js";
+import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 import { changeState, count, touch } from "./task-states.js";
 import type { Turn } from "./turn.js";

@@ -12,19 +12,11 @@ import {
 import { coreLimits } from "../limits.js";
 import { each, firstOf, has, sizeOf, someFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
-import {
-  flag,
-  isNative,
-  isSet,
-  Slab,
-  type Task,
-  type Template,
-  templateOf,
-  type WorkerState,
-} from "./model.js";
+import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "./model.js";
 import { isRunning, loadChanged, validWorkers } from "./open-workers.js";
 import { beginProcessing, unreserve } from "./processing.js";
 import { dropQueued } from "./ready-queue.js";
+import { Slab, type Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 import { enter } from "./task-states.js";
 import { abort, freeKey, type Turn, toWorker } from "./turn.js";

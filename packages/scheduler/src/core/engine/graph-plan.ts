@@ -4,7 +4,8 @@
 // last part has no more to set off than the first.
 import { type NativeGraph, Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type { Rows } from "../events.js";
-import { type GraphCut, type GraphPlan, Slab, Template } from "./model.js";
+import type { GraphCut, GraphPlan } from "./model.js";
+import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 
 type Spec = NativeGraph["constraints"][number];

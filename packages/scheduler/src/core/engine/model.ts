@@ -18,6 +18,7 @@ import {
 import type { Link, Rows } from "../events.js";
 import { coreLimits, type PeerVersions } from "../limits.js";
 import { type PriorityHeap, type Relation, TaskSet } from "./collections.js";
+import { type RunSpecs, Slab, Template } from "./run-specs.js";
 
 export const stateNames = [
   "released",
@@ -76,6 +77,12 @@ export interface Processing {
   durationUs: number;
   loadUs: number;
   costUs: number;
+  /** Threads that it takes; none once it has left its slot. */
+  slots: number;
+  /** The resources that it needs, also after it left its slot, and its load for each unit of them. */
+  claims: { readonly resources: ReadonlyMap<string, number>; readonly loadUs: number } | null;
+  /** It has waited far too long for an input, and others may go before it. */
+  stalled: boolean;
   isolated: boolean;
   longRunning: boolean;
   /** When it left its slot, if it has. */
@@ -84,6 +91,13 @@ export interface Processing {
   steal: { stimulusId: StimulusId; thief: WorkerState } | null;
   /** The worker said that it is too late to steal it. */
   started: boolean;
+}
+
+/** What the tasks on a worker need of one resource together. */
+export interface Claim {
+  tasks: number;
+  amount: number;
+  loadUs: number;
 }
 
 /** What few tasks need. */
@@ -198,12 +212,17 @@ export class WorkerState {
   /** In order of dispatch. */
   processing: Set<Task> = new Set();
   longRunning = 0;
+  /** Threads that its tasks take or wait for. */
+  busySlots = 0;
   /** Expected duration of the work under way, transfers included. */
   occupancyUs = 0;
   /** The index of open workers of its language. */
   readonly open!: Buckets;
   /** Share of the budget of work under way used; full at nthreads × one slot. */
   loadUs = 0;
+  /** The part of it that stalled tasks have, which leaves room for others. */
+  stalledUs = 0;
+  claimed: Map<string, Claim> = new Map();
   /** Place in the index of open workers; −1: not in it. */
   bucket = -1;
   /** By id, in order of last use: a function that comes again later is the same one there. */
@@ -314,57 +333,6 @@ export class ClientState {
   constructor(id: ClientId) {
     this.id = id;
   }
-}
-
-export class Template {
-  readonly id: string;
-  readonly name: string;
-  readonly body: Serialized;
-  /** Live slabs that use it. */
-  slabs = 0;
-
-  constructor(id: string, name: string, body: Serialized) {
-    this.id = id;
-    this.name = name;
-    this.body = body;
-  }
-
-  /**
-   * True if its tasks are for Python: the body is then the head and the tail of a pickle, and memory
-   * that goes with it, and an item is what stands between.
-   */
-  get isPickle(): boolean {
-    return this.body.header.get("serializer") === "pickle";
-  }
-}
-
-export class Slab {
-  /** u32 offsets, one more than there are items. */
-  readonly offsets: Uint32Array;
-  readonly bytes: Uint8Array;
-  /** One for all items, or one per item. */
-  readonly templates: Template | readonly Template[];
-  /** Large buffers of the few items that have some. */
-  readonly buffers: Map<number, Serialized> | null;
-  /** Tasks that are not forgotten. */
-  live = 0;
-
-  constructor(init: {
-    offsets: Uint32Array;
-    bytes: Uint8Array;
-    templates: Template | readonly Template[];
-    buffers: Map<number, Serialized> | null;
-  }) {
-    this.offsets = init.offsets;
-    this.bytes = init.bytes;
-    this.templates = init.templates;
-    this.buffers = init.buffers;
-  }
-}
-
-/** Run specs that are ready to be sent. */
-export interface RunSpecs {
-  payload(item: number): Pickled;
 }
 
 export class TaskPrefix {

@@ -10,7 +10,7 @@ const budgetUs = 10_000;
 function afterFull(acme: number, tasks: number, left: number): WorkerState {
   const processing = new Set<Task>(Array.from({ length: tasks }, () => ({}) as Task));
   const worker = { acme, processing, nthreads: 1, longRunning: 0, bucket: -1 } as WorkerState;
-  Object.assign(worker, { status: "running", leaving: false, reservedFor: null });
+  Object.assign(worker, { status: "running", leaving: false, reservedFor: null, stalledUs: 0 });
   const buckets = new Buckets();
   worker.loadUs = budgetUs;
   refile(buckets, worker);

@@ -4,12 +4,13 @@
 import type { ConstraintSpec } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { Buckets, type Constraint, sixteenths, type WorkerState } from "./model.js";
+import { hasRoom } from "./resources.js";
 import type { EngineState } from "./state.js";
 
 const slotUs = coreLimits.inFlightPerSlotMs * 1000;
 
 /** Budget of work under way of a worker. */
-const capacityUs = (worker: WorkerState): number => worker.nthreads * slotUs;
+export const capacityUs = (worker: WorkerState): number => worker.nthreads * slotUs;
 
 export const isRunning = (worker: WorkerState): boolean =>
   worker.status === "running" && !worker.leaving;
@@ -29,7 +30,8 @@ export function bucketOf(worker: WorkerState): number {
   if (!isRunning(worker) || worker.reservedFor !== null) return -1;
   if (worker.loadUs === 0) return 0;
   const capacity = capacityUs(worker);
-  if (worker.loadUs >= capacity || isStillFull(worker, capacity)) return -1;
+  const loadUs = worker.loadUs - worker.stalledUs;
+  if (loadUs >= capacity || isStillFull(worker, loadUs, capacity)) return -1;
   return Math.min(sixteenths, 1 + Math.floor((worker.loadUs * sixteenths) / capacity));
 }
 
@@ -37,17 +39,25 @@ export function bucketOf(worker: WorkerState): number {
  * A worker of Python's that was full of short tasks takes more when half of them are done: what a
  * message costs it, however little is in it, is as much as the tasks themselves.
  */
-const isStillFull = (worker: WorkerState, capacity: number): boolean =>
+const isStillFull = (worker: WorkerState, loadUs: number, capacity: number): boolean =>
   worker.bucket < 0 &&
   worker.acme === 0 &&
-  2 * worker.loadUs > capacity &&
+  2 * loadUs > capacity &&
   worker.processing.size - worker.longRunning > coreLimits.refillPerThread * worker.nthreads;
+
+/** The least loaded worker that has room for a task of this kind, in its slots and resources, or null. */
+export function openWorker(state: EngineState, constraint: Constraint): WorkerState | null {
+  if (constraint.open.size === 0) return null;
+  const valid = validWorkers(state, constraint);
+  const least = leastLoaded(constraint.open, valid);
+  return least === null || hasRoom(least, constraint) ? least : leastOf(valid, constraint);
+}
 
 /**
  * The least loaded open worker among `valid`, or null. Of idle ones the one that was busy last, while
  * it does not hold much more than another: it is awake, and mostly has something to be told anyway.
  */
-export function leastLoaded(buckets: Buckets, valid: ReadonlySet<WorkerState>): WorkerState | null {
+function leastLoaded(buckets: Buckets, valid: ReadonlySet<WorkerState>): WorkerState | null {
   const { recent } = buckets;
   const longest = someOf(buckets, valid);
   if (longest === null || longest.bucket > 0 || recent === null || recent.bucket !== 0) {
@@ -66,10 +76,12 @@ function someOf(buckets: Buckets, valid: ReadonlySet<WorkerState>): WorkerState 
   return null;
 }
 
-function leastOf(valid: ReadonlySet<WorkerState>): WorkerState | null {
+/** @param roomFor - only those whose resources have room for that */
+function leastOf(valid: ReadonlySet<WorkerState>, roomFor?: Constraint): WorkerState | null {
   let best: WorkerState | null = null;
   for (const worker of valid) {
-    if (worker.bucket >= 0 && (best === null || worker.bucket < best.bucket)) best = worker;
+    if (worker.bucket < 0 || (best !== null && worker.bucket >= best.bucket)) continue;
+    if (roomFor === undefined || hasRoom(worker, roomFor)) best = worker;
   }
   return best;
 }

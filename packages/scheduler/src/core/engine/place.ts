@@ -16,9 +16,10 @@ import {
   type TaskGroup,
   type WorkerState,
 } from "./model.js";
-import { isRunning, leastLoaded, loadChanged, validWorkers } from "./open-workers.js";
-import { busyCount, bytesToFetch, fetchUs, loadUs, transferUs } from "./processing.js";
+import { isRunning, loadChanged, openWorker, validWorkers } from "./open-workers.js";
+import { backlogUs, bytesToFetch, fetchUs, loadUs, transferUs } from "./processing.js";
 import { dequeue, enqueue, peek } from "./ready-queue.js";
+import { hasRoom } from "./resources.js";
 import { watchUnserved } from "./restrictions.js";
 import { type EngineState, randomBelow } from "./state.js";
 import { enter, recommend } from "./task-states.js";
@@ -85,7 +86,7 @@ function placeOne(turn: Turn, task: Task): void {
     return;
   }
   if (constraint.queue.size === 0 && turn.placementsLeft > 0) {
-    const worker = openWorker(turn, constraint);
+    const worker = openWorker(state, constraint);
     if (worker !== null) {
       turn.placementsLeft -= 1;
       dispatch(turn, task, worker);
@@ -103,14 +104,10 @@ function noWorker(turn: Turn, task: Task): void {
   watchUnserved(turn, task.constraint);
 }
 
-function openWorker(turn: Turn, constraint: Constraint): WorkerState | null {
-  const { open } = constraint;
-  return open.size === 0 ? null : leastLoaded(open, validWorkers(turn.state, constraint));
-}
-
 /** Hands out queued tasks while there is room, best priority over all constraints first. */
 function placeQueued(turn: Turn): void {
-  const candidates = [...turn.state.queued];
+  const { state } = turn;
+  let candidates = [...state.queued];
   let last: WorkerState | null = null;
   while (candidates.length > 0) {
     const at = candidates.length === 1 ? 0 : bestOf(candidates);
@@ -120,10 +117,13 @@ function placeQueued(turn: Turn): void {
       return;
     }
     const worker: WorkerState | null =
-      last !== null && takesMore(turn, last, constraint) ? last : openWorker(turn, constraint);
+      last !== null && takesMore(turn, last, constraint) ? last : openWorker(state, constraint);
     const task = worker === null ? null : dequeue(constraint.queue);
     if (worker === null || task === null) {
-      candidates.splice(at, 1);
+      // All in one look: tasks that each ask for something else are as many constraints.
+      candidates = candidates.filter(
+        (one) => one !== constraint && openWorker(state, one) !== null,
+      );
       continue;
     }
     last = worker;
@@ -143,6 +143,7 @@ const takesMore = (turn: Turn, worker: WorkerState, constraint: Constraint): boo
   worker.bucket > 0 &&
   worker.loadUs < coreLimits.togetherMs * 1000 &&
   isShort(peek(constraint.queue)) &&
+  hasRoom(worker, constraint) &&
   validWorkers(turn.state, constraint).has(worker);
 
 const isShort = (task: Task | null): boolean =>
@@ -169,7 +170,7 @@ function reviveUnrunnable(turn: Turn): void {
     for (const task of [...constraint.unrunnable.keys()].sort(byPriority)) {
       if (isSet(task, flag.suspect)) recommend(turn, task, "released");
       else if (isQueueable(turn, task)) {
-        const worker = openWorker(turn, constraint);
+        const worker = openWorker(state, constraint);
         if (worker !== null) dispatch(turn, task, worker);
         else recommend(turn, task, "released");
       } else {
@@ -197,7 +198,7 @@ function placeAlone(turn: Turn): void {
     worker.reservedFor = task;
     loadChanged(worker);
     // A task that left its slot may wait for this very one.
-    if (busyCount(worker) === 0) dispatch(turn, task, worker);
+    if (worker.busySlots === 0) dispatch(turn, task, worker);
   }
 }
 
@@ -229,7 +230,7 @@ function chooseWorker(state: EngineState, task: Task): WorkerState | null {
   if (valid.size === 0) return null;
   if (isSet(task, flag.actor)) return fewestActors(state, task, valid);
   const holders = holdersAmong(state, task, valid);
-  const idle = leastLoaded(task.constraint.open, valid);
+  const idle = openWorker(state, task.constraint);
   if (holders.size === 0) return idle ?? cheapest(state, task, sample(state, task.constraint));
   // Fetching may be faster than waiting, and is cheaper than being stolen later.
   if (idle !== null) holders.add(idle);
@@ -305,7 +306,7 @@ function cheapest(
       missing === null
         ? transferUs(state, task, worker)
         : fetchUs(state, missing.get(worker) as number);
-    const costUs = worker.occupancyUs / worker.nthreads + transfer;
+    const costUs = backlogUs(worker, task) + transfer;
     const better =
       costUs < bestUs || (costUs === bestUs && best !== null && worker.heldBytes < best.heldBytes);
     if (!better) continue;

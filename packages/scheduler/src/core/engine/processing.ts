@@ -1,5 +1,5 @@
 // Bookkeeping of a task on a worker, from dispatch until it leaves: how long it will take, the load
-// and occupancy that this adds, and the sets of workers that are crowded or idle. Everything that is
+// and occupancy that this adds, and the set of workers that are crowded. Everything that is
 // added here is taken back exactly. Durations are moving averages per prefix, as dask keeps them.
 import { assert } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
@@ -9,13 +9,14 @@ import {
   isNative,
   isSet,
   type Processing,
-  type Slab,
   type Task,
   type TaskPrefix,
   templateOf,
   type WorkerState,
 } from "./model.js";
-import { avoid, loadChanged } from "./open-workers.js";
+import { avoid, capacityUs, loadChanged } from "./open-workers.js";
+import { claim, claimedShare, isOverbooked } from "./resources.js";
+import type { Slab } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 import type { Turn } from "./turn.js";
 
@@ -27,12 +28,16 @@ export function beginProcessing(
   isolated: boolean,
 ): Processing {
   const duration = durationUs(task);
+  const { resources } = task.constraint.spec;
   const processing: Processing = {
     worker,
     sentAtMs: turn.nowMs,
     durationUs: duration,
     loadUs: loadUs(task),
     costUs: duration + transferUs(turn.state, task, worker),
+    slots: slotsOf(task),
+    claims: resources === undefined ? null : { resources, loadUs: slotLoadUs(task) },
+    stalled: false,
     isolated,
     longRunning: false,
     leftSlotMs: Number.POSITIVE_INFINITY,
@@ -41,9 +46,10 @@ export function beginProcessing(
   };
   task.processing = processing;
   worker.processing.add(task);
+  worker.busySlots += processing.slots;
   worker.loadUs += processing.loadUs;
   worker.occupancyUs += processing.costUs;
-  turn.idle.delete(worker);
+  claim(processing, 1);
   loadChanged(worker);
   noteCrowd(turn, worker);
   return processing;
@@ -57,6 +63,9 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
   worker.processing.delete(task);
   worker.endedAtMs = turn.nowMs;
   if (processing.longRunning) worker.longRunning -= 1;
+  setStalled(processing, false);
+  claim(processing, -1);
+  worker.busySlots -= processing.slots;
   worker.loadUs -= processing.loadUs;
   worker.occupancyUs -= processing.costUs;
   if (processing.steal !== null) processing.steal.thief.stealsComing -= 1;
@@ -89,24 +98,77 @@ export function secede(turn: Turn, task: Task): void {
   // What it waits for may need this worker.
   if (worker.reservedFor === task) unreserve(turn, worker);
   worker.longRunning += 1;
+  setStalled(processing, false);
+  worker.busySlots -= processing.slots;
   worker.loadUs -= processing.loadUs;
   worker.occupancyUs -= processing.costUs;
+  processing.slots = 0;
   processing.loadUs = 0;
   processing.costUs = 0;
   loadChanged(worker);
   noteCrowd(turn, worker);
 }
 
-/** Tasks that occupy or wait for a slot. */
-export const busyCount = (worker: WorkerState): number =>
-  worker.processing.size - worker.longRunning;
-
-function noteCrowd(turn: Turn, worker: WorkerState): void {
-  const busy = busyCount(worker);
-  if (busy > worker.nthreads) turn.state.crowded.add(worker);
-  else turn.state.crowded.delete(worker);
-  if (busy < worker.nthreads) turn.idle.add(worker);
+/**
+ * A worker says what it runs. If it is full and has a thread free, its tasks may wait for inputs from a
+ * peer that does not answer. Those make room for others, but only for as much work again: with a slow
+ * network, a graph's first tasks would else all be run before any of their results is used.
+ */
+export function noteStalled(turn: Turn, worker: WorkerState, executing: ReadonlySet<Task>): void {
+  let threads = 0;
+  for (const task of executing) {
+    const processing = task.processing as Processing;
+    setStalled(processing, false);
+    threads += processing.slots;
+  }
+  const budgetUs = capacityUs(worker);
+  if (worker.bucket < 0 && threads < worker.nthreads && worker.loadUs < 2 * budgetUs) {
+    for (const task of worker.processing) {
+      const processing = task.processing as Processing;
+      if (executing.has(task) || !isFetchOverdue(turn, task, processing)) continue;
+      if (worker.stalledUs + processing.loadUs <= budgetUs) setStalled(processing, true);
+    }
+  }
+  loadChanged(worker);
 }
+
+function isFetchOverdue(turn: Turn, task: Task, processing: Processing): boolean {
+  const fetchMs = transferUs(turn.state, task, processing.worker) / 1000;
+  if (fetchMs === 0 || processing.longRunning) return false;
+  const allowedMs = Math.max(coreLimits.stalledMinMs, coreLimits.overdueFactor * fetchMs);
+  return turn.nowMs - processing.sentAtMs >= allowedMs;
+}
+
+function setStalled(processing: Processing, stalled: boolean): void {
+  if (processing.stalled === stalled) return;
+  processing.stalled = stalled;
+  processing.worker.stalledUs += stalled ? processing.loadUs : -processing.loadUs;
+}
+
+export const slotsOf = (task: Task): number => task.constraint.spec.slots ?? 1;
+
+/** It has more tasks than can run at once, for want of threads or of a resource. */
+export const isCrowded = (worker: WorkerState): boolean =>
+  worker.busySlots > worker.nthreads || isOverbooked(worker);
+
+/** Call after every change of a worker's tasks or resources. */
+export function noteCrowd(turn: Turn, worker: WorkerState): void {
+  if (isCrowded(worker)) turn.state.crowded.add(worker);
+  else turn.state.crowded.delete(worker);
+}
+
+/** How many times over the scarcest is taken there of what a task needs beyond one thread. */
+export function takenShare(worker: WorkerState, task: Task): number {
+  const ofThreads = slotsOf(task) > 1 ? worker.busySlots / worker.nthreads : 0;
+  return Math.max(ofThreads, claimedShare(worker, task));
+}
+
+/**
+ * How long a worker takes for `workUs`, as far as this task is concerned: with all its threads, or at the
+ * pace of what is scarcer. Those that have taken that are assumed to last as long as this one.
+ */
+export const backlogUs = (worker: WorkerState, task: Task, workUs = worker.occupancyUs): number =>
+  Math.max(workUs / worker.nthreads, takenShare(worker, task) * durationUs(task));
 
 const slotUs = coreLimits.inFlightPerSlotMs * 1000;
 
@@ -148,14 +210,16 @@ export function prefixDurationUs(prefix: TaskPrefix): number {
 }
 
 /** Share of the budget of work under way: a task of unknown duration is a full slot. */
-export function loadUs(task: Task): number {
+export const loadUs = (task: Task): number => slotsOf(task) * slotLoadUs(task);
+
+/** The same for each of its slots. */
+function slotLoadUs(task: Task): number {
   const known = task.group.prefix.durationUs;
-  const slots = task.constraint.spec.slots ?? 1;
-  if (known < 0 || known >= nextUs) return slots * slotUs;
+  if (known < 0 || known >= nextUs) return slotUs;
   const share = isLight(task) ? 1 / coreLimits.lightFactor : 1;
   // What follows from a task is to go before others of its kind, and so must not find many ahead.
   const countedUs = task.dependents === null ? share * known : known;
-  return slots * Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs)));
+  return Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs)));
 }
 
 function isLight(task: Task): boolean {

@@ -9,6 +9,7 @@ import { internConstraint } from "./create-task.js";
 import { noValidWorker } from "./errors.js";
 import { type ClientState, type Constraint, flag, rareOf, type Task } from "./model.js";
 import { named, validWorkers } from "./open-workers.js";
+import { noteCrowd } from "./processing.js";
 import { queuedTasks } from "./ready-queue.js";
 import type { EngineState, ExpectedWorkers } from "./state.js";
 import { recommend } from "./task-states.js";
@@ -24,6 +25,7 @@ export function setResources(
   for (const worker of named(turn.state, [address])) {
     for (const [name, amount] of resources) worker.resources.set(name, amount);
     changed(turn, worker);
+    noteCrowd(turn, worker);
   }
 }
 

@@ -15,9 +15,9 @@ import {
   type TaskGroup,
   type TaskPrefix,
   type TaskStateName,
-  type Template,
   type WorkerState,
 } from "./model.js";
+import type { Template } from "./run-specs.js";
 
 /** Options with their defaults filled in. */
 type Settings = ReturnType<typeof settingsOf>;

@@ -14,7 +14,17 @@ import {
   type WorkerState,
 } from "./model.js";
 import { isRunning, validWorkers } from "./open-workers.js";
-import { busyCount, durationUs, endProcessing, isKnown, loadUs, transferUs } from "./processing.js";
+import {
+  backlogUs,
+  durationUs,
+  endProcessing,
+  isKnown,
+  loadUs,
+  slotsOf,
+  takenShare,
+  transferUs,
+} from "./processing.js";
+import { isFreeFor, take } from "./resources.js";
 import { recommend, touch } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { flushFreed, stimulate, type Turn, toWorker, wakeBy } from "./turn.js";
@@ -50,7 +60,7 @@ function collectIdle(open: Buckets, found: WorkerState[]): void {
   for (const set of open.sets) {
     for (const worker of set) {
       if (found.length >= coreLimits.thievesPerPass) return;
-      if (worker.stealsComing === 0 && busyCount(worker) < worker.nthreads) found.push(worker);
+      if (worker.stealsComing === 0 && worker.busySlots < worker.nthreads) found.push(worker);
     }
   }
 }
@@ -61,7 +71,7 @@ function stealFor(
   victims: readonly Victim[],
   most: number,
 ): number {
-  let budgetUs = (thief.nthreads - busyCount(thief)) * coreLimits.inFlightPerSlotMs * 1000;
+  let budgetUs = (thief.nthreads - thief.busySlots) * coreLimits.inFlightPerSlotMs * 1000;
   let asked = 0;
   for (const victim of victims) {
     for (const task of candidates(victim.worker)) {
@@ -71,6 +81,8 @@ function stealFor(
       // Behind a task that takes too long, no estimate is believed: one for each free thread.
       budgetUs -= victim.isOverdue ? coreLimits.inFlightPerSlotMs * 1000 : loadUs(task);
       asked += 1;
+      // Whether another fits beside one that needs more than a thread is known when that has come.
+      if (task.constraint.spec.resources !== undefined || slotsOf(task) > 1) return asked;
     }
   }
   return asked;
@@ -84,19 +96,21 @@ function isWorthMoving(
 ): boolean {
   const state = turn.state;
   if (!validWorkers(state, task.constraint).has(thief)) return false;
+  if (thief.busySlots + slotsOf(task) > thief.nthreads) return false;
+  if (thief.claimed.size > 0 && !isFreeFor(thief, task)) return false;
   const fetchUs = transferUs(state, task, thief);
   // What has taken too long may take as long again: still less than fetching much elsewhere.
   if (isOverdue) return fetchUs <= busyForMs(turn, victim) * 1000;
   const computeUs = durationUs(task);
   if (isKnown(task) && computeUs < coreLimits.stealMinMs * 1000) return false;
   if (fetchUs > computeUs) {
-    return thief.occupancyUs / thief.nthreads + fetchUs <= waitUs(turn, task, victim);
+    return backlogUs(thief, task) + fetchUs <= waitUs(turn, task, victim);
   }
   const onThiefUs = computeUs + fetchUs;
   const onVictimUs = computeUs + transferUs(state, task, victim);
   return (
-    thief.occupancyUs / thief.nthreads + onThiefUs <=
-    workUs / victim.nthreads - onVictimUs / 2 + computeUs / 2
+    backlogUs(thief, task) + onThiefUs <=
+    backlogUs(victim, task, workUs) - onVictimUs / 2 + computeUs / 2
   );
 }
 
@@ -115,7 +129,8 @@ function waitUs(turn: Turn, task: Task, victim: WorkerState): number {
     if (processing !== null && !processing.longRunning) aheadUs += processing.durationUs;
   }
   const leftUs = transferUs(turn.state, task, victim) - (turn.nowMs - sentAtMs) * 1000;
-  return aheadUs / victim.nthreads + Math.max(0, leftUs);
+  const forScarceUs = (takenShare(victim, task) - 1) * durationUs(task);
+  return Math.max(aheadUs / victim.nthreads, forScarceUs) + Math.max(0, leftUs);
 }
 
 /** Asks whoever has the task to give it up; it stays there until the answer comes. */
@@ -147,7 +162,6 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
   const { thief } = processing.steal;
   processing.steal = null;
   thief.stealsComing -= 1;
-  if (thief.stealsComing === 0) turn.idle.add(thief);
   switch (message.state) {
     case "ready":
     case "constrained":
@@ -249,21 +263,20 @@ function workOf(worker: WorkerState): number {
   return us;
 }
 
-/** Tasks of a victim that have probably not started: those behind as many as it has threads. */
+/** Tasks of a victim that have probably not started: those behind as many as can run at once. */
 function* candidates(victim: WorkerState): IterableIterator<Task> {
-  let waiting = busyCount(victim) - victim.nthreads;
+  const used = victim.claimed.size === 0 ? null : new Map<string, number>();
   let running = victim.nthreads;
   let looked = 0;
   for (const task of victim.processing) {
     const processing = task.processing;
-    if (processing === null || processing.longRunning) continue;
-    if (running > 0) {
-      running -= 1;
-      continue;
-    }
-    if (processing.steal !== null) waiting -= 1;
+    if (processing === null) continue;
+    const mayRun = processing.slots <= running && !processing.stalled;
+    const runs = mayRun && (used === null || take(victim, task, used));
+    if (runs) running -= processing.slots;
+    if (runs || processing.longRunning) continue;
     looked += 1;
-    if (waiting <= 0 || looked > coreLimits.stealCandidates) return;
+    if (looked > coreLimits.stealCandidates) return;
     if (processing.steal !== null || processing.started) continue;
     if (!isSet(task, flag.actor | flag.suspect)) yield task;
   }

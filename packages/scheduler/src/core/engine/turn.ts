@@ -79,8 +79,6 @@ export class Turn<State extends FullState = FullState> {
   readonly inlined: Map<ClientState, number> = new Map();
   /** Tasks that went to a worker in this step, and after which others may be sent ahead. */
   readonly leaders: Task[] = [];
-  /** Workers that ran out of work in this step. */
-  readonly idle: Set<WorkerState> = new Set();
   /** Keys of client messages that this step may still work on, and tasks it may hand out. */
   keysLeft: number;
   placementsLeft: number;

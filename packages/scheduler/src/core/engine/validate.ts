@@ -13,7 +13,7 @@ import {
   type WorkerState,
 } from "./model.js";
 import { bucketOf } from "./open-workers.js";
-import { busyCount, bytesOf } from "./processing.js";
+import { bytesOf, isCrowded } from "./processing.js";
 import type { EngineState } from "./state.js";
 import { isActive, isNeeded } from "./task-states.js";
 import type { FullState } from "./turn.js";
@@ -136,11 +136,19 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   let cost = 0;
   let long = 0;
   let held = 0;
+  let slots = 0;
+  let stalled = 0;
+  const claims = new Map<string, number>();
   for (const task of worker.processing) {
     assert(task.processing?.worker === worker, `${name} processes ${task.key}, which is elsewhere`);
     load += task.processing.loadUs;
     cost += task.processing.costUs;
     if (task.processing.longRunning) long += 1;
+    slots += task.processing.slots;
+    if (task.processing.stalled) stalled += task.processing.loadUs;
+    for (const resource of task.processing.claims?.resources.keys() ?? []) {
+      claims.set(resource, (claims.get(resource) ?? 0) + 1);
+    }
   }
   for (const task of worker.hasWhat) {
     assert(has(task.whoHas, worker), `${name} holds ${task.key}, which does not know`);
@@ -148,12 +156,17 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   }
   assert(load === worker.loadUs, `${name}: load is ${worker.loadUs}, not ${load}`);
   assert(cost === worker.occupancyUs, `${name}: occupancy is ${worker.occupancyUs}, not ${cost}`);
+  assert(slots === worker.busySlots, `${name} has ${worker.busySlots} busy slots, not ${slots}`);
+  assert(stalled === worker.stalledUs, `${name}: the load of stalled tasks is off`);
+  assert(claims.size === worker.claimed.size, `${name}: other resources are claimed than needed`);
+  for (const [resource, { tasks }] of worker.claimed) {
+    assert(tasks === claims.get(resource), `${name}: claims of ${resource} are off`);
+  }
   assert(long === worker.longRunning, `${name}: long-running is off`);
   assert(held === worker.heldBytes, `${name} holds ${held} bytes, not ${worker.heldBytes}`);
   assert(worker.bucket === bucketOf(worker), `${name} is in the wrong bucket`);
   assert(state.workerOfLink.get(worker.link) === worker, `${name}: its link is another's`);
-  const crowded = busyCount(worker) > worker.nthreads;
-  assert(state.crowded.has(worker) === crowded, `${name}: crowded is off`);
+  assert(state.crowded.has(worker) === isCrowded(worker), `${name}: crowded is off`);
   const buckets = state.open.get(worker.lang);
   const filed = worker.bucket < 0 || buckets?.sets[worker.bucket]?.has(worker) === true;
   assert(filed, `${name} is not in its bucket`);

@@ -10,7 +10,7 @@ import { recall } from "./dispatch.js";
 import { endedEarly, failedEarly } from "./former-runs.js";
 import { executorDied } from "./interrupted.js";
 import { flag, rareOf, type Task, type WorkerState } from "./model.js";
-import { believedUs, learn, secede } from "./processing.js";
+import { believedUs, learn, noteStalled, secede } from "./processing.js";
 import { addKeys, addReplica, dropReplica } from "./replicas.js";
 import { answerSteal } from "./steal.js";
 import { edge, recommend } from "./task-states.js";
@@ -226,13 +226,16 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
   worker.lastSeenMs = turn.nowMs;
   worker.metrics = request.metrics;
   for (const hear of state.features.workerBeat) hear(turn, worker, request);
+  const executing = new Set<Task>();
   for (const [wire, seconds] of request.executing ?? []) {
     const task = state.tasks.get(taskKey(wire));
     if (task === undefined || task.processing?.worker !== worker) continue;
+    executing.add(task);
     const prefix = task.group.prefix;
     const runningUs = believedUs(seconds);
     if (runningUs > prefix.runningUs) prefix.runningUs = runningUs;
   }
+  noteStalled(turn, worker, executing);
   reply(turn, requestId, {
     status: "OK",
     time: turn.nowMs / 1000,

@@ -43,7 +43,6 @@ export function registerWorker(turn: Turn, event: Registered): void {
   state.totalThreads += worker.nthreads;
   for (const hear of state.features.workerCame) hear(turn, worker);
   changed(turn, worker);
-  if (isRunning(worker) && worker.processing.size === 0) turn.idle.add(worker);
   const warning = workerWarning(turn, worker);
   reply(turn, requestId, {
     status: "OK",
@@ -180,7 +179,6 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
   if (status === "running" && turn.state.retiring.has(worker)) abandonRetirement(turn, worker);
   changed(turn, worker);
   takeUpRuns(turn, worker);
-  if (isRunning(worker) && worker.processing.size === 0) turn.idle.add(worker);
 }
 
 interface Removal {
@@ -229,7 +227,6 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
 function forget(turn: Turn, worker: WorkerState): void {
   const state = turn.state;
   state.crowded.delete(worker);
-  turn.idle.delete(worker);
   turn.freed.delete(worker);
   worker.templates.clear();
   worker.reservedFor = null;

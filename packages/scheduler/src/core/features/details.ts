@@ -11,7 +11,7 @@ import type {
 import { each, sizeOf } from "../engine/collections.js";
 import type { Task, WorkerState } from "../engine/model.js";
 import { isRunning, validWorkers } from "../engine/open-workers.js";
-import { busyCount } from "../engine/processing.js";
+import { hasRoom } from "../engine/resources.js";
 import { type EngineState, storyOf } from "../engine/state.js";
 import { coreLimits } from "../limits.js";
 import { explain } from "./explain.js";
@@ -121,7 +121,7 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
 
 /** Null: it is not. */
 function whyIdle(state: EngineState, worker: WorkerState): string | null {
-  const busy = busyCount(worker);
+  const busy = worker.processing.size - worker.longRunning;
   if (busy > 0) return whyIdleThough(worker, busy);
   if (worker.leaving) return "It is leaving: it gets no more tasks.";
   if (!isRunning(worker)) {
@@ -133,7 +133,9 @@ function whyIdle(state: EngineState, worker: WorkerState): string | null {
   }
   const { queued, waiting, "no-worker": homeless } = state.counters.states;
   if (queued + homeless > 0) {
-    const forIt = [...state.queued].filter((one) => validWorkers(state, one).has(worker));
+    const forIt = [...state.queued].filter(
+      (one) => validWorkers(state, one).has(worker) && hasRoom(worker, one),
+    );
     if (forIt.length > 0) return "It has just become free; the next tasks are on their way.";
     return `${queued + homeless} task(s) wait for a worker, and none of them may run on this one.`;
   }

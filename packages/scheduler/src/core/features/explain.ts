@@ -77,8 +77,10 @@ function explainQueued(state: EngineState, task: Task): string {
   }
   if (state.workers.size === 0) return explainNobody(state);
   if (valid.size === 0) return explainNoWorker(state, task);
+  const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
+  const taken = needs === "" ? "" : ` or have no ${needs} free`;
   return (
-    `All ${valid.size} workers that may run it are busy; ${task.constraint.queue.size} task(s) ` +
+    `All ${valid.size} workers that may run it are busy${taken}; ${task.constraint.queue.size} task(s) ` +
     "are queued like it."
   );
 }
@@ -128,6 +130,7 @@ function explainProcessing(state: EngineState, task: Task): string {
     return `${where} and is being moved to ${processing.steal.thief.address}.`;
   if (processing.isolated)
     return `${where} and runs alone, since a worker died while it ran before.`;
+  if (processing.stalled) return `${where}; an input took far too long, so others went first.`;
   if (before < worker.nthreads) return `${where} and should be running.`;
   return `${where}; ${before} task(s) are before it on ${worker.nthreads} slot(s).`;
 }

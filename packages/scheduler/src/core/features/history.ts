@@ -3,7 +3,6 @@
 // nothing, and has no clock.
 import type { History } from "@acme/protocol/dashboard";
 import type { WorkerState } from "../engine/model.js";
-import { busyCount } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
 import type { TurnWith } from "../engine/turn.js";
 import { coreLimits } from "../limits.js";
@@ -128,7 +127,7 @@ function sampleCluster({ state, nowMs }: Turn, samples: NonNullable<Histories["c
 const numbersOf = (worker: WorkerState) => ({
   cpuPercent: numberIn(worker.metrics, "cpu") ?? 0,
   memoryBytes: numberIn(worker.metrics, "memory") ?? 0,
-  busyThreads: Math.min(worker.nthreads, busyCount(worker)),
+  busyThreads: Math.min(worker.nthreads, worker.busySlots),
 });
 
 export function endHistory({ state }: Turn, worker: WorkerState): void {

@@ -16,14 +16,8 @@ import { applyPlan, refuseGraph } from "../engine/apply-graph.js";
 import { undesire } from "../engine/desires.js";
 import { lostTasks } from "../engine/graph-order.js";
 import { submittedBy } from "../engine/graph-plan.js";
-import {
-  type ClientState,
-  flag,
-  type GraphPlan,
-  type RunSpecs,
-  rareOf,
-  type Task,
-} from "../engine/model.js";
+import { type ClientState, flag, type GraphPlan, rareOf, type Task } from "../engine/model.js";
+import type { RunSpecs } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { runTransitions } from "../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../engine/turn.js";

@@ -9,8 +9,9 @@ import {
   type WorkerAddress,
 } from "@acme/protocol";
 import { each } from "../engine/collections.js";
-import { flag, Slab, type Task } from "../engine/model.js";
+import { flag, type Task } from "../engine/model.js";
 import { validWorkers } from "../engine/open-workers.js";
+import { Slab } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { type Turn as AnyTurn, log, reply, type TurnWith } from "../engine/turn.js";
 import type { CoreRequest, PlannedShuffle, RequestId } from "../events.js";

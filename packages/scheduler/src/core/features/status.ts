@@ -3,7 +3,6 @@
 import { LongValue, plainNumber } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
 import { codeOf, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
-import { busyCount } from "../engine/processing.js";
 import { expectedWorkers } from "../engine/restrictions.js";
 import { byName, type EngineState } from "../engine/state.js";
 import { coreLimits } from "../limits.js";
@@ -166,7 +165,7 @@ function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "bus
   let busyThreads = 0;
   for (const worker of state.workers.values()) {
     const one = workerStatus(worker);
-    busyThreads += Math.min(worker.nthreads, busyCount(worker));
+    busyThreads += Math.min(worker.nthreads, worker.busySlots);
     memory.usedBytes += one.memoryBytes ?? 0;
     memory.heldBytes += one.heldBytes;
     memory.spilledBytes += one.spilledBytes;

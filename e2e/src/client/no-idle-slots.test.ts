@@ -1,0 +1,75 @@
+// Tasks that cannot start, for want of a resource or of an input, keep nobody else from working.
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, LocalCluster, type LocalClusterOptions } from "@acme/client";
+import { expect, onTestFinished, test } from "vitest";
+
+const timeoutMs = 15_000;
+
+async function start(options: LocalClusterOptions) {
+  const cluster = await LocalCluster.start({ logLevel: "error", ...options });
+  const client = await Client.connect(cluster);
+  onTestFinished(async () => {
+    await client.close();
+    await cluster.close();
+  });
+  return { cluster, client };
+}
+
+test("tasks that wait for a GPU leave the threads to others, and go to a GPU that comes later", async () => {
+  const { cluster, client } = await start({
+    nWorkers: 1,
+    threadsPerWorker: 4,
+    resources: { GPU: 1 },
+  });
+  const folder = mkdtempSync(join(tmpdir(), "acme-gpu-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const train = async (name: string): Promise<number> => {
+    writeFileSync(join(folder, name), "");
+    while (!existsSync(join(folder, "end"))) await sleep(20);
+    return process.pid;
+  };
+  const hasBegun = (name: string) => existsSync(join(folder, name));
+  const gpu = { resources: { GPU: 1 } };
+  const input = client.submit((name: string) => name, ["third"]);
+  await input.wait();
+
+  const queued = client.map(train, [["first", "second", "a", "b"]], gpu);
+  await expect.poll(() => hasBegun("first"), { timeout: timeoutMs }).toBe(true);
+  expect(await client.submit((x: number) => 2 * x, [4]).result({ timeoutMs })).toBe(8);
+
+  await cluster.scale(2);
+  await expect.poll(() => hasBegun("second"), { timeout: timeoutMs }).toBe(true);
+
+  // With an input it is not queued: it has to be taken from the worker that got it.
+  await client.cancel(queued.slice(2));
+  const placed = client.submit(train, [input], gpu);
+  await cluster.scale(3);
+  await expect.poll(() => hasBegun("third"), { timeout: timeoutMs }).toBe(true);
+
+  writeFileSync(join(folder, "end"), "");
+  expect(new Set(await client.gather([...queued.slice(0, 2), placed])).size).toBe(3);
+});
+
+test("a worker whose task waits for a peer that is stopped runs other tasks meanwhile", async () => {
+  const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
+  await client.waitForWorkers(2, { timeoutMs });
+  const [holder, reader] = Object.keys((await client.schedulerInfo()).workers);
+  const input = client.submit(() => process.pid, [], { workers: holder });
+  const pid = await input.result();
+  process.kill(pid, "SIGSTOP");
+  // A function of a name that has never run fills a slot.
+  const pass = (x: number) => x;
+  const waiting = client.submit(pass, [input], { workers: reader });
+  try {
+    await expect.poll(() => client.explain(waiting)).toMatch(/It was sent to/);
+    const other = client.submit((x: number) => 2 * x, [4], { workers: reader });
+    expect(await other.result({ timeoutMs: 5_000 })).toBe(8);
+    expect(await client.explain(waiting)).toMatch(/an input took far too long/);
+  } finally {
+    process.kill(pid, "SIGCONT");
+  }
+  expect(await waiting.result({ timeoutMs })).toBe(pid);
+});
