@@ -1,13 +1,17 @@
 // A report is one file whose script reads what it carries, whatever people have written into it.
 import { createHash } from "node:crypto";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { play } from "../scenarios/run.js";
 import { recordingOf, reportPage } from "./report.js";
 
 const odd = "</script><script>alert(1)</script><!-- <b>$& $1 \u2028";
 
-async function pageAbout(commands: readonly string[], startMs = 0) {
-  const { state } = play(commands.map((one) => `${one}\n----\n`).join("\n")).world;
+const after = (commands: readonly string[]) =>
+  play(commands.map((one) => `${one}\n----\n`).join("\n")).world.state;
+
+const pageAbout = (commands: readonly string[], startMs = 0) => pageOf(after(commands), startMs);
+
+async function pageOf(state: ReturnType<typeof after>, startMs = 0) {
   const root = { name: odd, file: "", line: 0, value: 0, children: [] };
   const recording = await recordingOf(state, {
     title: odd,
@@ -57,4 +61,26 @@ it("leaves out what had failed before", async () => {
   const before = ["worker w1\nclient c1", "graph c1 inc-1", "err w1 inc-1"];
   const { recording } = await pageAbout(before, 1e15);
   expect([recording.failures, recording.tasks]).toEqual([{ count: 0, failures: [] }, []]);
+});
+
+it("lets others have their turn between the failed tasks that it tells of", async () => {
+  const keys = Array.from({ length: 50 }, (_, i) => `inc-${i}`);
+  const begin = ["worker w1 threads=50\nclient c1", `graph c1 ${keys.join(" ")}`];
+  const state = after([...begin, keys.map((key) => `err w1 ${key}`).join("\n")]);
+  // Each look at the clock finds the turn's time used up, as it is with a long story to search.
+  let nowMs = performance.now();
+  const clock = vi.spyOn(performance, "now").mockImplementation(() => (nowMs += 1_000));
+  let turns = 0;
+  const count = () => {
+    turns += 1;
+    next = setImmediate(count);
+  };
+  let next = setImmediate(count);
+  onTestFinished(() => {
+    clearImmediate(next);
+    clock.mockRestore();
+  });
+  const { recording } = await pageOf(state);
+  expect(recording.tasks).toHaveLength(50);
+  expect(turns).toBeGreaterThan(20);
 });

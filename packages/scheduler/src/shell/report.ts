@@ -6,9 +6,11 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import {
   escapeHtml,
+  type Failure,
   type Profile,
   type Recording,
   type Status,
+  type TaskDetails,
   type Timeline,
   type TimelinePart,
   type WorkerDetails,
@@ -33,7 +35,7 @@ export async function recordingOf(
   const graph = await inSteps(view.graphView(state));
   const { failures, count } = view.failures(state);
   const later = failures.filter(({ atMs }) => atMs >= parts.startMs);
-  const told = later.slice(0, shellLimits.reportTasks);
+  const tasks = await inSteps(detailsOf(state, later.slice(0, shellLimits.reportTasks)));
   const stopMs = performance.timeOrigin + performance.now();
   return {
     ...parts,
@@ -43,13 +45,26 @@ export async function recordingOf(
     timeline,
     history: view.historyOf(state, parts.startMs),
     failures: { count: later.length === failures.length ? count : later.length, failures: later },
-    tasks: told.map(({ key }) => view.taskDetails(state, view.keyNamed(state, key))),
+    tasks,
     graph,
     events: view
       .notices(state)
       .filter(({ atMs }) => atMs >= parts.startMs)
       .reverse(),
   };
+}
+
+/** Each takes a look through all transitions that are remembered. */
+function* detailsOf(
+  state: SchedulerState,
+  failures: readonly Failure[],
+): Generator<undefined, TaskDetails[]> {
+  const found: TaskDetails[] = [];
+  for (const { key } of failures) {
+    found.push(view.taskDetails(state, view.keyNamed(state, key)));
+    yield;
+  }
+  return found;
 }
 
 /** Its parts as text. */
