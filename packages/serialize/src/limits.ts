@@ -21,6 +21,9 @@ export const serializeLimits = {
   snapshotFunctions: 1_000,
   /** Functions without captures whose packing is kept for closures of the same code. */
   packedCode: 1000,
+  /** A function is examined each time at first; then, if its variables cannot change, once in this time. */
+  fullExaminations: 8,
+  examinedMs: 1000,
   /** Functions kept loaded per process, least recently used dropped first. */
   loadedFunctions: 1000,
   /** Compiled by-value sources kept per process. */

@@ -1,14 +1,7 @@
 // From functions and arguments to packed templates and items, repeated when a future inside has no
 // key yet. Everything the wire knows of user values is made here.
 import { runOnTeam } from "@acme/mpi/run-on-team";
-import {
-  type EncodedTemplate,
-  encodeItems,
-  encodeTemplate,
-  explainFunction,
-  item,
-  Snapshot,
-} from "@acme/serialize";
+import { type EncodedTemplate, encodeItems, encodeTemplate, item, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../command/command.js";
 import { ArgumentError, FutureUseError } from "../errors.js";
 import { packByName, packPython } from "../python/pack-python.js";
@@ -25,7 +18,7 @@ import { type NameRemote, ReferenceNames, RemoteValue } from "./references.js";
 export async function packCalls(
   calls: CallsToPack,
   name: NameRemote,
-  makeTemplate: MakeTemplate = rememberedTemplate,
+  makeTemplate: MakeTemplate = newTemplate,
 ): Promise<PackedCalls> {
   if (calls.ranks !== undefined) return packForTeam(calls, name, makeTemplate);
   const python = pythonFacts(calls.fn);
@@ -83,8 +76,8 @@ async function packNative(
   return { template, items, warnings, waitFor: [...names.waitFor, ...waitFor] };
 }
 
-// Makes templates, and makes as few as possible: packing a function costs half a millisecond. A
-// template is used again where the function cannot mean anything else by now, or must not.
+// Makes templates. What cannot have changed since the last time, `encodeTemplate` remembers; here a template
+// is used again where its function must not mean anything else.
 
 /** What a template is made of: a function with so many own arguments, then shared ones. */
 interface TemplateParts {
@@ -101,7 +94,7 @@ interface MadeTemplate {
 
 export type MakeTemplate = (parts: TemplateParts, name: NameRemote) => Promise<MadeTemplate>;
 
-async function makeTemplate(parts: TemplateParts, name: NameRemote): Promise<MadeTemplate> {
+async function newTemplate(parts: TemplateParts, name: NameRemote): Promise<MadeTemplate> {
   const names = new ReferenceNames(name);
   const args: unknown[] = [];
   for (let i = 0; i < parts.own; i++) args.push(item(i));
@@ -121,50 +114,13 @@ export function templatesOfGraph(): MakeTemplate {
     made.set(parts.fn, ofFunction);
     let making = ofFunction.get(parts.own);
     if (making === undefined) {
-      making = makeTemplate(parts, name);
+      making = newTemplate(parts, name);
       ofFunction.set(parts.own, making);
     }
     const result = await making;
     if (result.waitFor.size > 0) ofFunction.delete(parts.own);
     return result;
   };
-}
-
-interface Remembered {
-  uses: number;
-  /** The function holds nothing that could change between two calls. */
-  isStable: boolean;
-  readonly templates: Map<number, EncodedTemplate>;
-}
-
-const remembered = new WeakMap<AnyFunction, Remembered>();
-const nothing: ReadonlySet<Promise<void>> = new Set();
-
-/**
- * Remembers templates of functions that are imported or capture nothing, from their third use on.
- * All others are packed each time, because what they captured may have changed.
- */
-const rememberedTemplate: MakeTemplate = async (parts, name) => {
-  const known = remembered.get(parts.fn) ?? { uses: 0, isStable: false, templates: new Map() };
-  remembered.set(parts.fn, known);
-  const template = parts.shared.length === 0 ? known.templates.get(parts.own) : undefined;
-  if (template !== undefined) return { template, waitFor: nothing };
-  known.uses += 1;
-  const made = await makeTemplate(parts, name);
-  if (known.uses === 2) known.isStable = await isStable(parts.fn);
-  if (known.isStable && parts.shared.length === 0 && made.waitFor.size === 0) {
-    known.templates.set(parts.own, made.template);
-  }
-  return made;
-};
-
-async function isStable(fn: AnyFunction): Promise<boolean> {
-  const { kind, parts } = await explainFunction(fn, { refOf: () => undefined });
-  if (kind !== "value") return true;
-  const hasProperties = Reflect.ownKeys(fn).some(
-    (key) => key !== "length" && key !== "name" && key !== "prototype",
-  );
-  return parts.length === 1 && parts[0]?.captures.length === 0 && !hasProperties;
 }
 
 // Calls that several MPI processes make together: their task hands the function, as it was packed here,

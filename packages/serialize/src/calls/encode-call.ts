@@ -1,7 +1,7 @@
 // Encodes calls and values for other processes. What all tasks of a map share, the function and the
 // arguments that stay the same, is one template; what each has of its own, and results, are values:
 // plain data is packed as it is, all else goes through the graph walk.
-import type { Description } from "../functions/describe.js";
+import type { Description } from "../functions/description.js";
 import { type PackedFunction, packedBefore, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
 import { usesTsx } from "../load/typescript.js";

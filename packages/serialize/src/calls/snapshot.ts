@@ -2,7 +2,8 @@
 // functions it is kept what they captured. What cannot be copied stays as it is, and is refused, or
 // sent by name, where it is written.
 import { types } from "node:util";
-import { type Description, describeFunction } from "../functions/describe.js";
+import { describeFunction } from "../functions/describe.js";
+import type { Description } from "../functions/description.js";
 import { packedBefore } from "../functions/pack-function.js";
 import { findingLarge } from "../functions/recreated-constants.js";
 import { builtinReference, isObjectPrototype } from "../inspect/builtins.js";

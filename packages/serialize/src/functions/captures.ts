@@ -169,7 +169,7 @@ function isConstantIn(
 ): boolean {
   if (binding?.kind === "const") return true;
   const isVariable = binding?.kind === "var" || binding?.kind === "let";
-  return isVariable && program !== undefined && !assignedIn(program).anywhere.has(name);
+  return isVariable && program !== undefined && !assignedAnywhere(program).has(name);
 }
 
 // Older engines show a variable that is not initialised yet as undefined.
@@ -298,6 +298,10 @@ function assignedIn(program: AnyNode): AssignedNames {
   }
   return names;
 }
+
+/** Names that any code of a script assigns after they are declared. */
+export const assignedAnywhere = (program: AnyNode): ReadonlySet<string> =>
+  assignedIn(program).anywhere;
 
 /** Names of a script that functions assign although they do not declare them. */
 export const assignedByFunctions = (program: AnyNode): ReadonlySet<string> =>

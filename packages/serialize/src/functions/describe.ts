@@ -1,36 +1,23 @@
 // Decides how one function travels: as a name every process knows, as an export of a module, or
-// as text with what it captured.
+// as text with what it captured. Of one that is sent again and again it may be known already.
 import { types } from "node:util";
-import { type BuiltinReference, builtinReference } from "../inspect/builtins.js";
+import { builtinReference } from "../inspect/builtins.js";
 import { functionName, inspectFunction } from "../inspect/inspector.js";
-import { type LocatedFunction, locateFunction, type Reached } from "../inspect/located-function.js";
+import { locateFunction, type Reached } from "../inspect/located-function.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { firstSeenHash } from "../modules/versions.js";
-import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
-import type { ReferenceRecord, SourceRecord } from "../values/document.js";
-import type { Captures } from "./captures.js";
-import { importedName, isByValueModule, perWorkerFactory, taskChoice } from "./function-options.js";
+import { FunctionShipError } from "../ship-error.js";
+import { type Description, type Sendings, sendingsOf } from "./description.js";
+import {
+  importedName,
+  isByValueModule,
+  optionsVersion,
+  perWorkerFactory,
+  taskChoice,
+} from "./function-options.js";
 import { moduleWarnings, sourceWarnings } from "./function-warnings.js";
 import { findReference, staticExport } from "./imports.js";
 import { sourceCode } from "./source-code.js";
-
-/** How a function travels. */
-export type Description =
-  | { readonly kind: "builtin"; readonly reference: BuiltinReference }
-  | {
-      readonly kind: "reference";
-      readonly record: ReferenceRecord;
-      readonly warnings: readonly FunctionWarning[];
-    }
-  | { readonly kind: "bound"; target: object; self: unknown; args: readonly unknown[] }
-  | { readonly kind: "perWorker"; readonly factory: object; readonly key: string | null }
-  | {
-      readonly kind: "source";
-      readonly record: SourceRecord;
-      readonly located: LocatedFunction;
-      readonly captures: Captures;
-      readonly warnings: readonly FunctionWarning[];
-    };
 
 /** Gives what is described in place of the values that a function holds. */
 type Keep = (values: readonly unknown[]) => readonly unknown[];
@@ -63,51 +50,98 @@ export function describeFunction(
   }
   const reference = builtinReference(target);
   if (reference !== undefined) return { kind: "builtin", reference };
+  const sendings = sendingsOf(target);
+  const describe = (): MaybePromise<Description> => {
+    const known = sendings.known();
+    return known === undefined ? examine(target, path, { keep, sendings }) : keeping(known, keep);
+  };
+  return sendings.search()?.then(describe, describe) ?? describe();
+}
+
+/** The same with what `keep` gives in place of the values that the function holds. */
+function keeping(description: Description, keep: Keep): Description {
+  if (description.kind === "bound") {
+    const [target, self, ...args] = keep([
+      description.target,
+      description.self,
+      ...description.args,
+    ]);
+    return { kind: "bound", target: target as object, self, args };
+  }
+  if (description.kind !== "source") return description;
+  const { captures } = description;
+  const kept = keep(captures.values.map(({ value }) => value));
+  const values = captures.values.map((held, at) => ({ ...held, value: kept[at] }));
+  return { ...description, captures: { ...captures, values } };
+}
+
+interface Examining {
+  readonly keep: Keep;
+  readonly sendings: Sendings;
+}
+
+/** Asks V8, which takes some tenths of a millisecond. */
+function examine(
+  target: object,
+  path: readonly string[],
+  how: Examining,
+): MaybePromise<Description> {
   const inspected = inspectFunction(target);
   if (inspected.bound !== undefined) {
-    const { bound } = inspected;
-    const [inner, self, ...args] = keep([bound.target, bound.self, ...bound.args]);
-    return { kind: "bound", target: inner as object, self, args };
+    const description = { kind: "bound", ...inspected.bound } as const;
+    how.sendings.note(description);
+    return keeping(description, how.keep);
   }
   const located = locateFunction(target, inspected);
   if (located !== undefined && !located.url.startsWith("node:")) {
-    return describeScripted(target, { located, path }, keep);
+    return describeScripted(target, { located, path }, how);
   }
   throw new FunctionShipError("NATIVE_CODE", {
-    what: `function '${name}' is native code, or node's own, and no global or node: module has it`,
+    what: `function '${functionName(target)}' is native code, or node's own, and no global or node: module has it`,
     hint: "wrap it: () => theFunction(...), with the module it comes from imported",
     path,
   });
 }
 
 /** A function that is text in some script. */
-function describeScripted(target: object, reached: Reached, keep: Keep): MaybePromise<Description> {
+function describeScripted(
+  target: object,
+  reached: Reached,
+  { keep, sendings }: Examining,
+): MaybePromise<Description> {
   const { located } = reached;
   const choice = taskChoice(target);
   const goesByValue = choice === "value" || (choice === undefined && isByValueModule(located.url));
   const searched = goesByValue ? undefined : findReference(target, located);
   // Variables may be assigned while the module is searched.
-  const early = isPromise(searched) ? describeEarly(target, reached, keep) : undefined;
-  return whenReady(searched, (record) =>
-    record === undefined
-      ? (early ?? describeSource(target, reached, keep))
-      : { kind: "reference", record, warnings: moduleWarnings(located, true) },
-  );
+  const early = isPromise(searched) ? describeEarly(target, reached) : undefined;
+  const keptEarly = early && keeping(early, keep);
+  const version = optionsVersion();
+  const described = whenReady(searched, (record): Description => {
+    const description: Description =
+      record === undefined
+        ? (early ?? describeSource(target, reached))
+        : { kind: "reference", record, warnings: moduleWarnings(located, true) };
+    if (version === optionsVersion()) sendings.note(description);
+    return record === undefined ? (keptEarly ?? keeping(description, keep)) : description;
+  });
+  if (isPromise(described) && early === undefined) sendings.noteSearch(described);
+  return described;
 }
 
 /** For a function that its module will hardly turn out to export. */
-function describeEarly(target: object, reached: Reached, keep: Keep): Description | undefined {
+function describeEarly(target: object, reached: Reached): Description | undefined {
   const { located } = reached;
   if (located.around.length === 0 || staticExport(located) !== undefined) return undefined;
   try {
-    return describeSource(target, reached, keep);
+    return describeSource(target, reached);
   } catch {
     // Should it be exported after all, nothing is wrong with it.
     return undefined;
   }
 }
 
-function describeSource(target: object, { located, path }: Reached, keep: Keep): Description {
+function describeSource(target: object, { located, path }: Reached): Description {
   const { location } = located;
   if (taskChoice(target) === "reference") {
     throw new FunctionShipError("NOT_IMPORTABLE", {
@@ -120,9 +154,6 @@ function describeSource(target: object, { located, path }: Reached, keep: Keep):
   const name = functionName(target);
   const here = [...path, `function '${name || "<anonymous>"}' (${location})`];
   const code = sourceCode({ located, path: here }, name, target);
-  const kept = keep(code.captures.values.map(({ value }) => value));
-  const values = code.captures.values.map((held, at) => ({ ...held, value: kept[at] }));
-  const captures = { ...code.captures, values };
-  const warnings = sourceWarnings(located, { ...code, captures });
-  return { kind: "source", record: code.record, located, captures, warnings };
+  const { record, captures } = code;
+  return { kind: "source", record, located, captures, warnings: sourceWarnings(located, code) };
 }

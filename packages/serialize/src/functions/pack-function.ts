@@ -6,7 +6,7 @@ import { codePlace, functionName, hasInspected } from "../inspect/inspector.js";
 import { parseScript } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
-import { isPromise } from "../maybe-promise.js";
+import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { hashFrames } from "../values/document.js";
@@ -67,21 +67,25 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  const known = packedBefore(fn);
-  if (known !== undefined) return known;
-  const parts = await packParts(fn, options);
-  rememberPacked(fn, parts);
-  return parts.packed;
+  return packedBefore(fn) ?? (await packParts(fn, options)).packed;
 }
 
-/** Packs a function and keeps what its report is made of. */
+/**
+ * Packs a function and keeps what its report is made of. Without a pause wherever possible: what was
+ * captured may change as soon as others run, and a loop that never waits should find the packing again.
+ */
 async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts> {
   refuseUncallable(fn);
   const name = functionName(fn);
-  const { functions, warnings, frames, refs } = await writeTask(fn, options).catch((error) => {
+  let written: WrittenTask;
+  try {
+    const writing = writeTask(fn, options);
+    written = isPromise(writing) ? await writing : writing;
+  } catch (error) {
     if (!isAcmeError(error, "CAPTURE_SIZE")) throw error;
-    return findingLarge(() => writeTask(fn, options));
-  });
+    written = await findingLarge(async () => writeTask(fn, options));
+  }
+  const { functions, warnings, frames, refs } = written;
   const first = functions[0]?.description;
   const kind: PackedKind =
     first?.kind === "builtin" || first?.kind === "reference" ? first.kind : "value";
@@ -91,17 +95,23 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
   }
   const large = sizeWarning(name, framesBytes(frames), first);
   if (large !== undefined) warnings.push(large);
-  return { packed: { hash: hashFrames(frames), name, kind, frames, refs, warnings }, functions };
+  const packed = { hash: hashFrames(frames), name, kind, frames, refs, warnings };
+  rememberPacked(fn, { packed, functions });
+  return { packed, functions };
 }
 
-async function writeTask(fn: object, options: PackOptions) {
+interface WrittenTask extends Pick<PackedFunction, "frames" | "refs"> {
+  readonly functions: readonly WrittenFunction[];
+  readonly warnings: FunctionWarning[];
+}
+
+function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> {
   const encoder = new GraphEncoder(options);
   const root = encoder.functionNode(fn);
-  const writing = writeFunctions(encoder, options);
-  // Without a pause wherever possible: what was captured may change as soon as others run.
-  const { warnings, functions } = isPromise(writing) ? await writing : writing;
-  writeModules(encoder);
-  return { ...encoder.finish(warnings, root), functions, warnings };
+  return whenReady(writeFunctions(encoder, options), ({ warnings, functions }) => {
+    writeModules(encoder);
+    return { ...encoder.finish(warnings, root), functions, warnings };
+  });
 }
 
 function refuseUncallable(fn: unknown): asserts fn is (...args: unknown[]) => unknown {

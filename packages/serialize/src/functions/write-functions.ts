@@ -27,7 +27,8 @@ import { GraphEncoder, type PendingFunction, type WalkOptions } from "../values/
 import { builtinNode, encodeBag } from "../values/encode-objects.js";
 import { type OwnEntry, ownEntries } from "../values/object-kinds.js";
 import { sharedHolder } from "./captures.js";
-import { type Description, describeFunction } from "./describe.js";
+import { describeFunction } from "./describe.js";
+import type { Description } from "./description.js";
 import { sourceCode } from "./source-code.js";
 
 /** What writing a value may be told. */
