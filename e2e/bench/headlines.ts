@@ -40,6 +40,7 @@ const fromWorker = { figure: "gatherDirect", unit: "MB/s", isRate: true };
 const ofWorkloads: readonly OfWorkload[] = [
   { workload: "map-10k", what: "10,000 tiny tasks", ...perSecond },
   { workload: "map-100k", what: "100,000 tiny tasks", ...perSecond },
+  { workload: "submit-loop", what: "5,000 tiny tasks, a submit each", ...perSecond },
   { workload: "latency", what: "one tiny task and its result", figure: "p50", unit: "ms" },
   { workload: "latency", what: "one tiny task after a pause", figure: "pausedP50", unit: "ms" },
   {
@@ -79,7 +80,7 @@ const ofWorkloads: readonly OfWorkload[] = [
 /** Where others take part than Dask as it comes. */
 const besideOthers: readonly OfWorkload[] = [
   ...ofWorkloads.filter(({ workload }) =>
-    /^(map-10+k|latency|latency-warm|data-10|parallel-map)$/.test(workload),
+    /^(map-10+k|submit-loop|latency|latency-warm|data-10|parallel-map)$/.test(workload),
   ),
   { workload: "programs", what: "2,000 programs", ...perProgram },
   { workload: "programs-logged", what: "2,000 programs, a log each", ...perProgram },

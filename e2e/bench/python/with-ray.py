@@ -1,4 +1,4 @@
-"""Does what map.py and latency.py do with Ray, which starts its own processes, two of them workers."""
+"""Does what map.py, submit-loop.py and latency.py do with Ray, which starts its own two workers."""
 
 import json
 import sys
@@ -30,6 +30,29 @@ def map(parameters):
     return {"seconds": seconds, "submitSeconds": submit_seconds}
 
 
+SETTINGS = {"factor": 3}
+
+
+def scaled(x):
+    return SETTINGS["factor"] * x
+
+
+@ray.remote
+def model(x):
+    return scaled(x) + 1
+
+
+def submit_loop(parameters):
+    numbers = range(parameters["tasks"])
+    start = now()
+    futures = [model.remote(number) for number in numbers]
+    submit_seconds = now() - start
+    values = ray.get(futures)
+    seconds = now() - start
+    check(values == [scaled(number) + 1 for number in numbers], "submit-loop")
+    return {"seconds": seconds, "submitSeconds": submit_seconds}
+
+
 def latency(parameters):
     milliseconds = []
     for i in range(parameters["tasks"]):
@@ -45,4 +68,5 @@ def latency(parameters):
 if __name__ == "__main__":
     parameters = json.loads(sys.argv[1])
     ray.init(num_cpus=2, include_dashboard=False, log_to_driver=False)
-    answer(lambda: {"map": map, "latency": latency}[parameters["program"]](parameters))
+    programs = {"map": map, "submit-loop": submit_loop, "latency": latency}
+    answer(lambda: programs[parameters["program"]](parameters))

@@ -1,4 +1,4 @@
-// Maps of no-ops over two workers, with what each process spends on a task.
+// Many no-ops over two workers, in one map or one by one, with what each process spends on a task.
 // How processes are started and measured is not known here.
 import type { Repetition } from "../repetition.js";
 import { type Figure, type Sample, times, type Workload } from "../workload.js";
@@ -17,8 +17,8 @@ const cpuFigures: readonly Figure[] = [
   { name: "clientMicros", unit: "µs CPU/task", better: "less" },
 ];
 
-async function run(repetition: Repetition, tasks: number): Promise<Sample> {
-  const outcome = await repetition.runProgram("map", workers, { tasks });
+async function run(repetition: Repetition, tasks: number, program = "map"): Promise<Sample> {
+  const outcome = await repetition.runProgram(program, workers, { tasks });
   const micros = (seconds: number) => (seconds * 1e6) / tasks;
   const speed = {
     tasksPerSecond: tasks / outcome.figures.seconds!,
@@ -64,6 +64,22 @@ export const map10k: Workload = {
     ...(await run(repetition, 10_000)),
     ...(await runWarm(repetition, 10_000)),
   }),
+};
+
+export const submitLoop: Workload = {
+  name: "submit-loop",
+  measures:
+    "5,000 calls of a function with a helper and a constant, a submit each, to gathered, all processes fresh",
+  figures: [
+    { name: "tasksPerSecond", unit: "tasks/s", better: "more", must: [times(1, "best")] },
+    ...cpuFigures,
+    { name: "submitMs", unit: "ms", better: "less" },
+  ],
+  systems: ["acme", "dask", "dask-inf", "ray"],
+  bound:
+    "the function is written anew for each call, since what its constant holds may have changed",
+  next: "nothing planned: a map writes it once",
+  run: (repetition) => run(repetition, 5_000, "submit-loop"),
 };
 
 export const map100k: Workload = {
