@@ -273,7 +273,7 @@ function isUnique(turn: Turn, task: Task): boolean {
   return true;
 }
 
-/** The worker is gone or changed its mind. */
+/** The worker is gone, changed its mind, or has results that nobody takes. */
 function abandonRetirement(turn: Turn, worker: WorkerState): void {
   turn.state.retiring.delete(worker);
   tellRetired(turn, worker, false);
@@ -329,16 +329,16 @@ function acquire(turn: Turn, worker: WorkerState, tasks: readonly Task[]): Sched
 }
 
 function stay(turn: Turn, worker: WorkerState): void {
-  turn.state.retiring.delete(worker);
+  abandonRetirement(turn, worker);
+  // One that was retired before remains so: told to run, it would wait for work that never comes.
+  if (worker.leaving) return;
   worker.status = "running";
   changed(turn, worker);
-  loadChanged(worker);
   toWorker(turn, worker, {
     op: "worker-status-change",
     status: "running",
     stimulus_id: stimulate(turn, "retire-worker-failed"),
   });
-  tellRetired(turn, worker, false);
 }
 
 function leave(turn: Turn, { worker, close, remove, own }: Retirement): void {
