@@ -17,6 +17,7 @@ import {
   park,
   type Semaphore,
   shown,
+  takenLeases,
   unpark,
 } from "./waiting.js";
 
@@ -88,7 +89,7 @@ export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">
     if (!hasRoomForName(turn, asked)) return;
     const leaseTimeoutMs = lease_timeout === undefined ? null : lease_timeout * 1000;
     const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
-    const made = { maxLeases: max_leases, leaseTimeoutMs, leases, waiters };
+    const made = { maxLeases: max_leases, leaseTimeoutMs, leases, reserved: 0, waiters };
     turn.state.extensions.semaphores.set(nameOf(name), made);
     if (hasPredecessor(turn)) reserveLeases(turn, made);
   } else if (known.maxLeases !== max_leases) {
@@ -99,22 +100,23 @@ export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">
   reply(turn, asked.requestId, null);
 }
 
-const reserved = "of an earlier scheduler";
-
 /** Whoever holds one confirms it in time; until then nobody else may have it. */
-function reserveLeases({ state }: Turn, semaphore: Semaphore): void {
-  const { leaseTimeoutMs, maxLeases, leases } = semaphore;
-  if (leaseTimeoutMs === null) return;
-  const count = Math.min(maxLeases, coreLimits.leases);
-  for (let i = 0; i < count; i++) leases.set(`${reserved} ${i}`, state.settings.startedMs);
-  if (count > 0) state.extensions.leased.add(semaphore);
+function reserveLeases(turn: Turn, semaphore: Semaphore): void {
+  if (semaphore.leaseTimeoutMs === null || semaphore.maxLeases <= 0) return;
+  if (isExpired(turn, semaphore, turn.state.settings.startedMs)) return;
+  semaphore.reserved = Math.min(semaphore.maxLeases, coreLimits.leases);
+  turn.state.extensions.leased.add(semaphore);
 }
 
 /** @returns whether there was one */
-function takeReserved({ leases }: Semaphore): boolean {
-  for (const id of leases.keys()) if (id.startsWith(reserved)) return leases.delete(id);
-  return false;
+function takeReserved(semaphore: Semaphore): boolean {
+  if (semaphore.reserved === 0) return false;
+  semaphore.reserved -= 1;
+  return true;
 }
+
+const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: number): boolean =>
+  seenMs < nowMs - (leaseTimeoutMs ?? 0);
 
 export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): void {
   const { name, lease_id } = asked.request;
@@ -128,8 +130,8 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
 const hasRoom = (semaphore: Semaphore): boolean =>
   semaphore.waiters.size === 0 && hasLease(semaphore);
 
-const hasLease = ({ leases, maxLeases }: Semaphore): boolean =>
-  leases.size < Math.min(maxLeases, coreLimits.leases);
+const hasLease = (semaphore: Semaphore): boolean =>
+  takenLeases(semaphore) < Math.min(semaphore.maxLeases, coreLimits.leases);
 
 function grant(turn: Turn, semaphore: Semaphore, asked: Asked<"semaphore_acquire">): void {
   confirm(turn, semaphore, asked.request.lease_id);
@@ -166,7 +168,12 @@ export function releaseLease(turn: Turn, { requestId, request }: Asked<"semaphor
 
 function giveUp(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   semaphore.leases.delete(leaseId);
-  if (semaphore.leases.size === 0) turn.state.extensions.leased.delete(semaphore);
+  passOn(turn, semaphore);
+}
+
+/** Free leases go to those who wait. */
+function passOn(turn: Turn, semaphore: Semaphore): void {
+  if (takenLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
   while (hasLease(semaphore)) {
     const waiter = next(turn, semaphore.waiters);
     if (waiter === undefined) return;
@@ -183,7 +190,7 @@ export function refreshLeases(
   if (semaphore !== undefined) {
     for (const id of request.lease_ids) {
       const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
-      if (!isKnown && semaphore.leases.size >= coreLimits.leases) continue;
+      if (!isKnown && takenLeases(semaphore) >= coreLimits.leases) continue;
       confirm(turn, semaphore, id);
       if (isKnown) continue;
       const name = shown(nameOf(request.name));
@@ -209,7 +216,8 @@ export function closeSemaphore(turn: Turn, { requestId, request }: Asked<"semaph
 }
 
 export function leaseCount(turn: Turn, { requestId, request }: Asked<"semaphore_value">): void {
-  reply(turn, requestId, semaphoreNamed(turn, request.name)?.leases.size ?? 0);
+  const semaphore = semaphoreNamed(turn, request.name);
+  reply(turn, requestId, semaphore === undefined ? 0 : takenLeases(semaphore));
 }
 
 /** Nobody waits for it any more, or its time is up. */
@@ -226,10 +234,11 @@ export function expireLeases(turn: Turn): void {
   if (turn.nowMs >= extensions.nextLeaseCheckMs) {
     extensions.nextLeaseCheckMs = turn.nowMs + coreLimits.leaseCheckMs;
     for (const semaphore of [...extensions.leased]) {
-      const oldestMs = turn.nowMs - (semaphore.leaseTimeoutMs ?? 0);
-      for (const [id, seenMs] of [...semaphore.leases]) {
-        if (seenMs < oldestMs) giveUp(turn, semaphore, id);
+      if (isExpired(turn, semaphore, turn.state.settings.startedMs)) semaphore.reserved = 0;
+      for (const [id, seenMs] of semaphore.leases) {
+        if (isExpired(turn, semaphore, seenMs)) semaphore.leases.delete(id);
       }
+      passOn(turn, semaphore);
     }
   }
   if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);

@@ -134,3 +134,25 @@ it("gives what nobody has confirmed", () => {
   w.pass(1_000);
   expect(w.reply(lease)).toBe(true);
 });
+
+it("reserves a million leases of an earlier scheduler without a record of each", () => {
+  const w = new ExtensionWorld({ succeeds: true });
+  w.ask({ op: "semaphore_register", name: "s", max_leases: 1_000_000, lease_timeout: 30 });
+  w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine"] });
+  const [semaphore] = w.state.extensions.semaphores.values();
+  expect([w.answer(value), semaphore?.leases.size]).toEqual([1_000_000, 1]);
+  w.ask(release("mine"));
+  expect(w.answer(value)).toBe(999_999);
+  w.pass(31_000);
+  w.pass(1_000);
+  expect(w.answer(value)).toBe(0);
+});
+
+it("gives a new lock at once when the leases of an earlier scheduler are over", () => {
+  const w = new ExtensionWorld({ succeeds: true });
+  w.pass(60_000);
+  for (const name of ["first", "second"]) {
+    w.ask({ op: "semaphore_register", name, max_leases: 1, lease_timeout: 30 });
+    expect(w.answer({ ...acquire("a", 0), name })).toBe(true);
+  }
+});

@@ -76,8 +76,12 @@ export interface Semaphore {
   leaseTimeoutMs: number | null;
   /** When each was last confirmed. */
   leases: Map<string, number>;
+  /** So many more may be held by clients of an earlier scheduler, which have not confirmed them yet. */
+  reserved: number;
   waiters: Set<RequestId>;
 }
+
+export const takenLeases = ({ leases, reserved }: Semaphore): number => leases.size + reserved;
 
 /** What one MultiLock asked for or holds. */
 export interface LockHolder {
@@ -300,7 +304,7 @@ export function validateExtensions({ extensions }: EngineState & { extensions: E
   validateLines(extensions);
   validateLocks(extensions);
   for (const semaphore of extensions.leased) {
-    assert(semaphore.leases.size > 0, "a semaphore without leases is looked at for them");
+    assert(takenLeases(semaphore) > 0, "a semaphore without leases is looked at for them");
   }
 }
 
