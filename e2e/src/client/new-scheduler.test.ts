@@ -1,7 +1,8 @@
 // Goal: a client goes on with a scheduler that was killed and started anew as if nothing had happened,
 // also with results of before. Method: real processes, and kill -9.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { Client, Lock, ParallelMap, python, Queue, Variable } from "@acme/client";
+import { setTimeout as delay } from "node:timers/promises";
+import { Client, Event, Lock, ParallelMap, python, Queue, Semaphore, Variable } from "@acme/client";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 import { ChaosSite } from "../map/chaos-site.js";
@@ -20,7 +21,22 @@ afterAll(async () => {
   await site?.[Symbol.asyncDispose]();
 });
 
+// First of all: after a restart a free lock takes 30 s to get.
+test("a lock stays with who holds it, and whoever waits for it gets it in the end", async () => {
+  const other = await Client.connect(site.address, { onLog: () => {} });
+  const [held, wanted] = [new Lock("one at a time", client), new Lock("one at a time", other)];
+  await held.acquire();
+  const waiting = wanted.acquire();
+  await site.killScheduler();
+  expect(await wanted.acquire({ timeoutMs: 8_000 })).toBe(false);
+  await held.release();
+  expect(await waiting).toBe(true);
+  await wanted.release();
+  await other.close();
+}, 60_000);
+
 test("tasks and maps may need a small result that only the client has", async () => {
+  log.length = 0;
   const one = client.submit((x: number) => x + 1, [0]);
   const buffer = client.submit(() => new Uint8Array([1, 2, 3]), []);
   expect([await one.result(), await buffer.result()]).toEqual([1, new Uint8Array([1, 2, 3])]);
@@ -115,18 +131,31 @@ test("the text of a Python function is sent again", async () => {
   expect(statuses).toEqual(["pending", "pending", "pending"]);
 });
 
-test("a lock stays with who holds it, and whoever waits for it gets it in the end", async () => {
-  const other = await Client.connect(site.address, { onLog: () => {} });
-  const [held, wanted] = [new Lock("one at a time", client), new Lock("one at a time", other)];
+test("a lease stays with who holds it though nobody asks for one until much later", async () => {
+  await using other = await Client.connect(site.address, { onLog: () => {} });
+  const options = { leaseTimeoutMs: 3_000 };
+  const held = new Semaphore("asked for later", client, options);
   await held.acquire();
-  const waiting = wanted.acquire();
   await site.killScheduler();
-  expect(await wanted.acquire({ timeoutMs: 8_000 })).toBe(false);
+  await new Event("there again", client).set();
+  await delay(options.leaseTimeoutMs + 1_000);
+  const wanted = new Semaphore("asked for later", other, options);
+  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(false);
   await held.release();
-  expect(await waiting).toBe(true);
+  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(true);
   await wanted.release();
-  await other.close();
-}, 60_000);
+});
+
+test("the time of a wait does not begin again with a new scheduler", async () => {
+  const timeoutMs = 4_000;
+  const waiting = new Event("never set", client).wait({ timeoutMs });
+  await delay(timeoutMs - 1_000);
+  await site.killScheduler();
+  await new Event("there again", client).set();
+  const againMs = performance.now();
+  expect(await waiting).toBe(false);
+  expect(performance.now() - againMs).toBeLessThan(timeoutMs - 1_000);
+});
 
 test("what stands in variables and queues is gone, and they can be used again", async () => {
   const [loss, jobs] = [new Variable("loss", client), new Queue("jobs", client)];

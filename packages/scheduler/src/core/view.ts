@@ -20,7 +20,9 @@ import type { SchedulerState } from "./features/table.js";
 import { coreLimits } from "./limits.js";
 
 /** Whether somebody has a lease that nobody else may get. */
-export const locksAreHeld = ({ extensions }: SchedulerState): boolean => extensions.leased.size > 0;
+export const locksAreHeld = ({ extensions: { leased, semaphores } }: SchedulerState): boolean =>
+  leased.size > 0 ||
+  [...semaphores.values()].some(({ maxLeases, leases }) => maxLeases === null && leases.size > 0);
 
 /** Addresses of the workers that hold a key; empty if nobody does. */
 export function holdersOf(state: SchedulerState, key: TaskKey): string[] {

@@ -19,6 +19,7 @@ import {
   shown,
   takenLeases,
   unpark,
+  type Waiting,
 } from "./waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
@@ -84,29 +85,40 @@ const semaphoreNamed = (turn: Turn, name: WireKey): Semaphore | undefined =>
 
 export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">): void {
   const { name, max_leases, lease_timeout } = asked.request;
-  const known = semaphoreNamed(turn, name);
-  if (known === undefined) {
-    if (!hasRoomForName(turn, asked)) return;
-    const leaseTimeoutMs = lease_timeout === undefined ? null : lease_timeout * 1000;
-    const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
-    const made = { maxLeases: max_leases, leaseTimeoutMs, leases, reserved: 0, waiters };
-    turn.state.extensions.semaphores.set(nameOf(name), made);
-    if (hasPredecessor(turn)) reserveLeases(turn, made);
-  } else if (known.maxLeases !== max_leases) {
-    const text = `Inconsistent max leases: ${max_leases}, expected: ${known.maxLeases}`;
+  const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, asked);
+  if (semaphore === undefined) return;
+  if (semaphore.maxLeases === null) {
+    semaphore.maxLeases = max_leases;
+    semaphore.leaseTimeoutMs = lease_timeout === undefined ? null : lease_timeout * 1000;
+    if (hasPredecessor(turn)) reserveLeases(turn, semaphore);
+  } else if (semaphore.maxLeases !== max_leases) {
+    const text = `Inconsistent max leases: ${max_leases}, expected: ${semaphore.maxLeases}`;
     refuse(turn, asked.requestId, text, "ValueError");
     return;
   }
   reply(turn, asked.requestId, null);
 }
 
-/** Whoever holds one confirms it in time; until then nobody else may have it. */
-function reserveLeases(turn: Turn, semaphore: Semaphore): void {
-  if (semaphore.leaseTimeoutMs === null || semaphore.maxLeases <= 0) return;
-  if (isExpired(turn, semaphore, turn.state.settings.startedMs)) return;
-  semaphore.reserved = Math.min(semaphore.maxLeases, coreLimits.leases);
-  turn.state.extensions.leased.add(semaphore);
+/** @returns undefined if the request was refused */
+function addSemaphore(turn: Turn, name: WireKey, asked: Waiting): Semaphore | undefined {
+  if (!hasRoomForName(turn, asked)) return undefined;
+  const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
+  const made = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
+  turn.state.extensions.semaphores.set(nameOf(name), made);
+  return made;
 }
+
+/** Whoever holds one of an earlier scheduler confirms it in time; until then nobody else may have it. */
+function reserveLeases(turn: Turn, semaphore: Semaphore): void {
+  if (semaphore.leaseTimeoutMs === null) return;
+  if (!isExpired(turn, semaphore, turn.state.settings.startedMs)) {
+    semaphore.reserved = Math.max(0, mostLeases(semaphore) - semaphore.leases.size);
+  }
+  if (takenLeases(semaphore) > 0) turn.state.extensions.leased.add(semaphore);
+}
+
+const mostLeases = ({ maxLeases }: Semaphore): number =>
+  Math.min(maxLeases ?? 0, coreLimits.leases);
 
 /** @returns whether there was one */
 function takeReserved(semaphore: Semaphore): boolean {
@@ -121,7 +133,7 @@ const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: numbe
 export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): void {
   const { name, lease_id } = asked.request;
   const semaphore = semaphoreNamed(turn, name);
-  if (semaphore === undefined) refuseUnknown(turn, asked);
+  if (semaphore === undefined || semaphore.maxLeases === null) refuseUnknown(turn, asked);
   else if (semaphore.leases.has(lease_id) || hasRoom(semaphore)) grant(turn, semaphore, asked);
   else park(turn, asked, semaphore.waiters);
 }
@@ -130,8 +142,7 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
 const hasRoom = (semaphore: Semaphore): boolean =>
   semaphore.waiters.size === 0 && hasLease(semaphore);
 
-const hasLease = (semaphore: Semaphore): boolean =>
-  takenLeases(semaphore) < Math.min(semaphore.maxLeases, coreLimits.leases);
+const hasLease = (semaphore: Semaphore): boolean => takenLeases(semaphore) < mostLeases(semaphore);
 
 function grant(turn: Turn, semaphore: Semaphore, asked: Asked<"semaphore_acquire">): void {
   confirm(turn, semaphore, asked.request.lease_id);
@@ -181,24 +192,29 @@ function passOn(turn: Turn, semaphore: Semaphore): void {
   }
 }
 
-/** A lease that expired meanwhile is there again, beside those that were given since. */
-export function refreshLeases(
-  turn: Turn,
-  { requestId, request }: Asked<"semaphore_refresh_leases">,
-): void {
-  const semaphore = semaphoreNamed(turn, request.name);
-  if (semaphore !== undefined) {
-    for (const id of request.lease_ids) {
-      const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
-      if (!isKnown && takenLeases(semaphore) >= coreLimits.leases) continue;
-      confirm(turn, semaphore, id);
-      if (isKnown) continue;
-      const name = shown(nameOf(request.name));
-      const text = `a lease of ${name} is in use after it expired: there may be too many now`;
-      log(turn, { level: "warn", event: "overbooked", text });
-    }
+/**
+ * A lease that expired meanwhile is there again, beside those that were given since. One of an earlier
+ * scheduler counts though nobody has registered the name here: its holder does not do that again.
+ */
+export function refreshLeases(turn: Turn, asked: Asked<"semaphore_refresh_leases">): void {
+  const { name, lease_ids } = asked.request;
+  let semaphore = semaphoreNamed(turn, name);
+  if (semaphore === undefined && lease_ids.length > 0 && hasPredecessor(turn)) {
+    semaphore = addSemaphore(turn, name, asked);
+    if (semaphore === undefined) return;
   }
-  reply(turn, requestId, null);
+  if (semaphore !== undefined) for (const id of lease_ids) refresh(turn, semaphore, name, id);
+  reply(turn, asked.requestId, null);
+}
+
+function refresh(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
+  const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
+  if (!isKnown && takenLeases(semaphore) >= coreLimits.leases) return;
+  confirm(turn, semaphore, id);
+  if (isKnown || semaphore.maxLeases === null) return;
+  const lease = `a lease of ${shown(nameOf(name))}`;
+  const text = `${lease} is in use after it expired: there may be too many now`;
+  log(turn, { level: "warn", event: "overbooked", text });
 }
 
 export function closeSemaphore(turn: Turn, { requestId, request }: Asked<"semaphore_close">): void {

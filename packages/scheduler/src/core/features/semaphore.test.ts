@@ -1,6 +1,7 @@
 // Semaphores and locks: leases in order, asked twice, confirmed, expired, and closed.
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../fixtures/extension-world.js";
+import { locksAreHeld } from "../view.js";
 
 function world(max_leases = 1, lease_timeout: number | undefined = 30): ExtensionWorld {
   const made = new ExtensionWorld();
@@ -155,4 +156,29 @@ it("gives a new lock at once when the leases of an earlier scheduler are over", 
     w.ask({ op: "semaphore_register", name, max_leases: 1, lease_timeout: 30 });
     expect(w.answer({ ...acquire("a", 0), name })).toBe(true);
   }
+});
+
+it("keeps a lease of an earlier scheduler that was confirmed before anybody registered", () => {
+  const w = new ExtensionWorld({ succeeds: true });
+  w.pass(60_000);
+  w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine", "of the dead"] });
+  w.pass(31_000);
+  w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine"] });
+  w.ask({ op: "semaphore_register", name: "s", max_leases: 2, lease_timeout: 30 });
+  const [first, second] = [w.ask(acquire("first")), w.ask(acquire("second"))];
+  w.pass(1_000);
+  expect([w.reply(first), w.reply(second)]).toEqual([true, undefined]);
+  w.ask(release("mine"));
+  expect(w.reply(second)).toBe(true);
+});
+
+it("reserves only the leases that nobody has confirmed yet", () => {
+  const w = new ExtensionWorld({ succeeds: true });
+  w.ask({ op: "semaphore_refresh_leases", name: "s", lease_ids: ["mine"] });
+  expect(locksAreHeld(w.state)).toBe(true);
+  w.ask({ op: "semaphore_register", name: "s", max_leases: 2, lease_timeout: 30 });
+  const other = w.ask(acquire("other"));
+  expect([w.reply(other), w.answer(value)]).toEqual([undefined, 2]);
+  w.ask(release("mine"));
+  expect(w.reply(other)).toBe(true);
 });

@@ -71,7 +71,8 @@ export interface Flag {
 }
 
 export interface Semaphore {
-  maxLeases: number;
+  /** null: nobody has registered it here; it is known from leases of an earlier scheduler. */
+  maxLeases: number | null;
   /** null: leases do not expire. */
   leaseTimeoutMs: number | null;
   /** When each was last confirmed. */
