@@ -87,8 +87,9 @@ export abstract class Shared {
   ): Promise<unknown> {
     checkOptions(waitingNames, options);
     const { signal, timeoutMs } = options;
-    const timeout = timeoutMs === undefined ? undefined : timeoutMs / 1000;
+    let timeout = timeoutMs === undefined ? undefined : timeoutMs / 1000;
     const session = await this.connected();
+    const endMs = performance.now() + (timeoutMs ?? 0);
     for (;;) {
       try {
         if (introduction !== undefined) await this.#introduce(session, introduction);
@@ -101,6 +102,7 @@ export abstract class Shared {
         if (!session.isOpen || !mayAskAgain(error, request)) throw error;
       }
       await session.untilConnected(signal);
+      timeout &&= Math.max(0, endMs - performance.now()) / 1000;
     }
   }
 
