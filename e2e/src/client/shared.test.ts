@@ -145,3 +145,62 @@ test("leases and locks keep others out, and those of a client that is gone come 
   await heir.close();
   expect(await new Lock("lock", one).locked()).toBe(false);
 });
+
+/** More than a client has connections. */
+const crowd = 2_000;
+const all = <T>(work: (i: number) => Promise<T>) =>
+  Promise.all(Array.from({ length: crowd }, (_, i) => work(i)));
+
+test("thousands of one client use a semaphore at once, each with an object of its own", async () => {
+  let [inside, most] = [0, 0];
+  await all(() =>
+    new Semaphore("crowded", one, { leases: 10 }).use(async () => {
+      most = Math.max(most, ++inside);
+      await delay(most < 10 ? 200 : 0);
+      inside -= 1;
+    }),
+  );
+  expect(most).toBe(10);
+});
+
+test("thousands of one client wait for what it does later", async () => {
+  const [flag, value] = [new Event("for many", one), new Variable("for many", one)];
+  const [empty, full] = [new Queue("empty", one), new Queue("full", one, { maxSize: 1 })];
+  const [flags, values] = [all(() => flag.wait()), all(() => value.get())];
+  const [gets, puts] = [all(() => empty.get()), all((i) => full.put(i))];
+  await delay(100);
+  expect(await empty.getBatch()).toEqual([]);
+  await Promise.all([flag.set(), value.set(7), all((i) => empty.put(i))]);
+  expect([new Set(await flags), new Set(await values)]).toEqual([new Set([true]), new Set([7])]);
+  expect([new Set(await gets).size, new Set(await all(() => full.get())).size]).toEqual([
+    crowd,
+    crowd,
+  ]);
+  await puts;
+});
+
+test("events are set while more of them are waited for than other calls have connections", async () => {
+  const flags = Array.from({ length: 520 }, (_, i) => new Event(`one of many ${i}`, one));
+  const waiting = Promise.all(flags.map((flag) => flag.wait()));
+  await delay(100);
+  for (const flag of flags) await flag.set();
+  expect(new Set(await waiting)).toEqual(new Set([true]));
+});
+
+test("behind many who wait, a time limit, a signal and closing end a wait", async () => {
+  const lock = new Lock("long line", one);
+  await lock.acquire();
+  const waiting = Promise.allSettled(Array.from({ length: 20 }, () => lock.acquire()));
+  expect(await lock.acquire({ timeoutMs: 50 })).toBe(false);
+  const signal = AbortSignal.timeout(50);
+  await expect(lock.acquire({ signal })).rejects.toMatchObject({ name: "TimeoutError" });
+  await lock.close();
+  expect(new Set((await waiting).map(({ status }) => status))).toEqual(new Set(["rejected"]));
+});
+
+test("many who have next to no time get the leases that are free", async () => {
+  const free = new Semaphore("free", one, { leases: 100 });
+  const tries = Array.from({ length: 120 }, (_, i) => free.acquire({ timeoutMs: i % 2 }));
+  expect((await Promise.all(tries)).filter(Boolean)).toHaveLength(100);
+  await free.close();
+});

@@ -40,6 +40,7 @@ export abstract class Shared {
   #session: Session | undefined;
   /** What a scheduler was told of this object before anything was asked of it. */
   #introduced: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
+  #withdrawals = 0;
 
   constructor(kind: string, name: string | undefined, client: Client | ClientOption | undefined) {
     const right = `new ${kind}("name", client)`;
@@ -87,29 +88,51 @@ export abstract class Shared {
   ): Promise<unknown> {
     checkOptions(waitingNames, options);
     const { signal, timeoutMs } = options;
-    let timeout = timeoutMs === undefined ? undefined : timeoutMs / 1000;
     const session = await this.connected();
     const endMs = performance.now() + (timeoutMs ?? 0);
-    for (;;) {
-      try {
-        if (introduction !== undefined) await this.#introduce(session, introduction);
-        return await session.call({ name: this.name, timeout, ...request }, { signal });
-      } catch (error) {
-        signal?.throwIfAborted();
-        if (timeoutMs !== undefined && isTimeout(error)) {
-          throw new WaitTimeoutError(`${request.op} of ${this.name}`, timeoutMs);
+    const withdrawals = this.#withdrawals;
+    const { line, mayWait } = await this.#takeTurn(session, request, options);
+    try {
+      for (;;) {
+        try {
+          // What was closed meanwhile is not made again by those who waited for it.
+          const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
+          if (isWanted) await this.#introduce(session, introduction);
+          const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
+          return await session.call({ name: this.name, timeout, ...request }, { signal }, mayWait);
+        } catch (error) {
+          signal?.throwIfAborted();
+          if (timeoutMs !== undefined && isTimeout(error)) {
+            throw new WaitTimeoutError(`${request.op} of ${this.name}`, timeoutMs);
+          }
+          if (!session.isOpen || !mayAskAgain(error, request)) throw error;
         }
-        if (!session.isOpen || !mayAskAgain(error, request)) throw error;
+        await session.untilConnected(signal);
       }
-      await session.untilConnected(signal);
-      timeout &&= Math.max(0, endMs - performance.now()) / 1000;
+    } finally {
+      session.lines.leave(line);
     }
+  }
+
+  /**
+   * A request whose time ends in line is still sent, with no time to wait: only the scheduler knows
+   * whether it would have had to.
+   */
+  async #takeTurn({ lines }: Session, request: SchedulerCall, { signal, timeoutMs }: WaitOptions) {
+    const line = `${request.op} ${this.name}`;
+    const waiting = `waiting ${line}`;
+    if (canWait(request) && timeoutMs !== 0 && (await lines.enter(waiting, signal, timeoutMs))) {
+      return { line: waiting, mayWait: true };
+    }
+    await lines.enter(line, signal);
+    return { line, mayWait: false };
   }
 
   /** @internal The scheduler is to forget it. @returns whether it knew it */
   protected withdraw(): boolean {
     const wasKnown = this.#introduced !== undefined;
     this.#introduced = undefined;
+    this.#withdrawals += 1;
     return wasKnown;
   }
 
@@ -118,11 +141,19 @@ export abstract class Shared {
     if (this.#introduced?.scheduler !== scheduler) {
       const answer = session.call({ name: this.name, ...introduction });
       this.#introduced = { scheduler, answer };
-      answer.catch(() => this.withdraw());
+      answer.catch(() => {
+        this.#introduced = undefined;
+      });
     }
     return this.#introduced?.answer as Promise<unknown>;
   }
 }
+
+const waitingOps = ["variable_get", "queue_get", "queue_put", "event_wait", "semaphore_acquire"];
+
+/** `batch: true` takes what there is. */
+const canWait = ({ op, batch }: SchedulerCall): boolean =>
+  waitingOps.includes(op) && batch !== true;
 
 /** What moves an item of a queue may have done so before the connection was lost. */
 function mayAskAgain(error: unknown, { op }: SchedulerCall): boolean {

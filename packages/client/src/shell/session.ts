@@ -27,6 +27,7 @@ import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/pack-python.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
 import { GraphQueue, StepLoop } from "./graph-queue.js";
+import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import { FiredTasks } from "./submission.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
@@ -87,6 +88,10 @@ export class Session {
   /** Within a process bytes are handed over as they are. */
   readonly #sharesBytes: boolean;
   readonly #pool: RpcPool;
+  /** Of its own: what ends a wait, such as the release of a lock, must not stand behind it. */
+  readonly #waitingPool: RpcPool;
+  /** Of requests for what clients share. */
+  readonly lines: Lines = new Lines();
   readonly #loop: StepLoop;
   readonly #records = new FutureRecords();
   readonly #warned = new Set<string>();
@@ -107,6 +112,8 @@ export class Session {
     this.#options = options;
     this.#sharesBytes = options.address.startsWith("inproc:");
     this.#pool = new RpcPool({ security: options.security });
+    const limits = { poolConnections: clientLimits.waitingConnections };
+    this.#waitingPool = new RpcPool({ security: options.security, limits });
     if (options.directToWorkers !== false) this.workers = new WorkerPeers(options.security);
     const submittingTask =
       options.ownTask === undefined ? null : wireKey(options.ownTask as TaskKey);
@@ -189,11 +196,20 @@ export class Session {
     if (this.#closedBecause !== undefined) throw new ClientClosedError(this.#closedBecause);
   }
 
-  /** A request to the scheduler. @throws RpcError, ConnectionClosedError, ClientClosedError, … */
-  async call(request: SchedulerCall, options: CallOptions = {}): Promise<WireValue> {
+  /**
+   * A request to the scheduler.
+   *
+   * @param mayWait - for what other requests do
+   * @throws RpcError, ConnectionClosedError, ClientClosedError, …
+   */
+  async call(
+    request: SchedulerCall,
+    options: CallOptions = {},
+    mayWait = false,
+  ): Promise<WireValue> {
     this.assertOpen();
     const given = Object.entries(request).filter(([, value]) => value !== undefined);
-    return this.#pool.call(
+    return (mayWait ? this.#waitingPool : this.#pool).call(
       this.address,
       Object.fromEntries(given) as unknown as RpcRequest,
       options,
@@ -312,7 +328,8 @@ export class Session {
     }
     const link = this.#link;
     this.#link = undefined;
-    await Promise.all([link?.close(), this.#pool.close(), this.workers?.close()]);
+    const parts = [link, this.#pool, this.#waitingPool, this.workers];
+    await Promise.all(parts.map((part) => part?.close()));
   }
 
   /** Whose place is looked up may have moved by the time it answers. */
