@@ -69,9 +69,9 @@ export const clientLimits = Object.freeze({
   waitForWorkersWhyLooks: 10,
   /** After so long without a word of its client a lease is lost, as with dask. */
   leaseTimeoutMs: 30_000,
-  /** Requests of one op for one variable, queue, event or semaphore that are under way; more take turns. */
-  sharedRequestsAtOnce: 4,
-  /** Connections for such requests that may wait for other clients; more requests wait for one. */
+  /** Requests of one op that wait at the scheduler for one variable, queue, event or semaphore. */
+  waitingPerName: 4,
+  /** Connections for such requests; more of them wait for one. */
   waitingConnections: 1_024,
   /** Messages kept for the next connection while there is none. */
   owedMessages: 10_000,

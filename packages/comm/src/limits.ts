@@ -29,6 +29,8 @@ export interface CommLimits {
   readonly backlog: number;
   /** Open connections of one rpc pool (dask's 512). */
   readonly poolConnections: number;
+  /** Connections that a pool is making to one address at a time. */
+  readonly poolConnecting: number;
   /** Calls that wait for a connection of the pool. */
   readonly poolWaiting: number;
   /** Log entries of one kind that pass in one window; the others are counted. */
@@ -49,6 +51,7 @@ export const commLimits: CommLimits = Object.freeze({
   closeTimeoutMs: 5_000,
   backlog: 2048,
   poolConnections: 512,
+  poolConnecting: 4,
   poolWaiting: 2 ** 20,
   logEntries: 20,
   logWindowMs: 10_000,

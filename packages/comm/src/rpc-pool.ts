@@ -10,6 +10,7 @@ import {
 import { connect } from "./connect.js";
 import { ConnectionClosedError, RpcAbortedError, RpcTimeoutError } from "./errors.js";
 import { type CommLimits, commLimits } from "./limits.js";
+import { onAbort } from "./on-abort.js";
 import { rpcErrorOf } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
 import type { CommOptions, Connection } from "./types.js";
@@ -37,13 +38,16 @@ export type RpcRequest = { readonly op: string } | WireMap;
 export class RpcPool {
   readonly #options: RpcPoolOptions;
   readonly #slots: PoolSlots;
+  readonly #turns: ConnectTurns;
 
   constructor(options: RpcPoolOptions = {}) {
     this.#options = options;
-    this.#slots = new PoolSlots({ ...commLimits, ...options.limits });
+    const limits = { ...commLimits, ...options.limits };
+    this.#slots = new PoolSlots(limits);
+    this.#turns = new ConnectTurns(limits.poolConnecting);
   }
 
-  /** Connections that exist or are being made. */
+  /** Connections that exist or are wanted. */
   get connectionCount(): number {
     return this.#slots.taken;
   }
@@ -67,7 +71,7 @@ export class RpcPool {
       deadline.stops((error) => connection.abort(error.message));
       const reply = await exchange(connection, frames, wantsReply);
       if (options.acknowledge && connection.isOpen && hasStatusOk(reply)) connection.send("OK");
-      this.#slots.release(connection);
+      if (!this.#turns.handOn(address, connection)) this.#slots.release(connection);
       const failure = rpcErrorOf(reply, { address, op });
       if (failure !== undefined) throw failure;
       return reply;
@@ -80,17 +84,32 @@ export class RpcPool {
 
   /** Ends all connections with a server that is known to be gone; calls to it fail at once. */
   forget(address: string): void {
-    this.#slots.forget(address, "the peer is known to be gone");
+    const reason = "the peer is known to be gone";
+    this.#turns.refuse(address, new ConnectionClosedError(address, reason));
+    this.#slots.forget(address, reason);
   }
 
   /** Ends all connections. Calls that are waiting fail with ConnectionClosedError. */
   close(): Promise<void> {
+    this.#turns.close();
     return this.#slots.close();
   }
 
   async #take(address: string, deadline: CallDeadline): Promise<Connection> {
     const slot = await this.#slots.take(address, deadline);
     if (slot !== "may-connect") return slot;
+    try {
+      const turn = await this.#turns.take(address, deadline);
+      if (turn === "may-connect") return await this.#connect(address, deadline);
+      this.#slots.giveBack();
+      return turn;
+    } catch (error) {
+      this.#slots.giveBack();
+      throw error;
+    }
+  }
+
+  async #connect(address: string, deadline: CallDeadline): Promise<Connection> {
     const stop = new AbortController();
     deadline.stops((error) => stop.abort(error));
     try {
@@ -102,8 +121,11 @@ export class RpcPool {
       this.#slots.connected(connection, address);
       return connection;
     } catch (error) {
-      this.#slots.connectFailed();
+      // Those behind it would each take as long to find out the same.
+      if (deadline.error === undefined) this.#turns.refuse(address, error as Error);
       throw error;
+    } finally {
+      this.#turns.end(address);
     }
   }
 }
@@ -139,6 +161,25 @@ interface Waiter {
   reject(error: Error): void;
 }
 
+function waitAmong(waiters: Set<Waiter>, address: string, deadline: CallDeadline): Promise<Slot> {
+  return new Promise((resolve, reject) => {
+    const waiter = { address, resolve, reject };
+    waiters.add(waiter);
+    deadline.stops((error) => {
+      if (waiters.delete(waiter)) reject(error);
+    });
+  });
+}
+
+function takeFirst(waiters: Set<Waiter>): Waiter | undefined {
+  const [waiter] = waiters;
+  if (waiter !== undefined) waiters.delete(waiter);
+  return waiter;
+}
+
+const poolClosed = (address: string) =>
+  new ConnectionClosedError(address, "the rpc pool is closed");
+
 class PoolSlots {
   readonly #limits: CommLimits;
   /** All kept connections with the address they were made for, oldest use first. */
@@ -153,14 +194,14 @@ class PoolSlots {
     this.#limits = limits;
   }
 
-  /** Connections that exist or are being made. */
+  /** Connections that exist or are wanted. */
   get taken(): number {
     return this.#taken;
   }
 
   /** A connection for the address, or the permission to make one, as soon as there is room. */
   take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
-    if (this.#isClosed) throw new ConnectionClosedError(address, "the rpc pool is closed");
+    if (this.#isClosed) throw poolClosed(address);
     const kept = this.#takeIdle(address);
     if (kept !== undefined) return kept;
     if (this.#taken >= this.#limits.poolConnections && !this.#evictIdle()) {
@@ -178,7 +219,7 @@ class PoolSlots {
   }
 
   /** A permission was not used. */
-  connectFailed(): void {
+  giveBack(): void {
     this.#passOn();
   }
 
@@ -190,7 +231,7 @@ class PoolSlots {
       connection.abort("the peer sent more than the reply");
       return;
     }
-    const waiter = this.#nextWaiter();
+    const waiter = takeFirst(this.#waiters);
     if (waiter?.address === address) {
       waiter.resolve(connection);
       return;
@@ -216,7 +257,7 @@ class PoolSlots {
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const waiter of this.#waiters) {
-      waiter.reject(new ConnectionClosedError(waiter.address, "the rpc pool is closed"));
+      waiter.reject(poolClosed(waiter.address));
     }
     this.#waiters.clear();
     const idle = [...this.#idle.values()].flat();
@@ -231,13 +272,7 @@ class PoolSlots {
     if (this.#waiters.size >= this.#limits.poolWaiting) {
       throw new LimitError("poolWaiting", this.#waiters.size + 1, this.#limits.poolWaiting);
     }
-    return new Promise((resolve, reject) => {
-      const waiter = { address, resolve, reject };
-      this.#waiters.add(waiter);
-      deadline.stops((error) => {
-        if (this.#waiters.delete(waiter)) reject(error);
-      });
-    });
+    return waitAmong(this.#waiters, address, deadline);
   }
 
   #takeIdle(address: string): Connection | undefined {
@@ -248,14 +283,6 @@ class PoolSlots {
         return kept;
       }
       kept.abort("the peer sent something that nobody asked for");
-    }
-    return undefined;
-  }
-
-  #nextWaiter(): Waiter | undefined {
-    for (const waiter of this.#waiters) {
-      this.#waiters.delete(waiter);
-      return waiter;
     }
     return undefined;
   }
@@ -284,9 +311,63 @@ class PoolSlots {
   }
 
   #passOn(): void {
-    const waiter = this.#nextWaiter();
+    const waiter = takeFirst(this.#waiters);
     if (waiter !== undefined) waiter.resolve("may-connect");
     else this.#taken -= 1;
+  }
+}
+
+// A connection takes as long to make as dozens of calls. So only a few to one address are made at a time,
+// and a call that waits for its turn takes the first that another call is done with.
+
+class ConnectTurns {
+  readonly #most: number;
+  /** By address, while connections to it are being made. */
+  readonly #lines = new Map<string, { connecting: number; readonly waiters: Set<Waiter> }>();
+  #isClosed = false;
+
+  constructor(most: number) {
+    this.#most = most;
+  }
+
+  /** A connection that came free, or the permission to make one, which `end` gives back. */
+  take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
+    if (this.#isClosed) throw poolClosed(address);
+    const line = this.#lines.get(address) ?? { connecting: 0, waiters: new Set() };
+    this.#lines.set(address, line);
+    if (line.connecting >= this.#most) return waitAmong(line.waiters, address, deadline);
+    line.connecting += 1;
+    return "may-connect";
+  }
+
+  end(address: string): void {
+    const line = this.#lines.get(address);
+    if (line === undefined || this.#serve(address, "may-connect")) return;
+    line.connecting -= 1;
+    if (line.connecting === 0) this.#lines.delete(address);
+  }
+
+  /** @returns whether somebody took the connection of a call that is over */
+  handOn(address: string, connection: Connection): boolean {
+    return connection.isOpen && connection.unreadCount === 0 && this.#serve(address, connection);
+  }
+
+  refuse(address: string, error: Error): void {
+    const waiters = this.#lines.get(address)?.waiters;
+    for (const waiter of waiters ?? []) waiter.reject(error);
+    waiters?.clear();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const address of this.#lines.keys()) this.refuse(address, poolClosed(address));
+  }
+
+  #serve(address: string, slot: Slot): boolean {
+    const waiters = this.#lines.get(address)?.waiters;
+    const waiter = waiters && takeFirst(waiters);
+    waiter?.resolve(slot);
+    return waiter !== undefined;
   }
 }
 
@@ -296,21 +377,19 @@ class PoolSlots {
 class CallDeadline {
   /** Why the call was ended, once it was. */
   error: AcmeError | undefined;
-  readonly #signal: AbortSignal | undefined;
-  readonly #onAbort: () => void;
+  readonly #stopListening: (() => void) | undefined;
   #timer: NodeJS.Timeout | undefined;
   #stop: ((error: AcmeError) => void) | undefined;
 
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
-    this.#signal = signal;
-    this.#onAbort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
+    const abort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
     if (timeoutMs !== undefined) {
       const late = (): void => this.#fire(new RpcTimeoutError(address, op, timeoutMs));
       this.#timer = setTimeout(late, timeoutMs);
     }
-    if (signal?.aborted) this.#onAbort();
-    else signal?.addEventListener("abort", this.#onAbort, { once: true });
+    if (signal?.aborted) abort();
+    else if (signal) this.#stopListening = onAbort(signal, abort);
   }
 
   /** From now on the deadline calls this; at once if it has passed. */
@@ -323,7 +402,7 @@ class CallDeadline {
   end(): void {
     this.#stop = undefined;
     clearTimeout(this.#timer);
-    this.#signal?.removeEventListener("abort", this.#onAbort);
+    this.#stopListening?.();
   }
 
   #fire(error: AcmeError): void {

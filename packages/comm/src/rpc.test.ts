@@ -1,4 +1,6 @@
 // Requests and replies over real sockets: serving, the pool, its bounds and its failures.
+import { getEventListeners, once } from "node:events";
+import { type AddressInfo, createServer, type Socket } from "node:net";
 import { encodeMessage, Serialized, type WireMap } from "@acme/protocol";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { connect } from "./connect.js";
@@ -276,6 +278,48 @@ describe("RpcPool", () => {
     await Promise.all(Array.from({ length: 4 }, () => pool.call(address, { op: "nap" })));
     expect(connections.length).toBe(4);
     expect(pool.connectionCount).toBe(4);
+  });
+
+  it("makes few connections for a burst of short calls, and one listener for their signal", async () => {
+    const { address, connections } = await served({ echo: (request) => request.get("i") });
+    const [pool, { signal }] = [pooled(), new AbortController()];
+    const sent = Array.from({ length: 1_000 }, (_, i) => ({ op: "echo", i }));
+    const calls = sent.map((request) => pool.call(address, request, { signal }));
+    expect(getEventListeners(signal, "abort")).toHaveLength(1);
+    expect(await Promise.all(calls)).toEqual(sent.map(({ i }) => i));
+    expect(connections.length).toBeLessThan(200);
+    expect(getEventListeners(signal, "abort")).toEqual([]);
+    await expect.poll(() => pool.connectionCount).toBe(connections.length);
+  });
+
+  it("still gives each call a connection when they wait for each other", async () => {
+    const arrived: (() => void)[] = [];
+    const meet = () =>
+      new Promise<void>((resolve) => {
+        if (arrived.push(resolve) === 50) for (const goOn of arrived) goOn();
+      });
+    const { address, connections } = await served({ meet });
+    const pool = pooled();
+    await Promise.all(Array.from({ length: 50 }, () => pool.call(address, { op: "meet" })));
+    expect(connections.length).toBe(50);
+  });
+
+  it("fails those who wait to connect with a connection that fails, not with a call that ends", async () => {
+    const sockets: Socket[] = [];
+    const silent = createServer((socket) => sockets.push(socket.on("error", () => {})));
+    await once(silent.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => {
+      for (const socket of sockets) socket.destroy();
+      silent.close();
+    });
+    const address = `tcp://127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const pool = pooled({ connectTimeoutMs: 500, limits: { poolConnecting: 1 } });
+    const codes = [{ timeoutMs: 100 }, {}, {}, {}].map((options) =>
+      pool.call(address, { op: "x" }, options).catch(({ code }) => code),
+    );
+    const failed = "CONNECT_FAILED";
+    expect(await Promise.all(codes)).toEqual(["RPC_TIMEOUT", failed, failed, failed]);
+    expect([sockets.length, pool.connectionCount]).toEqual([2, 0]);
   });
 
   it("never opens more than its limit, and serves the waiting in order", async () => {

@@ -91,7 +91,10 @@ export abstract class Shared {
     const session = await this.connected();
     const endMs = performance.now() + (timeoutMs ?? 0);
     const withdrawals = this.#withdrawals;
-    const { line, mayWait } = await this.#takeTurn(session, request, options);
+    // One whose time ends in line is still sent, with no time to wait: only the scheduler knows whether
+    // it would have had to.
+    const line = `${request.op} ${this.name}`;
+    const mayWait = canWait(request) && (await session.lines.enter(line, signal, timeoutMs));
     try {
       for (;;) {
         try {
@@ -110,22 +113,8 @@ export abstract class Shared {
         await session.untilConnected(signal);
       }
     } finally {
-      session.lines.leave(line);
+      if (mayWait) session.lines.leave(line);
     }
-  }
-
-  /**
-   * A request whose time ends in line is still sent, with no time to wait: only the scheduler knows
-   * whether it would have had to.
-   */
-  async #takeTurn({ lines }: Session, request: SchedulerCall, { signal, timeoutMs }: WaitOptions) {
-    const line = `${request.op} ${this.name}`;
-    const waiting = `waiting ${line}`;
-    if (canWait(request) && timeoutMs !== 0 && (await lines.enter(waiting, signal, timeoutMs))) {
-      return { line: waiting, mayWait: true };
-    }
-    await lines.enter(line, signal);
-    return { line, mayWait: false };
   }
 
   /** @internal The scheduler is to forget it. @returns whether it knew it */

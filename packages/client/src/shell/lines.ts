@@ -1,7 +1,8 @@
-// Requests of one kind take turns in the client. Each one under way has a connection to itself, so a
-// thousand that wait for one lock would otherwise need a thousand.
+// Requests that may wait for the same thing take turns in the client. Each one under way has a connection
+// to itself, so a thousand that wait for one lock would otherwise need a thousand.
+
+import { onAbort } from "@acme/comm";
 import { clientLimits } from "../limits.js";
-import { onAbort } from "./limited.js";
 
 interface Line {
   underWay: number;
@@ -24,7 +25,7 @@ export class Lines {
   async enter(kind: string, signal?: AbortSignal, timeoutMs = Infinity): Promise<boolean> {
     const line = this.#lines.get(kind) ?? { underWay: 0, waiting: new Set() };
     this.#lines.set(kind, line);
-    if (line.underWay < clientLimits.sharedRequestsAtOnce) {
+    if (line.underWay < clientLimits.waitingPerName) {
       line.underWay += 1;
       return true;
     }

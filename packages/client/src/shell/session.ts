@@ -90,7 +90,7 @@ export class Session {
   readonly #pool: RpcPool;
   /** Of its own: what ends a wait, such as the release of a lock, must not stand behind it. */
   readonly #waitingPool: RpcPool;
-  /** Of requests for what clients share. */
+  /** Of requests that may wait for what clients share. */
   readonly lines: Lines = new Lines();
   readonly #loop: StepLoop;
   readonly #records = new FutureRecords();

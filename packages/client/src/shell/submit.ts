@@ -1,5 +1,7 @@
 // From calls to a submission: packs them, names them, and puts them in line for the next graph
 // update. What cannot be packed fails its submission, never the process.
+
+import { onAbort } from "@acme/comm";
 import { isAcmeError, type TaskKey } from "@acme/protocol";
 import { CallTimeoutError, FutureUseError, TooManyPendingError } from "../errors.js";
 import { Future } from "../future.js";
@@ -11,7 +13,6 @@ import { schedulerInfo } from "../inspection.js";
 import { SourceReference } from "../python/pack-python.js";
 import { batchOptions, type CallLimits, type TaskOptions } from "../task-options.js";
 import type { FutureRecord } from "./future-record.js";
-import { onAbort } from "./limited.js";
 import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
