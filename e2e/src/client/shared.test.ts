@@ -204,3 +204,15 @@ test("many who have next to no time get the leases that are free", async () => {
   expect((await Promise.all(tries)).filter(Boolean)).toHaveLength(100);
   await free.close();
 });
+
+test("a time limit that no timer holds is none", async () => {
+  const endless = { timeoutMs: Number.POSITIVE_INFINITY };
+  const flag = new Event("endless", one);
+  const waiting = Promise.all(Array.from({ length: 10 }, () => flag.wait(endless)));
+  const slow = one.submit(() => new Promise((resolve) => setTimeout(resolve, 50, 7)), []);
+  expect(await slow.result(endless)).toBe(7);
+  const [large] = await one.scatter([new Uint8Array(1 << 20)], endless);
+  expect(await large?.result(endless)).toHaveLength(1 << 20);
+  await flag.set();
+  expect(new Set(await waiting)).toEqual(new Set([true]));
+});

@@ -68,7 +68,7 @@ export {
 
 export { Stream, type StreamOptions } from "./stream.js";
 
-export { TurnLoop, type TurnLoopOptions, type Wakeable } from "./turn-loop.js";
+export { TurnLoop, type TurnLoopOptions, timerMsMax, type Wakeable } from "./turn-loop.js";
 export type {
   Allocate,
   CloseInfo,

@@ -13,6 +13,7 @@ import { type CommLimits, commLimits } from "./limits.js";
 import { onAbort } from "./on-abort.js";
 import { rpcErrorOf } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
+import { timerMsMax } from "./turn-loop.js";
 import type { CommOptions, Connection } from "./types.js";
 
 export interface RpcPoolOptions extends CommOptions {
@@ -384,7 +385,7 @@ class CallDeadline {
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
     const abort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
-    if (timeoutMs !== undefined) {
+    if (timeoutMs !== undefined && timeoutMs <= timerMsMax) {
       const late = (): void => this.#fire(new RpcTimeoutError(address, op, timeoutMs));
       this.#timer = setTimeout(late, timeoutMs);
     }

@@ -275,7 +275,8 @@ describe("RpcPool", () => {
     const pool = pooled();
     for (let i = 0; i < 5; i++) await pool.call(address, { op: "nap" });
     expect(connections.length).toBe(1);
-    await Promise.all(Array.from({ length: 4 }, () => pool.call(address, { op: "nap" })));
+    const endless = { timeoutMs: Number.POSITIVE_INFINITY };
+    await Promise.all(Array.from({ length: 4 }, () => pool.call(address, { op: "nap" }, endless)));
     expect(connections.length).toBe(4);
     expect(pool.connectionCount).toBe(4);
   });

@@ -22,7 +22,7 @@ export interface TurnLoopOptions<Event, Out extends Wakeable> {
 }
 
 /** Longest time a Node timer can wait. */
-const timerMsMax = 2 ** 31 - 1;
+export const timerMsMax = 2 ** 31 - 1;
 
 /**
  * Collects events and steps a core once per event-loop turn, and when the core wants to be woken.

@@ -1,13 +1,13 @@
 // A promise with an end: a signal or a time limit stops the waiting, never the work. It must not
 // know what is waited for.
-import { onAbort } from "@acme/comm";
+import { onAbort, timerMsMax } from "@acme/comm";
 import { WaitTimeoutError } from "../errors.js";
 import type { All } from "../known-options.js";
 
 export interface WaitOptions {
   /** Stops waiting; the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds to wait at most; default: no limit. */
+  /** Milliseconds to wait at most; default: no limit, as with `Infinity`. */
   readonly timeoutMs?: number | undefined;
 }
 
@@ -24,7 +24,7 @@ export function limited<T>(work: Promise<T>, what: () => string, options: WaitOp
   return new Promise<T>((resolve, reject) => {
     let stop = (): void => {};
     const timer =
-      timeoutMs === undefined
+      timeoutMs === undefined || timeoutMs > timerMsMax
         ? undefined
         : setTimeout(() => end(() => reject(new WaitTimeoutError(what(), timeoutMs))), timeoutMs);
     const end = (settle: () => void) => {
