@@ -94,24 +94,19 @@ export abstract class Shared {
     // One whose time ends in line is still sent, with no time to wait: only the scheduler knows whether
     // it would have had to.
     const line = `${request.op} ${this.name}`;
-    const mayWait = canWait(request) && (await session.lines.enter(line, signal, timeoutMs));
+    const mayWait = canWait(request) && (await session.lines.enter(line, options));
+    const askOnce = async () => {
+      // What was closed meanwhile is not made again by those who waited for it.
+      const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
+      if (isWanted) await this.#introduce(session, introduction);
+      const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
+      return session.call({ name: this.name, timeout, ...request }, { signal }, mayWait);
+    };
     try {
-      for (;;) {
-        try {
-          // What was closed meanwhile is not made again by those who waited for it.
-          const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
-          if (isWanted) await this.#introduce(session, introduction);
-          const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
-          return await session.call({ name: this.name, timeout, ...request }, { signal }, mayWait);
-        } catch (error) {
-          signal?.throwIfAborted();
-          if (timeoutMs !== undefined && isTimeout(error)) {
-            throw new WaitTimeoutError(`${request.op} of ${this.name}`, timeoutMs);
-          }
-          if (!session.isOpen || !mayAskAgain(error, request)) throw error;
-        }
-        await session.untilConnected(signal);
-      }
+      return await untilAnswered(session, request, askOnce, signal);
+    } catch (error) {
+      if (timeoutMs === undefined || !isTimeout(error)) throw error;
+      throw new WaitTimeoutError(`${request.op} of ${this.name}`, timeoutMs);
     } finally {
       if (mayWait) session.lines.leave(line);
     }
@@ -135,6 +130,24 @@ export abstract class Shared {
       });
     }
     return this.#introduced?.answer as Promise<unknown>;
+  }
+}
+
+/** Asks again when there is a scheduler again. */
+async function untilAnswered(
+  session: Session,
+  request: SchedulerCall,
+  askOnce: () => Promise<unknown>,
+  signal: AbortSignal | undefined,
+): Promise<unknown> {
+  for (;;) {
+    try {
+      return await askOnce();
+    } catch (error) {
+      signal?.throwIfAborted();
+      if (!session.isOpen || !mayAskAgain(error, request)) throw error;
+    }
+    await session.untilConnected(signal);
   }
 }
 
