@@ -10,7 +10,7 @@ import {
   Semaphore,
   Variable,
 } from "@acme/client";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 
 let cluster: LocalCluster;
 let one: Client;
@@ -215,4 +215,25 @@ test("a time limit that no timer holds is none", async () => {
   expect(await large?.result(endless)).toHaveLength(1 << 20);
   await flag.set();
   expect(new Set(await waiting)).toEqual(new Set([true]));
+});
+
+test("connecting, tasks, scatters, leases and a restart take such limits too", async () => {
+  const timeoutMs = Number.POSITIVE_INFINITY;
+  const warnings: Error[] = [];
+  const note = (warning: Error) => warnings.push(warning);
+  process.on("warning", note);
+  onTestFinished(() => void process.off("warning", note));
+  await using empty = await LocalCluster.start({ nWorkers: 0, logLevel: "error" });
+  await using restarting = await Client.connect(empty);
+  await restarting.restart({ timeoutMs });
+  const { schedulerAddress: address, security } = cluster;
+  await using far = await Client.connect(address, { security, timeoutMs, directToWorkers: false });
+  const slow = (x: number) => new Promise((resolve) => setTimeout(resolve, 50, x));
+  const seven = await far.scatter(7, { timeoutMs });
+  expect(await far.submit(slow, [seven], { timeLimitMs: 40 * 86_400_000 }).result()).toBe(7);
+  await new Semaphore("for ever", far, { leaseTimeoutMs: timeoutMs }).use(() => delay(5));
+  expect(warnings).toEqual([]);
+  await expect(Client.connect(cluster, { reconnectMs: "5s" as never })).rejects.toThrow(
+    'the option reconnectMs is the text "5s"',
+  );
 });

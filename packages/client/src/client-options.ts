@@ -1,6 +1,7 @@
 // Options of a client and of its methods, as users write them, and the names that each may have. They
 // take effect in client.ts and what it calls.
 import type { Security } from "@acme/comm";
+import { checkOptions, wrongArgument } from "@acme/protocol";
 import type { Futures } from "./delayed.js";
 import type { All } from "./known-options.js";
 import type { ClientLogEntry } from "./shell/session.js";
@@ -71,7 +72,7 @@ export interface ComputeOptions extends TaskOptions, CallLimits {
 
 // Names of options are made into lists once: tasks may be submitted one by one, and be very many.
 
-export const connectNames = Object.keys({
+const connectNames = Object.keys({
   security: true,
   directToWorkers: true,
   timeoutMs: true,
@@ -81,6 +82,16 @@ export const connectNames = Object.keys({
   reconnectMs: true,
   maxPending: true,
 } satisfies All<ConnectOptions>);
+
+/** @throws ArgumentError */
+export function checkConnectOptions(options: ConnectOptions): void {
+  checkOptions(connectNames, options);
+  // It would show only when the scheduler is lost, as a client that does not look for it.
+  const reconnectMs = options.reconnectMs ?? 0;
+  if (typeof reconnectMs !== "number" || Number.isNaN(reconnectMs)) {
+    throw wrongArgument("the option reconnectMs", reconnectMs, "milliseconds, or Infinity");
+  }
+}
 
 const ofSubmit = { key: true, pure: true, ...ofLimits, ...ofTasks } satisfies All<SubmitOptions>;
 export const submitNames = Object.keys(ofSubmit);

@@ -6,7 +6,7 @@ import { getReadyToPack } from "@acme/serialize";
 import {
   type ComputeOptions,
   type ConnectOptions,
-  connectNames,
+  checkConnectOptions,
   type MapOptions,
   mapNames,
   type SubmitOptions,
@@ -89,7 +89,7 @@ export class Client {
    *   NoCredentialsError, CredentialsError, LooseCredentialsError, ArgumentError, TlsRequiredError
    */
   static async connect(target?: ConnectTarget, options: ConnectOptions = {}): Promise<Client> {
-    checkOptions(connectNames, options);
+    checkConnectOptions(options);
     const around = await clusterOfTask();
     const given = target === undefined ? around && handleFor(around) : target;
     const known = given === undefined ? configuredAddress() : given;

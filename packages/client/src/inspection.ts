@@ -12,7 +12,7 @@ import { WaitTimeoutError, WorkersNotStartedError } from "./errors.js";
 import { type KeyLike, keysLike } from "./future.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
-import { ofWaiting, type WaitOptions, waitingNames } from "./shell/limited.js";
+import { ofWaiting, timeoutSeconds, type WaitOptions, waitingNames } from "./shell/limited.js";
 import { hostVersions } from "./shell/scheduler-link.js";
 import type { CallOptions, SchedulerCall, Session } from "./shell/session.js";
 
@@ -184,7 +184,7 @@ const restartNames = Object.keys({
 export async function restart(session: Session, options: RestartOptions): Promise<void> {
   checkOptions(restartNames, options);
   const { waitForWorkers: wait = true, timeoutMs, signal } = options;
-  const timeout = timeoutMs === undefined ? undefined : timeoutMs / 1000;
+  const timeout = timeoutSeconds(timeoutMs);
   const request = { op: "restart", client: session.id, timeout, wait_for_workers: wait };
   await session.call(request, { signal });
 }

@@ -19,7 +19,7 @@ import { ReferenceNames, refuseRemote } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import { isPlainObject } from "./plain-object.js";
-import { ofWaiting } from "./shell/limited.js";
+import { ofWaiting, timeoutSeconds } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
 import type { WorkerPeers } from "./shell/worker-peers.js";
@@ -133,7 +133,7 @@ async function throughScheduler(
       workers,
       broadcast,
       client: session.id,
-      timeout: timeoutMs === undefined ? undefined : timeoutMs / 1000,
+      timeout: timeoutSeconds(timeoutMs),
     },
     { timeoutMs, signal },
   );

@@ -21,6 +21,7 @@ import {
   tlsFailure,
 } from "./security.js";
 import { SocketReader, SocketTransport, socketOptions } from "./socket-transport.js";
+import { Timer } from "./timer.js";
 import type { CommOptions, Connection, ConnectOptions, Security, Transport } from "./types.js";
 
 /** Back-off between tries: dask's, with jitter. */
@@ -73,7 +74,7 @@ class Attempt {
   readonly #callerSignal: AbortSignal | undefined;
   readonly #timeoutMs: number;
   readonly #late = new AbortController();
-  readonly #timer: NodeJS.Timeout;
+  readonly #timer: Timer;
   #lastError: unknown;
 
   constructor(address: string, options: ConnectOptions) {
@@ -82,7 +83,7 @@ class Attempt {
     this.#security = isEncrypted(parseAddress(address)) ? options.security : undefined;
     this.#callerSignal = signal;
     this.#timeoutMs = options.timeoutMs ?? limits?.connectTimeoutMs ?? commLimits.connectTimeoutMs;
-    this.#timer = setTimeout(() => this.#late.abort(), this.#timeoutMs);
+    this.#timer = new Timer(() => this.#late.abort(), this.#timeoutMs);
     this.signal = signal ? AbortSignal.any([signal, this.#late.signal]) : this.#late.signal;
   }
 
@@ -125,7 +126,7 @@ class Attempt {
   }
 
   end(): void {
-    clearTimeout(this.#timer);
+    this.#timer.clear();
   }
 }
 

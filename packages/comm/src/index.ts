@@ -68,7 +68,8 @@ export {
 
 export { Stream, type StreamOptions } from "./stream.js";
 
-export { TurnLoop, type TurnLoopOptions, timerMsMax, type Wakeable } from "./turn-loop.js";
+export { Timer, timerMsMax } from "./timer.js";
+export { TurnLoop, type TurnLoopOptions, type Wakeable } from "./turn-loop.js";
 export type {
   Allocate,
   CloseInfo,

@@ -13,7 +13,7 @@ import { type CommLimits, commLimits } from "./limits.js";
 import { onAbort } from "./on-abort.js";
 import { rpcErrorOf } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
-import { timerMsMax } from "./turn-loop.js";
+import { Timer } from "./timer.js";
 import type { CommOptions, Connection } from "./types.js";
 
 export interface RpcPoolOptions extends CommOptions {
@@ -379,15 +379,15 @@ class CallDeadline {
   /** Why the call was ended, once it was. */
   error: AcmeError | undefined;
   readonly #stopListening: (() => void) | undefined;
-  #timer: NodeJS.Timeout | undefined;
+  #timer: Timer | undefined;
   #stop: ((error: AcmeError) => void) | undefined;
 
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
     const abort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
-    if (timeoutMs !== undefined && timeoutMs <= timerMsMax) {
+    if (timeoutMs !== undefined) {
       const late = (): void => this.#fire(new RpcTimeoutError(address, op, timeoutMs));
-      this.#timer = setTimeout(late, timeoutMs);
+      this.#timer = new Timer(late, timeoutMs);
     }
     if (signal?.aborted) abort();
     else if (signal) this.#stopListening = onAbort(signal, abort);
@@ -402,7 +402,7 @@ class CallDeadline {
   /** The call is over; nothing is stopped any more. */
   end(): void {
     this.#stop = undefined;
-    clearTimeout(this.#timer);
+    this.#timer?.clear();
     this.#stopListening?.();
   }
 

@@ -2,6 +2,7 @@
 // then its outbox is carried out. Decides nothing and knows no core; a journal would be written
 // between the two.
 import { ProgramError } from "@acme/protocol";
+import { timerMsMax } from "./timer.js";
 
 /** What a core wants done; the loop itself only reads when to step again. */
 export interface Wakeable {
@@ -20,9 +21,6 @@ export interface TurnLoopOptions<Event, Out extends Wakeable> {
   /** Whether waiting to be woken keeps the process alive; default true. */
   keepsAlive?: boolean | undefined;
 }
-
-/** Longest time a Node timer can wait. */
-export const timerMsMax = 2 ** 31 - 1;
 
 /**
  * Collects events and steps a core once per event-loop turn, and when the core wants to be woken.

@@ -1,9 +1,11 @@
 // A cluster whose workers are jobs of a batch system: what users hold in their hands. How many jobs
 // there are, and what becomes of each, is decided in the core.
+
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
 import { type Cluster, displayAs } from "@acme/cluster";
 import type { Security } from "@acme/comm";
+import { Timer } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
 import {
   type Adaptive,
@@ -341,10 +343,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const { directory, ownLogs } = this.#parts;
     const { closeMs, closeExtraMs } = shellLimits;
     const drainMs = this.#reconciler.state.limits.drainMs + closeExtraMs;
-    const late = AbortSignal.timeout(drain ? drainMs : closeMs);
+    const late = new AbortController();
+    new Timer(() => late.abort(), drain ? drainMs : closeMs).unref();
     // Workers that have just come have something to finish too.
     if (drain) await this.#reconciler.weigh(0);
-    const gone = this.#reconciler.ask({ type: "close", drain }, late);
+    const gone = this.#reconciler.ask({ type: "close", drain }, late.signal);
     const isGone = gone.then(
       () => true,
       () => false,

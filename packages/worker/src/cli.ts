@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism, hostname } from "node:os";
-import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@acme/comm";
+import { addressTowards, parseAddress, plaintextWarning, readSecurity, Timer } from "@acme/comm";
 import { refuseUnlessEncrypted } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { CommanderError } from "commander";
@@ -20,8 +20,6 @@ import { startWorker, type WorkerServer } from "./shell/worker-server.js";
 
 /** USR1 and USR2: how Grid Engine announces that a job will be stopped or killed. */
 const signalExit = { SIGINT: 130, SIGTERM: 143, SIGUSR1: 138, SIGUSR2: 140 } as const;
-/** Longest time a Node timer can wait. */
-const timerMsMax = 2 ** 31 - 1;
 
 async function main(): Promise<number> {
   const [, , first, ...rest] = process.argv;
@@ -88,7 +86,7 @@ async function run(
     workers.flatMap(({ worker, nannyListen }) => [worker.listen, nannyListen].flat()),
   );
   const ms = lifetimeMs(flags, Math.random());
-  if (ms !== null) after(ms, () => leave.abort("the lifetime is over"));
+  if (ms !== null) new Timer(() => leave.abort("the lifetime is over"), ms).unref();
   const [first] = workers;
   if (!flags.nanny && first !== undefined) {
     const { gpus } = first.worker;
@@ -97,11 +95,6 @@ async function run(
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
   return runWithNannies({ workers, entry, signal: leave.signal });
-}
-
-function after(ms: number, act: () => void): void {
-  const next = () => (ms > timerMsMax ? after(ms - timerMsMax, act) : act());
-  setTimeout(next, Math.min(ms, timerMsMax)).unref();
 }
 
 function writePidFile(path: string | undefined): void {

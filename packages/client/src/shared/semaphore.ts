@@ -1,6 +1,8 @@
 // Leases that all clients of a cluster share, Python's too. The scheduler gives them and takes them
 // back from who is gone; here they are asked for, confirmed from time to time, and given back.
+
 import { randomUUID } from "node:crypto";
+import { timerMsMax } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import type { Client } from "../client.js";
 import { type ClientOption, givenClient, withOptions } from "../current-client.js";
@@ -79,7 +81,8 @@ export class Semaphore extends Shared {
     const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first);
     if (acquired !== true) return false;
     this.#leases.push(lease_id);
-    this.#timer ??= setInterval(() => void this.#confirm(), this.#leaseTimeoutMs / 5);
+    const confirmMs = Math.min(this.#leaseTimeoutMs / 5, timerMsMax);
+    this.#timer ??= setInterval(() => void this.#confirm(), confirmMs);
     this.#timer.unref();
     return true;
   }

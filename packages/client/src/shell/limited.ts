@@ -1,6 +1,7 @@
 // A promise with an end: a signal or a time limit stops the waiting, never the work. It must not
 // know what is waited for.
-import { onAbort, timerMsMax } from "@acme/comm";
+import { onAbort, Timer } from "@acme/comm";
+import { fieldLimits } from "@acme/protocol";
 import { WaitTimeoutError } from "../errors.js";
 import type { All } from "../known-options.js";
 
@@ -14,6 +15,10 @@ export interface WaitOptions {
 export const ofWaiting = { signal: true, timeoutMs: true } satisfies All<WaitOptions>;
 export const waitingNames = Object.keys(ofWaiting);
 
+/** As the field `timeout` of a request. Without it a scheduler has a limit of its own, and it takes no infinity. */
+export const timeoutSeconds = (timeoutMs: number | undefined): number | undefined =>
+  timeoutMs === undefined ? undefined : Math.min(timeoutMs / 1000, fieldLimits.seconds);
+
 /**
  * @param what - told when the time is over: a key may be known by then
  * @throws WaitTimeoutError, or the reason of the signal
@@ -24,11 +29,11 @@ export function limited<T>(work: Promise<T>, what: () => string, options: WaitOp
   return new Promise<T>((resolve, reject) => {
     let stop = (): void => {};
     const timer =
-      timeoutMs === undefined || timeoutMs > timerMsMax
+      timeoutMs === undefined
         ? undefined
-        : setTimeout(() => end(() => reject(new WaitTimeoutError(what(), timeoutMs))), timeoutMs);
+        : new Timer(() => end(() => reject(new WaitTimeoutError(what(), timeoutMs))), timeoutMs);
     const end = (settle: () => void) => {
-      clearTimeout(timer);
+      timer?.clear();
       stop();
       settle();
     };

@@ -1,7 +1,7 @@
 // One connection to the scheduler: registration, then a stream both ways. Knows how to speak, not
 // what is said.
 import { createRequire } from "node:module";
-import { type CloseInfo, type Connection, connect, type Security, Stream } from "@acme/comm";
+import { type CloseInfo, type Connection, connect, type Security, Stream, Timer } from "@acme/comm";
 import {
   acmeProtocol,
   type ClientId,
@@ -69,7 +69,7 @@ export class SchedulerLink {
       },
     });
     const link = new SchedulerLink(stream, identity, options);
-    const timer = setTimeout(() => connection.abort("registration took too long"), timeoutMs);
+    const timer = new Timer(() => connection.abort("registration took too long"), timeoutMs);
     try {
       connection.send({
         op: "register-client",
@@ -85,7 +85,7 @@ export class SchedulerLink {
       connection.abort("registration failed");
       throw error;
     } finally {
-      clearTimeout(timer);
+      timer.clear();
     }
   }
 
@@ -125,12 +125,12 @@ export class SchedulerLink {
   async close(): Promise<void> {
     if (!this.#stream.isOpen) return;
     this.#stream.push({ op: "close-client" });
-    const timer = setTimeout(
+    const timer = new Timer(
       () => this.abort("the scheduler did not say goodbye"),
       clientLimits.closeMs,
     );
     await this.#stream.close({ reason: "the client is closed" });
-    clearTimeout(timer);
+    timer.clear();
   }
 
   abort(reason: string): void {
@@ -169,7 +169,7 @@ type Identity = Pick<SchedulerLink, "isDask" | "httpPort">;
 
 /** Asked before registering: a scheduler in Python takes ours for a mistake. */
 async function askIdentity(connection: Connection, options: LinkOptions): Promise<Identity> {
-  const timer = setTimeout(() => connection.abort("it did not say who it is"), options.timeoutMs);
+  const timer = new Timer(() => connection.abort("it did not say who it is"), options.timeoutMs);
   try {
     connection.send({ op: "identity", n_workers: 0 });
     const identity = await connection.read();
@@ -183,7 +183,7 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
     connection.abort("it is no scheduler");
     throw error;
   } finally {
-    clearTimeout(timer);
+    timer.clear();
   }
 }
 

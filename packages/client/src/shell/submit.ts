@@ -1,7 +1,7 @@
 // From calls to a submission: packs them, names them, and puts them in line for the next graph
 // update. What cannot be packed fails its submission, never the process.
 
-import { onAbort } from "@acme/comm";
+import { onAbort, Timer } from "@acme/comm";
 import { isAcmeError, type TaskKey } from "@acme/protocol";
 import { CallTimeoutError, FutureUseError, TooManyPendingError } from "../errors.js";
 import { Future } from "../future.js";
@@ -111,7 +111,7 @@ function endEarly(
 ): void {
   const unsettled = () => (submission.records ?? []).filter((record) => !record.isSettled);
   if (timeLimitMs !== undefined) {
-    const timer = setTimeout(async () => {
+    const timer = new Timer(async () => {
       await submission.done;
       session.giveUp(unsettled(), new CallTimeoutError(timeLimitMs));
     }, timeLimitMs);
@@ -120,7 +120,7 @@ function endEarly(
     // Results may be lost with their worker and computed again: the limit holds until they are released.
     const isOver = (record: FutureRecord) => record.status === "cancelled";
     void submission.done.then(() => {
-      whenAll(submission.records ?? [], isOver, () => clearTimeout(timer));
+      whenAll(submission.records ?? [], isOver, () => timer.clear());
     });
   }
   if (signal !== undefined) {
