@@ -1,5 +1,5 @@
 // What clients share by name: two clients of one cluster, a scheduler and workers, all real.
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import {
   Client,
   Event,
@@ -236,4 +236,40 @@ test("connecting, tasks, scatters, leases and a restart take such limits too", a
   await expect(Client.connect(cluster, { reconnectMs: "5s" as never })).rejects.toThrow(
     'the option reconnectMs is the text "5s"',
   );
+});
+
+test("signals that come just as an item or a lease does lose neither", async () => {
+  const soon = (i: number) => ({ signal: AbortSignal.timeout(1 + (i % 4)) });
+  const [mine, theirs] = [new Queue<number>("hasty", one), new Queue<number>("hasty", two)];
+  const [put, got]: [number[], number[]] = [[], []];
+  for (let i = 0; i < 150; i++) {
+    const getting = mine.get(soon(i)).then((item) => got.push(item));
+    const putting = delay(i % 3).then(() => theirs.put(i, soon(i >> 2)));
+    await Promise.allSettled([getting, putting.then(() => put.push(i))]);
+  }
+  expect(got.length).toBeGreaterThan(0);
+  expect([...got, ...(await mine.getBatch())]).toEqual(put);
+  const use = async (client: Client) => {
+    const lock = new Lock("hasty", client);
+    for (let i = 0; i < 100; i++) await lock.use(() => delay(1), soon(i)).catch(() => {});
+  };
+  await Promise.all([use(one), use(two), use(two)]);
+  expect(await new Lock("hasty", one).locked()).toBe(false);
+});
+
+test("a scatter that is aborted leaves nothing on the scheduler", async () => {
+  const held = async () => [...(await one.hasWhat()).values()].flat();
+  const before = new Set(await held());
+  for (let i = 0; i < 20; i++) {
+    await one.whoHas([]);
+    const stop = new AbortController();
+    const scattering = one.scatter(i, { signal: stop.signal });
+    const over = scattering.then((future) => future.release()).catch(() => {});
+    // In one of these turns the request has left, and its answer has not come.
+    for (let turn = 0; turn < i % 5; turn++) await nextTurn();
+    stop.abort();
+    await over;
+  }
+  const left = async () => (await held()).filter((key) => !before.has(key));
+  await expect.poll(left, { timeout: 10_000 }).toEqual([]);
 });

@@ -267,7 +267,10 @@ class CoreFuzz {
       events.push({ type, link: link.link, reason: "went away" });
     }
     if (random.chance(0.3)) {
-      for (const requestId of this.#open) events.push({ type: "request-gone", requestId });
+      for (const requestId of this.#open) {
+        if (requestId % 3 === 0) events.push({ type: "request-withdrawn", requestId });
+        events.push({ type: "request-gone", requestId });
+      }
       this.#open.clear();
     }
     const address = this.#names.address(this.#making());

@@ -63,6 +63,8 @@ export const clientLimits = Object.freeze({
   closeMs: 1_000,
   /** Bytes of values in one scatter request. */
   scatterBytes: 256 * MiB,
+  /** After a scatter has failed, until its keys are released. */
+  scatterReleaseMs: 500,
   /** How often `waitForWorkers` asks. */
   waitForWorkersPollMs: 100,
   /** It asks why there are no more once in so many times. */

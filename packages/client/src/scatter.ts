@@ -107,10 +107,27 @@ async function send(
   options: ScatterOptions,
 ): Promise<Future[]> {
   const { workers: peers } = session;
-  const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
-  if (left.size > 0) await throughScheduler(session, left, options);
+  try {
+    const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
+    if (left.size > 0) await throughScheduler(session, left, options);
+  } catch (error) {
+    // The key of a hash may be that of another scatter, which is under way.
+    if (!options.hash) releaseLater(session, keys);
+    throw error;
+  }
   const submission = Submission.ofRecords(session.desire(keys));
   return keys.map((_, index) => new Future(session, submission, index));
+}
+
+/**
+ * The scheduler may have done its part of a scatter that failed, and would keep the keys as long as this
+ * client lives. Later, because the request is on another connection and could be overtaken.
+ */
+function releaseLater(session: Session, keys: readonly TaskKey[]): void {
+  const release = () => {
+    if (session.isOpen) for (const record of session.desire(keys)) session.release(record);
+  };
+  setTimeout(release, clientLimits.scatterReleaseMs).unref();
 }
 
 async function throughScheduler(

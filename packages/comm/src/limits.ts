@@ -33,6 +33,10 @@ export interface CommLimits {
   readonly poolConnecting: number;
   /** Calls that wait for a connection of the pool. */
   readonly poolWaiting: number;
+  /** For a connection that a pool was making when its call ended; the next call may have it. */
+  readonly poolLeftOverMs: number;
+  /** For the reply to a request that was withdrawn; then its connection is cut. */
+  readonly withdrawTimeoutMs: number;
   /** Log entries of one kind that pass in one window; the others are counted. */
   readonly logEntries: number;
   readonly logWindowMs: number;
@@ -53,6 +57,8 @@ export const commLimits: CommLimits = Object.freeze({
   poolConnections: 512,
   poolConnecting: 4,
   poolWaiting: 2 ** 20,
+  poolLeftOverMs: 1_000,
+  withdrawTimeoutMs: 5_000,
   logEntries: 20,
   logWindowMs: 10_000,
 });

@@ -11,7 +11,7 @@ import { connect } from "./connect.js";
 import { ConnectionClosedError, RpcAbortedError, RpcTimeoutError } from "./errors.js";
 import { type CommLimits, commLimits } from "./limits.js";
 import { onAbort } from "./on-abort.js";
-import { rpcErrorOf } from "./rpc-server.js";
+import { rpcErrorOf, withdrawal } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
 import { Timer } from "./timer.js";
 import type { CommOptions, Connection } from "./types.js";
@@ -26,7 +26,8 @@ export type RpcRequest = { readonly op: string } | WireMap;
 
 /**
  * Calls servers by address. Connections are made when needed and kept; a call that is timed out
- * or aborted drops its connection, because a late reply would meet the next call.
+ * or aborted drops its connection, because a late reply would meet the next call, unless it is
+ * one that is withdrawn.
  *
  * @example
  * ```ts
@@ -40,12 +41,15 @@ export class RpcPool {
   readonly #options: RpcPoolOptions;
   readonly #slots: PoolSlots;
   readonly #turns: ConnectTurns;
+  readonly #limits: CommLimits;
+  /** Each stops a connection that is being made for a call that has ended. */
+  readonly #leftOver = new Set<AbortController>();
 
   constructor(options: RpcPoolOptions = {}) {
     this.#options = options;
-    const limits = { ...commLimits, ...options.limits };
-    this.#slots = new PoolSlots(limits);
-    this.#turns = new ConnectTurns(limits.poolConnecting);
+    this.#limits = { ...commLimits, ...options.limits };
+    this.#slots = new PoolSlots(this.#limits);
+    this.#turns = new ConnectTurns(this.#limits.poolConnecting);
   }
 
   /** Connections that exist or are wanted. */
@@ -68,11 +72,17 @@ export class RpcPool {
     const { op, reply: wantsReply } = readHead(request);
     const deadline = new CallDeadline(address, op, options);
     try {
+      if (deadline.error !== undefined) throw deadline.error;
       const connection = await this.#take(address, deadline);
-      deadline.stops((error) => connection.abort(error.message));
+      const withdraws = options.withdraw && connection.isAcmePeer && deadline.error === undefined;
+      deadline.stops((error) => {
+        const canSend = connection.isOpen && connection.writableLength <= this.#limits.queuedBytes;
+        if (withdraws && canSend) this.#withdraw(connection, deadline);
+        else connection.abort(error.message);
+      });
       const reply = await exchange(connection, frames, wantsReply);
       if (options.acknowledge && connection.isOpen && hasStatusOk(reply)) connection.send("OK");
-      if (!this.#turns.handOn(address, connection)) this.#slots.release(connection);
+      this.#free(address, connection);
       const failure = rpcErrorOf(reply, { address, op });
       if (failure !== undefined) throw failure;
       return reply;
@@ -93,41 +103,67 @@ export class RpcPool {
   /** Ends all connections. Calls that are waiting fail with ConnectionClosedError. */
   close(): Promise<void> {
     this.#turns.close();
+    for (const stop of this.#leftOver) stop.abort();
     return this.#slots.close();
+  }
+
+  #withdraw(connection: Connection, deadline: CallDeadline): void {
+    connection.send(withdrawal);
+    const cut = () => connection.abort("no reply to a request that was withdrawn");
+    deadline.extend(this.#limits.withdrawTimeoutMs, cut);
   }
 
   async #take(address: string, deadline: CallDeadline): Promise<Connection> {
     const slot = await this.#slots.take(address, deadline);
     if (slot !== "may-connect") return slot;
+    let turn: Slot | undefined;
     try {
-      const turn = await this.#turns.take(address, deadline);
-      if (turn === "may-connect") return await this.#connect(address, deadline);
-      this.#slots.giveBack();
-      return turn;
-    } catch (error) {
-      this.#slots.giveBack();
-      throw error;
+      turn = await this.#turns.take(address, deadline);
+    } finally {
+      if (turn !== "may-connect") this.#slots.giveBack();
     }
+    return turn === "may-connect" ? this.#connectFor(address, deadline) : turn;
   }
 
-  async #connect(address: string, deadline: CallDeadline): Promise<Connection> {
+  /** The connection outlives a call that ends before: calls with less time than it takes would never get one. */
+  #connectFor(address: string, deadline: CallDeadline): Promise<Connection> {
     const stop = new AbortController();
-    deadline.stops((error) => stop.abort(error));
-    try {
-      const connection = await connect(address, {
-        ...this.#options,
-        timeoutMs: this.#options.connectTimeoutMs,
-        signal: stop.signal,
+    let timer: Timer | undefined;
+    return new Promise((resolve, reject) => {
+      deadline.stops((error) => {
+        reject(error);
+        this.#leftOver.add(stop);
+        timer ??= new Timer(() => stop.abort(error), this.#limits.poolLeftOverMs);
       });
+      const made = (connection: Connection) =>
+        deadline.error === undefined ? resolve(connection) : this.#free(address, connection);
+      void this.#connect(address, stop.signal)
+        .then(made, reject)
+        .finally(() => {
+          timer?.clear();
+          this.#leftOver.delete(stop);
+        });
+    });
+  }
+
+  async #connect(address: string, signal: AbortSignal): Promise<Connection> {
+    try {
+      const timeoutMs = this.#options.connectTimeoutMs;
+      const connection = await connect(address, { ...this.#options, timeoutMs, signal });
       this.#slots.connected(connection, address);
       return connection;
     } catch (error) {
+      this.#slots.giveBack();
       // Those behind it would each take as long to find out the same.
-      if (deadline.error === undefined) this.#turns.refuse(address, error as Error);
+      if (!signal.aborted) this.#turns.refuse(address, error as Error);
       throw error;
     } finally {
       this.#turns.end(address);
     }
+  }
+
+  #free(address: string, connection: Connection): void {
+    if (!this.#turns.handOn(address, connection)) this.#slots.release(connection);
   }
 }
 
@@ -397,6 +433,12 @@ class CallDeadline {
   stops(stop: (error: AcmeError) => void): void {
     this.#stop = stop;
     if (this.error !== undefined) stop(this.error);
+  }
+
+  /** It has passed, and the call gets so much more time. */
+  extend(timeoutMs: number, stop: () => void): void {
+    this.end();
+    this.#timer = new Timer(stop, timeoutMs);
   }
 
   /** The call is over; nothing is stopped any more. */

@@ -18,6 +18,12 @@ import type { Connection } from "./types.js";
 /** How serving ended: the connection did, or a handler took it over. */
 export type ServeEnd = "closed" | "taken-over";
 
+/** Follows a request on its connection, so that it cannot overtake it. An older server passes it over. */
+export const withdrawal = { op: "withdraw", reply: false } as const;
+
+const isWithdrawal = (message: WireValue): boolean =>
+  message instanceof Map && message.get("op") === withdrawal.op;
+
 /**
  * Serves requests until the connection ends or a handler takes it over.
  *
@@ -46,6 +52,8 @@ class RpcServer {
   readonly #encodeError: (error: unknown) => Serialized | Pickled;
   readonly #options: ServeOptions;
   readonly #gone = new AbortController();
+  /** The next message, if the handler before has listened for it. */
+  #readAhead: Promise<WireValue> | undefined;
 
   constructor(connection: Connection, handlers: RpcHandlers, options: ServeOptions) {
     this.#connection = connection;
@@ -60,9 +68,10 @@ class RpcServer {
     void this.#connection.closed.then((info) => this.#gone.abort(new Error(info.reason)));
     try {
       for (;;) {
-        const message = await this.#connection.read();
-        // The confirmation of a reply whose handler did not wait for one.
-        if (message === "OK") continue;
+        const message = await (this.#readAhead ?? this.#connection.read());
+        this.#readAhead = undefined;
+        // Both are about a request that is over.
+        if (message === "OK" || isWithdrawal(message)) continue;
         const end = await this.#answer(readRequest(message));
         if (end !== undefined) return end;
       }
@@ -80,6 +89,7 @@ class RpcServer {
     }
     const turn = new RequestTurn(this.#connection, this.#gone.signal);
     const reply = await this.#handle(request, turn);
+    this.#readAhead = turn.readAhead;
     if (turn.takenOver) return this.#endTurnOver(turn);
     if (request.reply) this.#reply(request, reply);
     if (request.close) {
@@ -99,7 +109,9 @@ class RpcServer {
       return (reply instanceof Promise ? await reply : reply) ?? null;
     } catch (error) {
       turn.fail();
-      this.#logFailure(request.op, error);
+      // A wait that its caller may end is no failure when it ends: some poll a queue all day.
+      const isLate = error instanceof RequestRefusedError && error.raises === "TimeoutError";
+      if (!isLate || turn.readAhead === undefined) this.#logFailure(request.op, error);
       return errorReply(error, this.#encodeError);
     }
   }
@@ -147,6 +159,7 @@ class RequestTurn implements RpcContext {
   readonly signal: AbortSignal;
   takenOver = false;
   failed = false;
+  readAhead: Promise<WireValue> | undefined;
   #onAck: ((confirmed: boolean) => void) | undefined;
 
   constructor(connection: Connection, signal: AbortSignal) {
@@ -164,6 +177,11 @@ class RequestTurn implements RpcContext {
     return new Promise((resolve) => {
       this.#onAck = resolve;
     });
+  }
+
+  withdrawn(): Promise<boolean> {
+    this.readAhead = this.connection.read();
+    return this.readAhead.then(isWithdrawal, () => false);
   }
 
   fail(): void {

@@ -20,6 +20,11 @@ export interface RpcContext {
    * before its next request. Resolves true when it did, false when it never will.
    */
   expectAck(): Promise<boolean>;
+  /**
+   * Resolves true if the caller withdraws this request: it wants the reply now, whatever that is. The
+   * reply may have left by then. Resolves false with its next request or its end. Once per request.
+   */
+  withdrawn(): Promise<boolean>;
 }
 
 /** Answers one op. A thrown error becomes dask's uncaught-error reply. */
@@ -42,4 +47,10 @@ export interface CallOptions {
   signal?: AbortSignal | undefined;
   /** Confirm a reply whose status is "OK" with a bare "OK", as dask's get_data wants. */
   acknowledge?: boolean | undefined;
+  /**
+   * For a request whose reply must not get lost: the time limit and the signal withdraw it instead of
+   * cutting its connection, and a reply that tells of success is still returned. A server of dask's
+   * knows no such thing, and is cut off.
+   */
+  withdraw?: boolean | undefined;
 }

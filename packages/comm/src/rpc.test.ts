@@ -314,7 +314,8 @@ describe("RpcPool", () => {
       silent.close();
     });
     const address = `tcp://127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const pool = pooled({ connectTimeoutMs: 500, limits: { poolConnecting: 1 } });
+    const limits = { poolConnecting: 1, poolLeftOverMs: 50 };
+    const pool = pooled({ connectTimeoutMs: 500, limits });
     const codes = [{ timeoutMs: 100 }, {}, {}, {}].map((options) =>
       pool.call(address, { op: "x" }, options).catch(({ code }) => code),
     );

@@ -65,6 +65,7 @@ export {
   type SchedulerRequest,
   schedulerRequest,
   type WorkerRequest,
+  withdrawableOps,
   workerRequest,
 } from "./messages/requests.js";
 export type { MessageReader, Shape, UnknownOp } from "./messages/schema.js";

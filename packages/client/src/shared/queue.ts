@@ -18,7 +18,8 @@ const queueNames = Object.keys({ maxSize: true } satisfies All<QueueOptions>);
 
 /**
  * Items in order, from many to many: plain data or futures, shared with all clients of a cluster,
- * `distributed.Queue` of Python included.
+ * `distributed.Queue` of Python included. A signal loses no item and doubles none: a call that the
+ * scheduler had carried out before it heard of the signal resolves as usual.
  *
  * @example
  * ```ts

@@ -79,6 +79,11 @@ export class Semaphore extends Shared {
     const first = { op: "semaphore_register", max_leases: this.#max, lease_timeout };
     const lease_id = randomUUID().replaceAll("-", "");
     const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first);
+    if (options.signal?.aborted) {
+      // It may have been given before the scheduler heard of the signal.
+      if (acquired === true) await this.ask({ op: "semaphore_release", lease_id });
+      throw options.signal.reason;
+    }
     if (acquired !== true) return false;
     this.#leases.push(lease_id);
     const confirmMs = Math.min(this.#leaseTimeoutMs / 5, timerMsMax);

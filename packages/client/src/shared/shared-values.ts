@@ -9,6 +9,7 @@ import {
   Serialized,
   taskKey,
   type WireKey,
+  withdrawableOps,
   wrongArgument,
 } from "@acme/protocol";
 import { Snapshot } from "@acme/serialize";
@@ -100,7 +101,8 @@ export abstract class Shared {
       const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
       if (isWanted) await this.#introduce(session, introduction);
       const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
-      return session.call({ name: this.name, timeout, ...request }, { signal }, mayWait);
+      const ending = { signal, withdraw: withdrawableOps.has(request.op) };
+      return session.call({ name: this.name, timeout, ...request }, ending, mayWait);
     };
     try {
       return await untilAnswered(session, request, askOnce, signal);

@@ -373,6 +373,14 @@ const operations = {
 
 const waitingTime = optional(duration);
 
+/** Their reply hands something over, or says so: a caller that waits no longer must still read it. */
+export const withdrawableOps: ReadonlySet<string> = new Set([
+  "variable_get",
+  "queue_get",
+  "queue_put",
+  "semaphore_acquire",
+]);
+
 /**
  * What dask's scheduler extensions are asked: variables, queues, events, semaphores, locks of several
  * names, datasets and metadata of tasks. Names are whatever Python can hash and the wire can carry, so

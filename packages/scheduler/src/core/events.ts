@@ -51,6 +51,8 @@ type EngineEvent =
 /** What the engine leaves to its features. */
 export type FeatureEvent =
   | { type: "request-gone"; requestId: RequestId }
+  /** Who asked waits no longer, but reads the answer. */
+  | { type: "request-withdrawn"; requestId: RequestId }
   | {
       type: "scatter-requested";
       requestId: RequestId;

@@ -3,7 +3,7 @@
 import { createRequire } from "node:module";
 import type { ParkedReplies, RpcContext, RpcPool, RpcReply, TurnLoop } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
-import type { PayloadHeader, SchedulerRequest } from "@acme/protocol";
+import { type PayloadHeader, type SchedulerRequest, withdrawableOps } from "@acme/protocol";
 import type { CoreRequest, SchedulerEvent, SchedulerState, view } from "../core/index.js";
 import type { Scattered } from "./gather.js";
 import type { Links } from "./links.js";
@@ -84,6 +84,11 @@ export async function park(
   const answer = shell.replies.wait(requestId);
   shell.post({ type: "request", requestId, link: 0, request });
   giveUpWith(shell, requestId, context);
+  if (withdrawableOps.has(request.op)) {
+    void context
+      .withdrawn()
+      .then((is) => is && shell.post({ type: "request-withdrawn", requestId }));
+  }
   return (await answer) as RpcReply;
 }
 

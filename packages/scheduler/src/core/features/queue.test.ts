@@ -62,6 +62,17 @@ it("puts back what somebody took who is gone before the batch was full", () => {
   expect([w.reply(one), w.answer(size)]).toEqual([data(1), 0]);
 });
 
+it("answers a request that is withdrawn as late, unless it has its answer", () => {
+  const w = world();
+  w.ask(put(1));
+  const two = w.ask({ ...get, batch: 2 });
+  w.withdraw(two);
+  expect([w.reply(two), w.answer(size)]).toEqual(["TimeoutError: ", 1]);
+  const one = w.ask(get);
+  w.withdraw(one);
+  expect([w.reply(one), w.answer(size)]).toEqual([data(1), 0]);
+});
+
 it("keeps a future alive until whoever took it has said so", () => {
   const w = world();
   w.submit("c1", "a");

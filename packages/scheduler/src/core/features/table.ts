@@ -250,6 +250,7 @@ type Events = {
 
 const events: Events = {
   "request-gone": abandonRequest,
+  "request-withdrawn": withdrawRequest,
   "scatter-requested": scatter,
   transferred,
   "call-done": (turn, { callId, reply }) => callAnswered(turn, callId, { reply }),
@@ -424,6 +425,12 @@ function tendExtensions(turn: Turn): void {
   for (let asked = nextOverdue(turn); asked !== undefined; asked = nextOverdue(turn)) {
     endWaiting(turn, asked, true);
   }
+}
+
+/** It is answered as if its time were up, unless it has its answer. */
+function withdrawRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
+  const asked = turn.state.extensions.waiting.get(requestId);
+  if (asked !== undefined) endWaiting(turn, asked, true);
 }
 
 /** Nobody waits for the answer any more. */
