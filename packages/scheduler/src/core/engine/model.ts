@@ -17,7 +17,7 @@ import {
 } from "@acme/protocol";
 import type { Link, Rows } from "../events.js";
 import { coreLimits, type PeerVersions } from "../limits.js";
-import { type PriorityHeap, type Relation, TaskSet } from "./collections.js";
+import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
 import { type RunSpecs, Slab, Template } from "./run-specs.js";
 
 export const stateNames = [
@@ -425,8 +425,9 @@ export interface Level {
 }
 
 export class ReadyQueue {
-  /** Largest user priority first. */
-  levels: Level[] = [];
+  /** Largest user priority first. Programs may give each task one of its own. */
+  levels = new PriorityHeap<Level>();
+  levelOf: Map<number, Level> = new Map();
   /** Tasks that are really queued. */
   size = 0;
   /** Entries, stale ones included. */

@@ -46,4 +46,18 @@ describe("ReadyQueue", () => {
       }),
     );
   });
+
+  // A list of levels takes more than a minute for this.
+  it("takes a priority for each of very many tasks", () => {
+    const constraint = new Constraint("c", {}, new Buckets());
+    const count = 300_000;
+    for (let i = 0; i < count; i++) {
+      const task = new Task(`t${i}` as TaskKey, group, constraint);
+      Object.assign(task, { state: "queued", userPriority: -i });
+      enqueue(constraint.queue, task);
+    }
+    let taken = 0;
+    while (dequeue(constraint.queue)?.userPriority === -taken) taken += 1;
+    expect([taken, constraint.queue.levelOf.size]).toEqual([count, 0]);
+  });
 });

@@ -37,10 +37,10 @@ export function dropQueued(queue: ReadyQueue): void {
 
 /** The best queued task, without taking it. */
 export function peek(queue: ReadyQueue): Task | null {
-  while (queue.levels.length > 0) {
-    const level = queue.levels[0] as Level;
+  while (queue.levels.items.length > 0) {
+    const level = queue.levels.items[0] as Level;
     const task = level.heap.items[0];
-    if (task === undefined) queue.levels.shift();
+    if (task === undefined) queue.levelOf.delete(heapPop(queue.levels).userPriority);
     else if (isLive(queue, level, task)) return task;
     else dropTop(queue, level);
   }
@@ -50,13 +50,13 @@ export function peek(queue: ReadyQueue): Task | null {
 /** Takes the best queued task; the caller moves it out of `queued` at once, and counts it out. */
 export function dequeue(queue: ReadyQueue): Task | null {
   const task = peek(queue);
-  if (task !== null) dropTop(queue, queue.levels[0] as Level);
+  if (task !== null) dropTop(queue, queue.levels.items[0] as Level);
   return task;
 }
 
 /** All queued tasks, in no order. */
 export function* queuedTasks(queue: ReadyQueue): IterableIterator<Task> {
-  for (const level of queue.levels)
+  for (const level of queue.levels.items)
     for (const task of level.heap.items) if (isLive(queue, level, task)) yield task;
 }
 
@@ -69,24 +69,23 @@ function dropTop(queue: ReadyQueue, level: Level): void {
 }
 
 function levelFor(queue: ReadyQueue, userPriority: number): Level {
-  const levels = queue.levels;
-  let at = 0;
-  while (at < levels.length && (levels[at] as Level).userPriority > userPriority) at += 1;
-  const found = levels[at];
-  if (found !== undefined && found.userPriority === userPriority) return found;
+  const found = queue.levelOf.get(userPriority);
+  if (found !== undefined) return found;
   const level = { userPriority, heap: new PriorityHeap<Task>() };
-  levels.splice(at, 0, level);
+  queue.levelOf.set(userPriority, level);
+  heapPush(queue.levels, -userPriority, level);
   return level;
 }
 
 function rebuild(queue: ReadyQueue): void {
   const live = [...new Set(queuedTasks(queue))].sort((a, b) => a.order - b.order);
-  for (const level of queue.levels) {
+  for (const level of queue.levels.items) {
     for (const task of level.heap.items) {
       if (task.constraint.queue === queue) task.flags &= ~flag.inQueue;
     }
   }
-  queue.levels = [];
+  queue.levels = new PriorityHeap();
+  queue.levelOf.clear();
   queue.entries = 0;
   queue.size = 0;
   for (const task of live) enqueue(queue, task);
