@@ -78,7 +78,7 @@ async function awaitEverybody(
   try {
     await client.waitForWorkers(workers, { timeoutMs });
   } catch (error) {
-    if (!isAcmeError(error, "WAIT_TIMEOUT")) throw error;
+    if (!isAcmeError(error, "TIMEOUT")) throw error;
     const { nWorkers } = await client.schedulerInfo(0);
     const came = `${nWorkers} of ${workers} ranks came within ${timeoutMs / 1000} s`;
     throw new RanksApartError(`${came}: do the machines of all ranks see ${path}?`);

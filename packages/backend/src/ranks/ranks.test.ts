@@ -1,9 +1,13 @@
 // What ranks make of what they are told: which run they are of, whether they fit, and what people read.
-import { expect, it } from "vitest";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { Client } from "@acme/client";
+import { expect, it, onTestFinished } from "vitest";
 import { WorldSizeError } from "../errors.js";
 import { runIdentity } from "./meeting.js";
 import { boundTooTightly } from "./rank-options.js";
-import { callNamed } from "./rank-zero.js";
+import { callNamed, startRankZero } from "./rank-zero.js";
 
 const launcher = (kind: "openmpi" | "pmi" | "slurm", rank = 1) =>
   ({ kind, rank, size: 3, localRank: rank }) as const;
@@ -54,3 +58,14 @@ it("names calls as people count them", () => {
   expect(callNamed(`a-b-${run}-17+3-try2`)).toBe("one of the calls 17 to 20 of a-b");
   expect(callNamed("else")).toBe("else");
 });
+
+it("says how many ranks came in time, and what the others may not see", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const meeting = { path: join(folder, "meeting.json"), run: "12.0", timeoutMs: 50 };
+  const cluster = await startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" });
+  await using client = await Client.connect(cluster, { closesCluster: true });
+  await expect(cluster.everybody(client, 2)).rejects.toThrow(
+    `0 of 2 ranks came within 0.05 s: do the machines of all ranks see ${meeting.path}?`,
+  );
+}, 30_000);
