@@ -1,13 +1,14 @@
 // Clients against a small scheduler over real sockets, for what real ones seldom do on demand:
 // hang up, lose data, refuse. Everything else is tested end to end with real processes.
 import { inspect } from "node:util";
-import { afterEach, describe, expect, test, vi } from "vitest";
+import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "./client.js";
 import { compute, currentClient, setCurrentClient } from "./current-client.js";
 import { delayed } from "./delayed.js";
 import type { Future } from "./future.js";
 import { ref } from "./graph/references.js";
 import { SmallScheduler, type SmallSchedulerOptions } from "./shell/fixtures/small-scheduler.js";
+import { FutureRecord } from "./shell/future-record.js";
 import { asCompleted, wait } from "./wait.js";
 
 const add = (a: number, b: number): number => a + b;
@@ -266,6 +267,38 @@ describe("values", () => {
     await expect(waiting).rejects.toThrow("enough");
     await scheduler.release("x");
     expect(await future.result()).toBe(8);
+  });
+
+  test("several loops share one asCompleted, and each future goes to one of them", async () => {
+    const { client } = await start();
+    const order = asCompleted(client.map(double, [[1, 2, 3, 4, 5]]));
+    const values: number[] = [];
+    const loop = async () => {
+      for await (const future of order) values.push(await future.result());
+    };
+    await Promise.all([loop(), loop(), loop()]);
+    expect(values.toSorted((a, b) => a - b)).toEqual([2, 4, 6, 8, 10]);
+  });
+
+  test("a wait that has ended leaves nothing with the futures that are not done", async () => {
+    const { client, scheduler } = await start();
+    scheduler.hold.add("slow");
+    const futures = client.map(double, [[1, 2]], { key: ["slow", "quick"] });
+    const { watch } = FutureRecord.prototype;
+    const watching = new Set<unknown>();
+    const spy = vi.spyOn(FutureRecord.prototype, "watch");
+    onTestFinished(() => spy.mockRestore());
+    spy.mockImplementation(function (this: FutureRecord, changed) {
+      const stop = watch.call(this, changed);
+      watching.add(changed);
+      return () => void (watching.delete(changed) && stop());
+    });
+    expect((await wait(futures, { returnWhen: "FIRST_COMPLETED" })).done.size).toBe(1);
+    for (const returnWhen of ["ALL_COMPLETED", "FIRST_EXCEPTION"] as const) {
+      const late = wait(futures, { returnWhen, timeoutMs: 5 });
+      await expect(late).rejects.toMatchObject({ code: "TIMEOUT" });
+    }
+    expect([spy.mock.calls.length >= 3, watching.size]).toEqual([true, 0]);
   });
 
   test("wait and asCompleted follow the order of ends", async () => {

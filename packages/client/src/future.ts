@@ -259,17 +259,31 @@ export class Future<T = unknown> extends RemoteValue {
 
   async #settled(options: WaitOptions): Promise<void> {
     checkOptions(waitingNames, options);
-    await this.#hold.submission.done;
-    const { record } = this.#hold;
-    if (record === undefined || record.isSettled) return;
-    this.#hold.session.waits();
-    await new Promise<void>((resolve) => {
-      const stop = record.watch(() => {
+    await new Promise<void>((resolve) => this.whenDone(resolve));
+  }
+
+  /**
+   * @internal Calls back once, and never at once. A promise would keep whoever has stopped waiting.
+   * @returns how to stop it
+   */
+  whenDone(done: () => void): () => void {
+    let isStopped = false;
+    let unwatch: (() => void) | undefined;
+    void this.#hold.submission.done.then(() => {
+      if (isStopped) return;
+      const { record, session } = this.#hold;
+      if (record === undefined || record.isSettled) return done();
+      session.waits();
+      unwatch = record.watch(() => {
         if (!record.isSettled) return;
-        stop();
-        resolve();
+        unwatch?.();
+        done();
       });
     });
+    return () => {
+      isStopped = true;
+      unwatch?.();
+    };
   }
 }
 

@@ -40,34 +40,58 @@ export async function wait<F extends Future>(
   const { returnWhen = "ALL_COMPLETED" } = options;
   refuseOther("returnWhen", returnWhen, ["ALL_COMPLETED", "FIRST_COMPLETED", "FIRST_EXCEPTION"]);
   const all = futuresOf("wait()", futures);
-  const enough = (): Promise<unknown> => {
-    if (returnWhen === "ALL_COMPLETED" || all.length === 0) return untilAll(all);
-    const each = all.map((future) => future.wait().then(() => future));
-    return returnWhen === "FIRST_COMPLETED" ? Promise.race(each) : untilException(each);
-  };
-  await limited(enough(), () => `the end of ${all.length} futures`, options);
-  const done = new Set(all.filter((future) => future.isDone));
-  return { done, notDone: new Set(all.filter((future) => !done.has(future))) };
-}
-
-/** One after the other: most are done by then, and cost no promise. */
-async function untilAll(all: readonly Future[]): Promise<void> {
-  for (const future of all) if (!future.isDone) await future.wait();
-}
-
-function untilException(each: readonly Promise<Future>[]): Promise<unknown> {
-  return new Promise<void>((resolve) => {
-    void Promise.all(each).then(() => resolve());
-    for (const one of each) {
-      void one.then((future) => {
-        if (future.status === "error" || future.status === "cancelled") resolve();
-      });
-    }
+  // Programs call this in a loop, with nearly the same futures: nothing of a call may stay with them.
+  let stop = (): void => {};
+  const enough = new Promise<void>((resolve) => {
+    if (returnWhen === "ALL_COMPLETED" || all.length === 0) stop = whenAll(all, resolve);
+    else stop = whenOne(all, returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed, resolve);
   });
+  try {
+    await limited(enough, () => `the end of ${all.length} futures`, options);
+  } finally {
+    stop();
+  }
+  const result = { done: new Set<F>(), notDone: new Set<F>() };
+  for (const future of all) (future.isDone ? result.done : result.notDone).add(future);
+  return result;
+}
+
+const hasFailed = ({ status }: Future): boolean => status === "error" || status === "cancelled";
+
+/** One after the other: most are done by then, and cost nothing. @returns how to stop it */
+function whenAll(all: readonly Future[], enough: () => void): () => void {
+  let at = 0;
+  let stop: (() => void) | undefined;
+  const next = (): void => {
+    while (all[at]?.isDone) at += 1;
+    stop = all[at++]?.whenDone(next);
+    if (stop === undefined) enough();
+  };
+  next();
+  return () => stop?.();
+}
+
+/** Until one that counts is done, or all are. @returns how to stop it */
+function whenOne(
+  all: readonly Future[],
+  counts: (future: Future) => boolean,
+  enough: () => void,
+): () => void {
+  let open = all.length;
+  const stops = all.map((future) =>
+    future.whenDone(() => {
+      open -= 1;
+      if (open === 0 || counts(future)) enough();
+    }),
+  );
+  return () => {
+    for (const stop of stops) stop();
+  };
 }
 
 /**
- * Gives futures in the order in which they are done. More can be added while it runs.
+ * Gives futures in the order in which they are done. More can be added while it runs, and several
+ * loops can share it: each future goes to one of them.
  *
  * @example
  * ```ts
@@ -87,9 +111,12 @@ export function asCompleted<F extends Future>(
 /** Futures in the order of their ends; made by {@link asCompleted}. */
 export class CompletionOrder<F extends Future> implements AsyncIterableIterator<F> {
   readonly #options: WaitOptions;
-  readonly #done: F[] = [];
-  #open = 0;
-  #wake: (() => void) | null = null;
+  /** The next is the last of `#ready`; `shift` of a long array would move all the others. */
+  #ready: F[] = [];
+  #later: F[] = [];
+  #running = 0;
+  /** Of all who wait in `next`. */
+  readonly #wakes: (() => void)[] = [];
 
   /** @internal */
   constructor(options: WaitOptions) {
@@ -98,25 +125,24 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
 
   /** One more future to wait for. */
   add(future: F): void {
-    this.#open += 1;
-    const ended = () => {
-      this.#done.push(future);
-      this.#wake?.();
-    };
-    void future.wait().then(ended, ended);
+    this.#running += 1;
+    future.whenDone(() => {
+      this.#running -= 1;
+      this.#later.push(future);
+      for (const wake of this.#wakes.splice(0)) wake();
+    });
   }
 
   /** @throws WaitTimeoutError if the next takes longer than `timeoutMs`; the signal's reason */
   async next(): Promise<IteratorResult<F, undefined>> {
-    if (this.#done.length === 0) {
-      if (this.#open === 0) return { done: true, value: undefined };
-      const ended = new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
+    for (;;) {
+      if (this.#ready.length === 0) [this.#ready, this.#later] = [this.#later.reverse(), []];
+      const value = this.#ready.pop();
+      if (value !== undefined) return { done: false, value };
+      if (this.#running === 0) return { done: true, value: undefined };
+      const ended = new Promise<void>((resolve) => this.#wakes.push(resolve));
       await limited(ended, () => "the end of another future", this.#options);
     }
-    this.#open -= 1;
-    return { done: false, value: this.#done.shift() as F };
   }
 
   [Symbol.asyncIterator](): this {
