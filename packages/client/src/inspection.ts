@@ -189,7 +189,11 @@ export async function restart(session: Session, options: RestartOptions): Promis
   await session.call(request, { signal });
 }
 
-/** Resolves when at least that many workers accept tasks. @throws WaitTimeoutError, WorkersNotStartedError */
+/**
+ * Resolves when at least that many workers accept tasks.
+ *
+ * @throws WaitTimeoutError, WorkersNotStartedError; RpcTimeoutError if the scheduler says nothing
+ */
 export async function waitForWorkers(
   session: Session,
   count: number,
@@ -199,12 +203,17 @@ export async function waitForWorkers(
   checkOptions(waitingNames, options);
   const { signal, timeoutMs } = options;
   const untilMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+  // Of a scheduler that has stopped no answer comes to end the wait.
+  const ending = () => ({
+    signal,
+    timeoutMs: Math.max(0, untilMs - performance.now()) + clientLimits.lateAnswerMs,
+  });
   for (let looks = 1; ; looks++) {
-    const running = (await session.call({ op: "ncores_running" }, { signal })) as WireMap;
+    const running = (await session.call({ op: "ncores_running" }, ending())) as WireMap;
     if (running.size >= count) return;
     const isLate = performance.now() >= untilMs;
     if (isLate || looks % clientLimits.waitForWorkersWhyLooks === 0) {
-      const { coming, why, never } = await expectedWorkers(session, signal);
+      const { coming, why, never } = await expectedWorkers(session, ending());
       if (never && running.size + coming < count) {
         const here = `${running.size} of ${count} workers are here`;
         throw new WorkersNotStartedError(`${here}, and the others will not come: ${why}`);
@@ -219,8 +228,8 @@ export async function waitForWorkers(
 }
 
 /** What those who start workers have told the scheduler; dask's is told nothing. */
-async function expectedWorkers(session: Session, signal: AbortSignal | undefined) {
-  const identity = (await session.call({ op: "identity", n_workers: 0 }, { signal })) as WireMap;
+async function expectedWorkers(session: Session, options: CallOptions) {
+  const identity = (await session.call({ op: "identity", n_workers: 0 }, options)) as WireMap;
   const own = identity.get("acme");
   const expected = own instanceof Map ? own.get("expected") : null;
   const said = expected instanceof Map ? expected : new Map();

@@ -69,6 +69,8 @@ export const clientLimits = Object.freeze({
   waitForWorkersPollMs: 100,
   /** It asks why there are no more once in so many times. */
   waitForWorkersWhyLooks: 10,
+  /** A scheduler that is to say when the time of a wait is up may be so late; then the client says it. */
+  lateAnswerMs: 5_000,
   /** After so long without a word of its client a lease is lost, as with dask. */
   leaseTimeoutMs: 30_000,
   /** Requests of one op that wait at the scheduler for one variable, queue, event or semaphore. */

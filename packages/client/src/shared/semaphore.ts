@@ -10,7 +10,7 @@ import { FutureUseError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 import type { WaitOptions } from "../shell/limited.js";
-import { Shared } from "./shared-values.js";
+import { falseIfLate, Shared } from "./shared-values.js";
 
 export interface SemaphoreOptions {
   /** How many may hold a lease at once; the same for all who give the name. Default 1. */
@@ -78,7 +78,9 @@ export class Semaphore extends Shared {
     const lease_timeout = this.#leaseTimeoutMs / 1000;
     const first = { op: "semaphore_register", max_leases: this.#max, lease_timeout };
     const lease_id = randomUUID().replaceAll("-", "");
-    const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first);
+    const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first).catch(
+      falseIfLate,
+    );
     if (options.signal?.aborted) {
       // It may have been given before the scheduler heard of the signal.
       if (acquired === true) await this.ask({ op: "semaphore_release", lease_id });

@@ -18,7 +18,8 @@ import { type ClientOption, clientOfTask, currentClient, givenClient } from "../
 import { NoClusterError, WaitTimeoutError } from "../errors.js";
 import { Future } from "../future.js";
 import { isInTask } from "../in-task.js";
-import { type WaitOptions, waitingNames } from "../shell/limited.js";
+import { clientLimits } from "../limits.js";
+import { limited, type WaitOptions, waitingNames } from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { Submission } from "../shell/submission.js";
 
@@ -80,7 +81,7 @@ export abstract class Shared {
   /**
    * @internal While there is no scheduler it waits for the next one.
    * @param introduction - what a scheduler has to be told before, once
-   * @throws WaitTimeoutError if the scheduler says that the time is up
+   * @throws WaitTimeoutError if the scheduler says that the time is up, says nothing, or is not there then
    */
   protected async ask(
     request: SchedulerCall,
@@ -90,7 +91,10 @@ export abstract class Shared {
     checkOptions(waitingNames, options);
     const { signal, timeoutMs } = options;
     const session = await this.connected();
-    const endMs = performance.now() + (timeoutMs ?? 0);
+    const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+    const leftMs = () => Math.max(0, endMs - performance.now());
+    const ending = () => ({ signal, timeoutMs: leftMs() + clientLimits.lateAnswerMs });
+    const what = `${request.op} of ${this.name}`;
     const withdrawals = this.#withdrawals;
     // One whose time ends in line is still sent, with no time to wait: only the scheduler knows whether
     // it would have had to.
@@ -99,16 +103,23 @@ export abstract class Shared {
     const askOnce = async () => {
       // What was closed meanwhile is not made again by those who waited for it.
       const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
-      if (isWanted) await this.#introduce(session, introduction);
-      const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
-      const ending = { signal, withdraw: withdrawableOps.has(request.op) };
-      return session.call({ name: this.name, timeout, ...request }, ending, mayWait);
+      if (isWanted) await limited(this.#introduce(session, introduction), () => what, ending());
+      const timeout = timeoutMs && leftMs() / 1000;
+      const how = { ...ending(), withdraw: withdrawableOps.has(request.op) };
+      return session.call({ name: this.name, timeout, ...request }, how, mayWait);
     };
     try {
-      return await untilAnswered(session, request, askOnce, signal);
-    } catch (error) {
-      if (timeoutMs === undefined || !isTimeout(error)) throw error;
-      throw new WaitTimeoutError(`${request.op} of ${this.name}`, timeoutMs);
+      // Again when there is a scheduler again.
+      do {
+        try {
+          return await askOnce();
+        } catch (error) {
+          signal?.throwIfAborted();
+          if (timeoutMs !== undefined && isTimeout(error)) break;
+          if (!session.isOpen || !mayAskAgain(error, request)) throw error;
+        }
+      } while (await session.untilConnected(signal, endMs));
+      throw new WaitTimeoutError(what, timeoutMs as number);
     } finally {
       if (mayWait) session.lines.leave(line);
     }
@@ -135,22 +146,10 @@ export abstract class Shared {
   }
 }
 
-/** Asks again when there is a scheduler again. */
-async function untilAnswered(
-  session: Session,
-  request: SchedulerCall,
-  askOnce: () => Promise<unknown>,
-  signal: AbortSignal | undefined,
-): Promise<unknown> {
-  for (;;) {
-    try {
-      return await askOnce();
-    } catch (error) {
-      signal?.throwIfAborted();
-      if (!session.isOpen || !mayAskAgain(error, request)) throw error;
-    }
-    await session.untilConnected(signal);
-  }
+/** For waits that tell by `false` that their time is up. */
+export function falseIfLate(error: unknown): false {
+  if (error instanceof WaitTimeoutError) return false;
+  throw error;
 }
 
 const waitingOps = ["variable_get", "queue_get", "queue_put", "event_wait", "semaphore_acquire"];
@@ -165,8 +164,9 @@ function mayAskAgain(error: unknown, { op }: SchedulerCall): boolean {
   return isAcmeError(error, "CONNECTION_CLOSED") && op !== "queue_put" && op !== "queue_get";
 }
 
-/** By what our scheduler says of the error, or by Python's name of it. */
+/** By the client's own clock, by what our scheduler says of the error, or by Python's name of it. */
 function isTimeout(error: unknown): boolean {
+  if (error instanceof WaitTimeoutError || isAcmeError(error, "RPC_TIMEOUT")) return true;
   if (!isAcmeError(error, "RPC_FAILED")) return false;
   const { exception, remoteText } = error as typeof error & {
     exception: unknown;
@@ -282,7 +282,7 @@ export class Event extends Shared {
 
   /** Waits until it is set; false if it was not in time. @throws the signal's reason */
   async wait(options: WaitOptions = {}): Promise<boolean> {
-    return (await this.ask({ op: "event_wait" }, options)) === true;
+    return (await this.ask({ op: "event_wait" }, options).catch(falseIfLate)) === true;
   }
 
   async set(): Promise<void> {

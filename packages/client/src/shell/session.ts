@@ -183,12 +183,15 @@ export class Session {
     return this.#schedulers;
   }
 
-  /** Resolves when there is a scheduler again. @throws ClientClosedError, the signal's reason */
-  async untilConnected(signal: AbortSignal | undefined): Promise<void> {
+  /** Whether there is a scheduler again by then. @throws ClientClosedError, the signal's reason */
+  async untilConnected(signal: AbortSignal | undefined, untilMs: number): Promise<boolean> {
     // A call may learn of a loss before the connection does.
-    do await delay(clientLimits.reconnectBackoffMs, undefined, { signal });
-    while (this.isOpen && !this.isConnected);
+    do {
+      await delay(clientLimits.reconnectBackoffMs, undefined, { signal }).catch(() => {});
+      signal?.throwIfAborted();
+    } while (this.isOpen && !this.isConnected && performance.now() < untilMs);
     this.assertOpen();
+    return this.isConnected;
   }
 
   /** @throws ClientClosedError */
