@@ -29,6 +29,7 @@ async function relayTo(address: string) {
   return {
     address: `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`,
     fallSilent,
+    refuseNew: () => server.close(),
     close,
   };
 }
@@ -45,6 +46,11 @@ test("waits end in time without a word of the scheduler", async () => {
     onLog: ({ event }) => void log.push(event),
   });
   const soon = { timeoutMs: 50 };
+  // This one keeps its stream, and gets no connection for a request.
+  const narrow = await relayTo(cluster.schedulerAddress);
+  await using shutOut = await Client.connect(narrow.address, { onLog: () => {} });
+  narrow.refuseNew();
+  const refused = new Event("e", shutOut).wait(soon);
   const ends = () =>
     Promise.all(
       [
@@ -58,7 +64,7 @@ test("waits end in time without a word of the scheduler", async () => {
   const late = ["WaitTimeoutError", "TimeoutError", "WaitTimeoutError", false, false];
   relay.fallSilent();
   const workers = client.waitForWorkers(1, soon).catch(({ code }) => code);
-  expect(await Promise.all([ends(), workers])).toEqual([late, "RPC_TIMEOUT"]);
+  expect(await Promise.all([ends(), workers, refused])).toEqual([late, "RPC_TIMEOUT", false]);
   relay.close();
   await vi.waitFor(() => expect(log).toContain("connection-lost"));
   expect(await ends()).toEqual(late);

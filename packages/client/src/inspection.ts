@@ -12,7 +12,13 @@ import { WaitTimeoutError, WorkersNotStartedError } from "./errors.js";
 import { type KeyLike, keysLike } from "./future.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
-import { ofWaiting, timeoutSeconds, type WaitOptions, waitingNames } from "./shell/limited.js";
+import {
+  answeredBy,
+  ofWaiting,
+  timeoutSeconds,
+  type WaitOptions,
+  waitingNames,
+} from "./shell/limited.js";
 import { hostVersions } from "./shell/scheduler-link.js";
 import type { CallOptions, SchedulerCall, Session } from "./shell/session.js";
 
@@ -203,11 +209,7 @@ export async function waitForWorkers(
   checkOptions(waitingNames, options);
   const { signal, timeoutMs } = options;
   const untilMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-  // Of a scheduler that has stopped no answer comes to end the wait.
-  const ending = () => ({
-    signal,
-    timeoutMs: Math.max(0, untilMs - performance.now()) + clientLimits.lateAnswerMs,
-  });
+  const ending = () => answeredBy(untilMs, signal);
   for (let looks = 1; ; looks++) {
     const running = (await session.call({ op: "ncores_running" }, ending())) as WireMap;
     if (running.size >= count) return;

@@ -43,8 +43,9 @@ export async function wait<F extends Future>(
   // Programs call this in a loop, with nearly the same futures: nothing of a call may stay with them.
   let stop = (): void => {};
   const enough = new Promise<void>((resolve) => {
-    if (returnWhen === "ALL_COMPLETED" || all.length === 0) stop = whenAll(all, resolve);
-    else stop = whenOne(all, returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed, resolve);
+    if (returnWhen === "ALL_COMPLETED" || all.length === 0) stop = whenAllDone(all, resolve);
+    else
+      stop = whenOneDone(all, returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed, resolve);
   });
   try {
     await limited(enough, () => `the end of ${all.length} futures`, options);
@@ -59,7 +60,7 @@ export async function wait<F extends Future>(
 const hasFailed = ({ status }: Future): boolean => status === "error" || status === "cancelled";
 
 /** One after the other: most are done by then, and cost nothing. @returns how to stop it */
-function whenAll(all: readonly Future[], enough: () => void): () => void {
+function whenAllDone(all: readonly Future[], enough: () => void): () => void {
   let at = 0;
   let stop: (() => void) | undefined;
   const next = (): void => {
@@ -72,7 +73,7 @@ function whenAll(all: readonly Future[], enough: () => void): () => void {
 }
 
 /** Until one that counts is done, or all are. @returns how to stop it */
-function whenOne(
+function whenOneDone(
   all: readonly Future[],
   counts: (future: Future) => boolean,
   enough: () => void,

@@ -1,11 +1,9 @@
 // A cluster whose workers are jobs of a batch system: what users hold in their hands. How many jobs
 // there are, and what becomes of each, is decided in the core.
-
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
 import { type Cluster, displayAs } from "@acme/cluster";
-import type { Security } from "@acme/comm";
-import { Timer } from "@acme/comm";
+import { type Security, Timer } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
 import {
   type Adaptive,

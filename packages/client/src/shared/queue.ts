@@ -18,8 +18,8 @@ const queueNames = Object.keys({ maxSize: true } satisfies All<QueueOptions>);
 
 /**
  * Items in order, from many to many: plain data or futures, shared with all clients of a cluster,
- * `distributed.Queue` of Python included. A signal loses no item and doubles none: a call that the
- * scheduler had carried out before it heard of the signal resolves as usual.
+ * `distributed.Queue` of Python included. On a scheduler of acme that answers, a signal loses no
+ * item and doubles none: a call that was carried out before the signal was heard resolves as usual.
  *
  * @example
  * ```ts
@@ -84,7 +84,7 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
 
   /** This client is done with it. It goes when all are, and what is in it with it. */
   close(): void {
-    if (this.withdraw()) this.say({ op: "queue_release", name: this.name });
+    if (this.forget()) this.say({ op: "queue_release", name: this.name });
   }
 
   #taker(session: Session): (record: unknown) => T {

@@ -1,6 +1,5 @@
 // Leases that all clients of a cluster share, Python's too. The scheduler gives them and takes them
 // back from who is gone; here they are asked for, confirmed from time to time, and given back.
-
 import { randomUUID } from "node:crypto";
 import { timerMsMax } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
@@ -122,7 +121,7 @@ export class Semaphore extends Shared {
   /** Forgets it for everybody; leases that are held are void. */
   async close(): Promise<void> {
     this.#leases.length = 0;
-    this.withdraw();
+    this.forget();
     this.#stop();
     await this.ask({ op: "semaphore_close" });
   }

@@ -18,8 +18,7 @@ import { type ClientOption, clientOfTask, currentClient, givenClient } from "../
 import { NoClusterError, WaitTimeoutError } from "../errors.js";
 import { Future } from "../future.js";
 import { isInTask } from "../in-task.js";
-import { clientLimits } from "../limits.js";
-import { limited, type WaitOptions, waitingNames } from "../shell/limited.js";
+import { answeredBy, limited, type WaitOptions, waitingNames } from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { Submission } from "../shell/submission.js";
 
@@ -42,7 +41,7 @@ export abstract class Shared {
   #session: Session | undefined;
   /** What a scheduler was told of this object before anything was asked of it. */
   #introduced: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
-  #withdrawals = 0;
+  #closings = 0;
 
   constructor(kind: string, name: string | undefined, client: Client | ClientOption | undefined) {
     const right = `new ${kind}("name", client)`;
@@ -92,19 +91,18 @@ export abstract class Shared {
     const { signal, timeoutMs } = options;
     const session = await this.connected();
     const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-    const leftMs = () => Math.max(0, endMs - performance.now());
-    const ending = () => ({ signal, timeoutMs: leftMs() + clientLimits.lateAnswerMs });
+    const ending = () => answeredBy(endMs, signal);
     const what = `${request.op} of ${this.name}`;
-    const withdrawals = this.#withdrawals;
+    const closings = this.#closings;
     // One whose time ends in line is still sent, with no time to wait: only the scheduler knows whether
     // it would have had to.
     const line = `${request.op} ${this.name}`;
     const mayWait = canWait(request) && (await session.lines.enter(line, options));
     const askOnce = async () => {
       // What was closed meanwhile is not made again by those who waited for it.
-      const isWanted = introduction !== undefined && withdrawals === this.#withdrawals;
+      const isWanted = introduction !== undefined && closings === this.#closings;
       if (isWanted) await limited(this.#introduce(session, introduction), () => what, ending());
-      const timeout = timeoutMs && leftMs() / 1000;
+      const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
       const how = { ...ending(), withdraw: withdrawableOps.has(request.op) };
       return session.call({ name: this.name, timeout, ...request }, how, mayWait);
     };
@@ -126,10 +124,10 @@ export abstract class Shared {
   }
 
   /** @internal The scheduler is to forget it. @returns whether it knew it */
-  protected withdraw(): boolean {
+  protected forget(): boolean {
     const wasKnown = this.#introduced !== undefined;
     this.#introduced = undefined;
-    this.#withdrawals += 1;
+    this.#closings += 1;
     return wasKnown;
   }
 

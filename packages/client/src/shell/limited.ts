@@ -4,6 +4,7 @@ import { onAbort, Timer } from "@acme/comm";
 import { fieldLimits } from "@acme/protocol";
 import { WaitTimeoutError } from "../errors.js";
 import type { All } from "../known-options.js";
+import { clientLimits } from "../limits.js";
 
 export interface WaitOptions {
   /** Stops waiting; the promise rejects with the signal's reason. */
@@ -18,6 +19,12 @@ export const waitingNames = Object.keys(ofWaiting);
 /** As the field `timeout` of a request. Without it a scheduler has a limit of its own, and it takes no infinity. */
 export const timeoutSeconds = (timeoutMs: number | undefined): number | undefined =>
   timeoutMs === undefined ? undefined : Math.min(timeoutMs / 1000, fieldLimits.seconds);
+
+/** For the requests of a wait that ends then: a scheduler that has stopped sends no answer that would end it. */
+export const answeredBy = (endMs: number, signal: AbortSignal | undefined): WaitOptions => ({
+  signal,
+  timeoutMs: Math.max(0, endMs - performance.now()) + clientLimits.lateAnswerMs,
+});
 
 /**
  * @param what - told when the time is over: a key may be known by then

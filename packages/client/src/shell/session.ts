@@ -191,7 +191,8 @@ export class Session {
       signal?.throwIfAborted();
     } while (this.isOpen && !this.isConnected && performance.now() < untilMs);
     this.assertOpen();
-    return this.isConnected;
+    // The stream may seem sound for long while no request gets a connection.
+    return this.isConnected && performance.now() < untilMs + clientLimits.lateAnswerMs;
   }
 
   /** @throws ClientClosedError */
