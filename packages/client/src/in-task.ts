@@ -7,6 +7,7 @@ import type { Security } from "@acme/comm";
 interface RunningTask {
   readonly key: string;
   secede(): void;
+  hold?(): () => void;
   cluster(): Promise<Omit<TaskCluster, "task">>;
 }
 
@@ -31,6 +32,9 @@ export async function clusterOfTask(): Promise<TaskCluster | undefined> {
   const cluster = await task?.cluster();
   return task && cluster?.address ? { ...cluster, task: task.key } : undefined;
 }
+
+/** Tells the executor of a task, if there is one, of an open client. @returns how to say that it is closed */
+export const holdExecutor = (): (() => void) | undefined => runningTask()?.hold?.();
 
 /**
  * Gives the slot of the task that calls this to others while the task goes on, as dask's `secede` does.

@@ -133,6 +133,8 @@ export const execLimits = Object.freeze({
   startRetryMaxMs: 30_000,
   /** A child process that ran nothing for this long is closed. */
   idleChildMs: 60_000,
+  /** A thread whose task has seceded and ended waits so long for another to secede. */
+  restingThreadMs: 10_000,
   /** Last bytes of a child's stderr that are kept, to tell why it died. */
   stderrTailBytes: 8 * KiB,
   /** Garbage is looked after each time so many bytes have come or gone, … */

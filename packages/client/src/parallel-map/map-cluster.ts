@@ -7,7 +7,7 @@ import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { decodeError, decodeValue, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
 import { type ProvideOptions, provideCluster } from "../cluster-provider.js";
-import { clientOfTask, currentClient, setCurrentClient } from "../current-client.js";
+import { currentClient, setCurrentClient } from "../current-client.js";
 import { NoClusterError } from "../errors.js";
 import type { Future } from "../future.js";
 import type { AnyFunction } from "../graph/call-batch.js";
@@ -73,8 +73,7 @@ export async function withClient<T>(
   use: (client: Client, origin: string, leave: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { stopClient = "auto" } = options;
-  const found = options.client ?? currentClient() ?? (await clientOfTask());
-  if (found === undefined && options.isPython) throw new NoClusterError(needsPythonWorkers);
+  const found = options.client ?? currentClient();
   const { client, origin } =
     found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
   const isOwn = found === undefined;
@@ -98,8 +97,13 @@ function originOf({ client }: MapClientOptions): string {
   return isInTask() ? "the cluster that runs this task" : "the current client";
 }
 
-/** A cluster that ends with its client. */
-async function startOwn({ wish, signal, setupTimeout }: MapClientOptions) {
+/** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
+async function startOwn(options: MapClientOptions) {
+  const { wish, signal, setupTimeout, isPython } = options;
+  if (isInTask()) {
+    return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
+  }
+  if (isPython) throw new NoClusterError(needsPythonWorkers);
   const { cluster, title } = await provideCluster({ ...wish, signal });
   try {
     const client = await Client.connect(cluster, { signal, closesCluster: true });

@@ -22,7 +22,7 @@ import {
 } from "@acme/protocol";
 import type { ClientOutbox, GatherOrder } from "../core/index.js";
 import { ClientClosedError } from "../errors.js";
-import { secede } from "../in-task.js";
+import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/pack-python.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
@@ -96,6 +96,7 @@ export class Session {
   readonly #records = new FutureRecords();
   readonly #warned = new Set<string>();
   readonly #closing = new AbortController();
+  readonly #leaveExecutor = holdExecutor();
   #link: SchedulerLink | undefined;
   /** Undefined: the connection itself keeps the process alive. */
   #awake: StayAwake | undefined;
@@ -329,6 +330,7 @@ export class Session {
       this.#loop.now({ type: "closed", reason });
       this.#loop.stop();
       this.#awake?.stop();
+      this.#leaveExecutor?.();
     }
     const link = this.#link;
     this.#link = undefined;

@@ -162,6 +162,13 @@ export abstract class Executor {
     return [...this.runs.values()].filter((run) => this.retract(run));
   }
 
+  /** Lets one take runs again whose task has seceded and ended. */
+  rejoin(): void {
+    // It has dropped what was taken back, and will not come by those cells.
+    this.#freeCells.push(...this.#passedCells.splice(0));
+    this.#writer.add({ type: "rejoin" });
+  }
+
   /** Tells a started run to stop, and kills the executor if it does not soon. */
   cancel(run: Run): void {
     if (run.cancelled) return;

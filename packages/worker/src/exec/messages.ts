@@ -86,6 +86,8 @@ export type Command =
   | InputCommand
   | RunCommand
   | { type: "cancel"; orderId: OrderId }
+  /** It has a slot again after a task has seceded; the runs before this were all taken back. */
+  | { type: "rejoin" }
   /** The answer to a report that asks for it. */
   | { type: "cluster"; contact: ClusterContact };
 

@@ -23,7 +23,7 @@ const runner = new TaskRunner({
   ended: (report) => tell(report),
   ring() {},
   tell,
-  spoilt: (report) => tell(report, { type: "spoilt" }),
+  tellEnd: (_cell, ...reports) => tell(...reports),
 });
 process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));

@@ -16,6 +16,8 @@ export class Slot implements ExecutorOwner {
   readonly #queue: Run[] = [];
   /** All that are not gone, also those that are ending or were left. */
   readonly #executors = new Set<Executor>();
+  /** Threads whose task has seceded and ended, the latest last, each with the timer that ends it. */
+  readonly #resting = new Map<Executor, NodeJS.Timeout>();
   #thread: Executor | undefined;
   #child: Executor | undefined;
   #childIsForSuspects = false;
@@ -79,6 +81,7 @@ export class Slot implements ExecutorOwner {
   }
 
   collectGarbage(): void {
+    for (const thread of this.#resting.keys()) this.#dismiss(thread);
     for (const executor of this.#executors) executor.collectGarbage();
   }
 
@@ -113,7 +116,7 @@ export class Slot implements ExecutorOwner {
     this.#isOpen = false;
     this.#returnWaiting();
     this.#context.emit({ type: "seceded", orderId: order.orderId });
-    if (executor === this.#thread) this.#startThread();
+    if (executor === this.#thread) this.#followThread();
     else {
       this.#child = undefined;
       if (this.#thread?.isReady) this.#open();
@@ -125,6 +128,7 @@ export class Slot implements ExecutorOwner {
       this.#lose();
       this.#startThread();
     } else if (executor === this.#child) this.#child = undefined;
+    this.#endRest(executor);
     executor.kill();
     this.flush();
   }
@@ -135,6 +139,7 @@ export class Slot implements ExecutorOwner {
 
   onGone(executor: Executor, exit: ExecutorExit): void {
     this.#executors.delete(executor);
+    this.#endRest(executor);
     if (executor === this.#thread) {
       this.#thread = undefined;
       this.#restartThread(executor, exit);
@@ -191,6 +196,11 @@ export class Slot implements ExecutorOwner {
 
   #onIdle(executor: Executor): void {
     if (executor === this.#thread) return;
+    if (executor.kind === "thread" && executor.isReady) {
+      const timer = setTimeout(() => this.#dismiss(executor), this.#context.limits.restingThreadMs);
+      this.#resting.set(executor, timer.unref());
+      return;
+    }
     if (executor !== this.#child) {
       executor.close();
       return;
@@ -201,6 +211,29 @@ export class Slot implements ExecutorOwner {
       this.#child = undefined;
       executor.close();
     }, this.#context.limits.idleChildMs).unref();
+  }
+
+  /** A new thread takes a hundred times as long as a small task, and has to load all modules again. */
+  #followThread(): void {
+    const rested = [...this.#resting.keys()].at(-1);
+    if (rested === undefined) {
+      this.#startThread();
+      return;
+    }
+    this.#endRest(rested);
+    rested.rejoin();
+    this.#thread = rested;
+    this.#open();
+  }
+
+  #dismiss(thread: Executor): void {
+    this.#endRest(thread);
+    thread.close();
+  }
+
+  #endRest(executor: Executor): void {
+    clearTimeout(this.#resting.get(executor));
+    this.#resting.delete(executor);
   }
 
   #open(): void {

@@ -32,6 +32,12 @@ function tell(...reports: Report[]): void {
   garbage.moved(largeBytes(batch));
 }
 
+function tellEnd(cell: number, ...reports: Report[]): void {
+  // Before it is posted: once the control thread has the report, the cell is its own again.
+  if (cell >= 0) cells.setState(cell, cellState.endedPosted);
+  tell(...reports);
+}
+
 /** Once read or sent, the shared frames of a batch are only held by garbage here. */
 const largeBytes = ({ large }: Batch): number =>
   large.reduce((bytes, frame) => bytes + frame.byteLength, 0);
@@ -49,11 +55,7 @@ const runner = new TaskRunner({
     if (report.type === "ok" && cells.put(cell, report)) {
       cells.setState(cell, cellState.endedHere);
       unrung = true;
-      return;
-    }
-    // Before it is posted: once the control thread has the report, the cell is its own again.
-    cells.setState(cell, cellState.endedPosted);
-    tell(report);
+    } else tellEnd(cell, report);
   },
   ring() {
     if (!unrung) return;
@@ -61,10 +63,7 @@ const runner = new TaskRunner({
     if (cells.ring()) port.postMessage(bell);
   },
   tell,
-  spoilt(report, cell) {
-    if (cell >= 0) cells.setState(cell, cellState.endedPosted);
-    tell(report, { type: "spoilt" });
-  },
+  tellEnd,
 });
 process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));

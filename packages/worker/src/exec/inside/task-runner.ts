@@ -42,8 +42,8 @@ export interface RunnerPort {
   ring(): void;
   /** Tells at once, in one message. */
   tell(...reports: Report[]): void;
-  /** No run can be started any more; with the last report, and the cell of the one that ran. */
-  spoilt(report: Report, cell: number): void;
+  /** The same with the end of the run of a cell among them, if that is not -1. */
+  tellEnd(cell: number, ...reports: Report[]): void;
 }
 
 /** A function, and how long its calls take by experience. */
@@ -81,7 +81,11 @@ export class TaskRunner {
   #askers: ((contact: ClusterContact) => void)[] = [];
   #draining = false;
   /** No run is started any more. */
-  #closed = false;
+  #isSpoilt = false;
+  /** A task has seceded: the slot takes back what it has handed over, and says when there is more. */
+  #isAway = false;
+  /** What tasks have opened and only the end of this executor would close. */
+  #held = 0;
   #clockMs = 0;
   #rungMs = 0;
 
@@ -102,11 +106,10 @@ export class TaskRunner {
   /** An error that no task caught: it belongs to the one that runs; the executor is spoilt. */
   uncaught(error: unknown): void {
     const run = this.#running;
-    this.#close();
     if (run === undefined) {
       const { exceptionText, tracebackText } = errorTexts(error);
-      this.#port.spoilt({ type: "stray", text: tracebackText || exceptionText }, -1);
-    } else this.#port.spoilt(this.#end(run, this.#failure(run, error)), run.command.cell);
+      this.#spoil({ type: "stray", text: tracebackText || exceptionText }, -1);
+    } else this.#spoil(this.#end(run, this.#failure(run, error)), run.command.cell);
   }
 
   #take(command: Command, inputs: Input[]): void {
@@ -123,7 +126,7 @@ export class TaskRunner {
         inputs.push({ command });
         return;
       case "run":
-        if (this.#closed) return;
+        if (this.#isSpoilt || this.#isAway) return;
         this.#queue.push({
           command,
           inputs: command.inputs.map((at) => inputs[at] as Input),
@@ -143,6 +146,9 @@ export class TaskRunner {
       case "cluster":
         for (const tell of this.#askers.splice(0)) tell(command.contact);
         return;
+      case "rejoin":
+        this.#isAway = false;
+        return;
     }
   }
 
@@ -161,7 +167,7 @@ export class TaskRunner {
       } catch (error) {
         report = this.#threw(run, error);
       }
-      if (report && !run.ended) this.#port.ended(this.#end(run, report), run.command.cell);
+      if (report && !run.ended) this.#ended(this.#end(run, report), run.command.cell);
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
       this.#ring(nowMs);
@@ -171,6 +177,13 @@ export class TaskRunner {
     }
     this.#draining = false;
     this.#ring(nowMs);
+  }
+
+  #ended(report: Report, cell: number): void {
+    if (!this.#isAway) this.#port.ended(report, cell);
+    else if (this.#held > 0) this.#spoil(report, cell);
+    // In its cell the end would be seen before the report that it has seceded.
+    else this.#port.tellEnd(cell, report);
   }
 
   // Each ring wakes the control thread and becomes a message to the scheduler: too much for each of
@@ -197,10 +210,9 @@ export class TaskRunner {
     if (!isOutdated) return this.#failure(run, error);
     const { orderId, cell } = run.command;
     // Modules cannot be unloaded: a new executor runs the task, with the modules as they are now.
-    this.#close();
-    // Results that nobody was told of yet would be lost with this executor.
+    // Results that nobody was told of yet would be lost with this one.
     this.#port.ring();
-    this.#port.spoilt(this.#end(run, { type: "outdated", orderId }), cell);
+    this.#spoil(this.#end(run, { type: "outdated", orderId }), cell);
     return undefined;
   }
 
@@ -272,9 +284,13 @@ export class TaskRunner {
     run.current ??= new CurrentTask(run.command.key, this.#port.workerAddress, {
       isCancelled: () => this.#isCancelled(run),
       secede: () => {
-        if (run.ended || this.#closed) return;
-        this.#close();
+        if (run.ended || this.#isSpoilt || this.#isAway) return;
+        this.#isAway = true;
+        this.#queue.length = 0;
         this.#port.tell({ type: "seceded", orderId: run.command.orderId });
+      },
+      hold: (change) => {
+        this.#held += change;
       },
       cluster: () =>
         new Promise((resolve) => {
@@ -284,9 +300,11 @@ export class TaskRunner {
     return run.current;
   }
 
-  #close(): void {
-    this.#closed = true;
+  /** @param report - the last one */
+  #spoil(report: Report, cell: number): void {
+    this.#isSpoilt = true;
     this.#queue.length = 0;
+    this.#port.tellEnd(cell, report, { type: "spoilt" });
   }
 
   #nowMs(): number {
@@ -311,6 +329,7 @@ class RescheduleError extends AcmeError {
 interface TaskHooks {
   isCancelled(): boolean;
   secede(): void;
+  hold(change: 1 | -1): void;
   cluster(): Promise<ClusterContact>;
 }
 
@@ -344,6 +363,18 @@ class CurrentTask {
   /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
   secede(): void {
     this.#hooks.secede();
+  }
+
+  /**
+   * Something is open, such as a client: if it still is when a task that has seceded ends, its executor
+   * ends too instead of running others.
+   *
+   * @returns to be called once, when it is closed
+   */
+  hold(): () => void {
+    const { hold } = this.#hooks;
+    hold(1);
+    return hold.bind(undefined, -1);
   }
 
   /** Whereabouts and certificates of the cluster that runs it, for a client of its own. */
