@@ -10,6 +10,7 @@ import {
   LocalCluster,
   localClusterSetup,
   ParallelMap,
+  range,
   secede,
 } from "@acme/client";
 import { slurmClusterSetup } from "@acme/jobqueue";
@@ -44,7 +45,7 @@ const times = async (_x: number) => {
   const client = await Client.connect();
   const inside = await client.submit(() => Date.now(), [], { pure: false }).result();
   await client.close();
-  return [began, inside];
+  return [began, inside] as const;
 };
 
 const setsUp = async (x: number) => {
@@ -93,10 +94,34 @@ describe("in a task of a cluster of one slot", () => {
   });
 
   // Else a map of a thousand maps would have a thousand threads.
-  it("ends what a task has begun before it begins the next", async () => {
-    const parents = client.map(times, [[1, 2, 3]]);
-    const told = (await client.gather(parents, { timeoutMs: 60_000 })).flat();
-    expect(told).toEqual(told.toSorted((a, b) => a - b));
+  it.each([
+    ["that are queued", () => client.map(times, [range(30)])],
+    ["that are urgent", () => client.map(times, [range(30)], { priority: 5 })],
+    ["with an input each", () => client.map(times, [client.map(Math.abs, [range(30)])])],
+  ])("ends what tasks %s have begun before it begins many more", async (_, submit) => {
+    const parents = submit();
+    const told = await client.gather(parents, { timeoutMs: 60_000 });
+    const waiting = told.map(([at]) => told.filter(([from, to]) => from <= at && at < to).length);
+    expect(Math.max(...waiting)).toBeLessThan(10);
+  });
+
+  it("begins no thread for each task that has closed its client, nor for each map in a map", async () => {
+    const nests = async (x: number) => {
+      await (x % 2 === 0 ? connects(x) : maps(x));
+      return process.getBuiltinModule("node:worker_threads").threadId;
+    };
+    const threads = await client.gather(client.map(nests, [range(24)]), { timeoutMs: 60_000 });
+    expect(new Set(threads).size).toBeLessThan(8);
+  });
+
+  it("ends the thread in which a task has left its client open, and so the client", async () => {
+    const leaves = async (_x: number) => {
+      await (await Client.connect()).submit(() => 0, []).result();
+      return process.getBuiltinModule("node:worker_threads").threadId;
+    };
+    const threads = [];
+    for (const x of range(4)) threads.push(await client.submit(leaves, [x]).result());
+    expect(new Set(threads).size).toBe(4);
   });
 
   it("warns of a cluster that a task starts beside it", async () => {

@@ -65,6 +65,8 @@ export const coreLimits = Object.freeze({
   victimsPerPass: 16,
   /** Crowded workers among which one pass looks for them. */
   crowdedPerPass: 64,
+  /** Crowded workers that one step looks at for tasks of tasks, which may pass what these have. */
+  passedPerStep: 8,
   /** Queued tasks of a victim that one thief looks at. */
   stealCandidates: 32,
   /** Holders of an input that a worker is told of. */

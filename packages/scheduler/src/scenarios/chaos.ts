@@ -129,6 +129,8 @@ export class Chaos {
     if (this.below(3) === 0) options.push(`want=${own.at(-1)}`);
     if (this.below(5) === 0) options.push("resources=GPU:1");
     if (isPython) options.push("python");
+    const parent = [...this.world.state.tasks.values()].find((one) => one.processing?.longRunning);
+    if (parent !== undefined) options.push(`by=${parent.key}`);
     this.say(`graph ${client} ${words.join(" ")} ${options.join(" ")}`);
   }
 

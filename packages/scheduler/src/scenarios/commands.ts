@@ -198,7 +198,9 @@ const fromClients: Record<string, Handler> = {
       const next = sequence >= 0 ? sequence : (world.sequences.get(name) ?? -1) + 1;
       world.sequences.set(name, next);
       const graph = nativeGraph(command);
-      world.fromClient(name, { op: "update-graph", graph, sequence: next, keys });
+      const by = command.options.get("by");
+      const parent = by === undefined ? {} : { submitting_task: by };
+      world.fromClient(name, { op: "update-graph", graph, sequence: next, keys, ...parent });
       return;
     }
     world.fromClient(name, { op: "update-graph", keys, actors: actorsOf(command) ?? [] });

@@ -1,5 +1,5 @@
 // Graphs in scenarios: `graph c1 x y(x) z(x,y) want=z`, native or, with `python`, a foreign one
-// that is unfolded at once.
+// that is unfolded at once. With `by=x` it is the running task x that submits a native one.
 import { type ConstraintSpec, type NativeGraph, Serialized, type TaskKey } from "@acme/protocol";
 import type { PythonGraph } from "../core/index.js";
 import type { Command } from "./script.js";

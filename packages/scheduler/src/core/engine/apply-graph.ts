@@ -16,6 +16,7 @@ import {
   type Constraint,
   flag,
   type GraphPlan,
+  isNative,
   isSet,
   type Pending,
   type Task,
@@ -183,7 +184,8 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
   const constraints = new Map<Constraint["spec"], Constraint>();
   const created: Task[] = [];
   const isNew = new Uint8Array(keys.length);
-  const first = nestedOrder(state, plan);
+  const parent = plan.submittedBy == null ? undefined : state.tasks.get(plan.submittedBy);
+  const first = parent === undefined ? null : nestedOrder(parent, plan);
   const total = plan.part?.of ?? keys.length;
   for (let i = 0; i < keys.length; i++) {
     if (lost !== null && lost[i] === 1) continue;
@@ -206,6 +208,7 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
     const place = rank[i] as number;
     task.order = first === null ? base + place : first + place * nestedStep(total);
     plan.fill(task, i);
+    if (parent !== undefined) nest(task, parent);
     if (state.recovery.held.size > 0) takeResult(turn, task, plan.isAgain === true);
     if (state.formerRuns.size > 0 && plan.isAgain !== true) disownResult(turn, task.key);
     if (isSet(task, flag.actor)) state.actors.set(task, null);
@@ -222,13 +225,17 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
 
 /**
  * Where the tasks of a running task begin: a little before it, so that they end before whatever is
- * as urgent as itself; null if nobody runs who submitted them.
+ * as urgent as itself.
  */
-function nestedOrder(state: EngineState, { submittedBy, keys, part }: GraphPlan): number | null {
-  const parent = submittedBy == null ? undefined : state.tasks.get(submittedBy);
-  if (parent === undefined) return null;
+function nestedOrder(parent: Task, { keys, part }: GraphPlan): number {
   const { before, of } = part ?? { before: 0, of: keys.length };
   return parent.order - nestedStep(of) * (of - before);
+}
+
+/** Its priority counts from that of its parent, whose like would else all begin before it. Not so with dask. */
+function nest(task: Task, parent: Task): void {
+  task.flags |= flag.nested;
+  if (isNative(task) && !isSet(parent, flag.postponed)) task.userPriority += parent.userPriority;
 }
 
 const nestedStep = (count: number): number => 1 / (coreLimits.nestedPerOrder * count);

@@ -207,3 +207,14 @@ export class TaskSet<Task extends { readonly order: number }> {
     for (const shard of this.shards.values()) yield* shard;
   }
 }
+
+/** Removes the first members of a set, and gives them. */
+export function takeSome<T>(set: Set<T>, most: number): T[] {
+  const taken: T[] = [];
+  for (const one of set) {
+    if (taken.length >= most) break;
+    taken.push(one);
+    set.delete(one);
+  }
+  return taken;
+}

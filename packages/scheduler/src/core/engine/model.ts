@@ -64,6 +64,8 @@ export const flag = Object.freeze({
   unqueueable: 512,
   /** Nobody waits for it now: it runs after all others. */
   postponed: 1024,
+  /** A running task has submitted it, and probably waits for it. */
+  nested: 2048,
 });
 
 /** Four bits above the flags hold the recommended state while a step works through its list. */

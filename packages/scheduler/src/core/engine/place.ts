@@ -3,7 +3,7 @@
 // to where their inputs lie, unless that worker is so busy that fetching elsewhere is faster. Corresponds
 // to dask's decide_worker and stimulus_queue_slots_maybe_opened.
 import { coreLimits } from "../limits.js";
-import { each, has, sizeOf } from "./collections.js";
+import { each, has, sizeOf, takeSome } from "./collections.js";
 import { dispatch } from "./dispatch.js";
 import { formerWorker } from "./former-runs.js";
 import {
@@ -12,11 +12,12 @@ import {
   flag,
   isNative,
   isSet,
+  type Processing,
   type Task,
   type TaskGroup,
   type WorkerState,
 } from "./model.js";
-import { isRunning, loadChanged, openWorker, validWorkers } from "./open-workers.js";
+import { capacityUs, isRunning, loadChanged, openWorker, validWorkers } from "./open-workers.js";
 import { backlogUs, bytesToFetch, fetchUs, loadUs, transferUs } from "./processing.js";
 import { dequeue, enqueue, peek } from "./ready-queue.js";
 import { hasRoom } from "./resources.js";
@@ -31,6 +32,7 @@ export function place(turn: Turn): void {
   if (turn.workersChanged) reviveUnrunnable(turn);
   placeReady(turn);
   placeQueued(turn);
+  placeNested(turn);
   placeAlone(turn);
 }
 
@@ -159,6 +161,50 @@ function bestOf(constraints: readonly Constraint[]): number {
     bestTask = task;
   }
   return best;
+}
+
+/**
+ * Lets tasks that others wait for pass what a worker has in advance. Those are often parents too, and each
+ * that began instead would keep a thread, and wait, until the worker had room.
+ */
+function placeNested(turn: Turn): void {
+  const { crowded, queued } = turn.state;
+  if (crowded.size === 0) return;
+  for (const constraint of queued) {
+    const first = peek(constraint.queue);
+    if (first === null || !isSet(first, flag.nested)) continue;
+    const valid = validWorkers(turn.state, constraint);
+    // The next step begins with others.
+    for (const worker of takeSome(crowded, coreLimits.passedPerStep)) {
+      crowded.add(worker);
+      const isFit = worker.longRunning > 0 && worker.reservedFor === null && valid.has(worker);
+      if (isFit) passOn(turn, worker, constraint);
+    }
+  }
+}
+
+/** Gives a worker what it would have room for without those of its tasks that come later. */
+function passOn(turn: Turn, worker: WorkerState, constraint: Constraint): void {
+  let task = peek(constraint.queue);
+  if (task === null) return;
+  let roomUs = capacityUs(worker);
+  let passed: Task | null = null;
+  for (const other of worker.processing) {
+    const { longRunning, loadUs } = other.processing as Processing;
+    if (longRunning) continue;
+    if (byPriority(other, task) < 0) roomUs -= loadUs;
+    else if (passed === null || byPriority(other, passed) < 0) passed = other;
+    if (roomUs <= 0) return;
+  }
+  if (passed === null) return;
+  while (task !== null && isSet(task, flag.nested) && byPriority(task, passed) < 0) {
+    if (roomUs <= 0 || turn.placementsLeft <= 0 || !hasRoom(worker, constraint)) return;
+    roomUs -= loadUs(task);
+    turn.placementsLeft -= 1;
+    dequeue(constraint.queue);
+    dispatch(turn, task, worker);
+    task = peek(constraint.queue);
+  }
 }
 
 /** Tasks that nobody could run: some worker came or changed. */

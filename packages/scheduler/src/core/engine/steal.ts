@@ -3,7 +3,7 @@
 // task stays where it is until the victim answers. Corresponds to dask's WorkStealing.
 import { taskKey, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { heapPop, heapPush } from "./collections.js";
+import { heapPop, heapPush, takeSome } from "./collections.js";
 import { recallAfter, sendCompute } from "./dispatch.js";
 import {
   type Buckets,
@@ -229,7 +229,7 @@ function victimsOf(turn: Turn, lang: string): readonly Victim[] {
   const { crowded } = turn.state;
   const found: Victim[] = [];
   // The next step begins with others.
-  for (const worker of takeSome(crowded)) {
+  for (const worker of takeSome(crowded, coreLimits.crowdedPerPass)) {
     crowded.add(worker);
     if (worker.lang !== lang || found.length >= coreLimits.victimsPerPass) continue;
     const isOverdue = overdueAtMs(worker) <= turn.nowMs;
@@ -238,16 +238,6 @@ function victimsOf(turn: Turn, lang: string): readonly Victim[] {
     if (hasEnough) found.push({ worker, workUs, isOverdue });
   }
   return found.sort((a, b) => b.workUs / b.worker.nthreads - a.workUs / a.worker.nthreads);
-}
-
-function takeSome(crowded: Set<WorkerState>): WorkerState[] {
-  const taken: WorkerState[] = [];
-  for (const worker of crowded) {
-    if (taken.length >= coreLimits.crowdedPerPass) break;
-    taken.push(worker);
-    crowded.delete(worker);
-  }
-  return taken;
 }
 
 function workOf(worker: WorkerState): number {
