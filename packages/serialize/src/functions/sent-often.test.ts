@@ -7,6 +7,7 @@ interface Printed {
   asked: Record<string, number>;
   remarks: string[];
   choice: unknown;
+  generated: { made: number[]; listings: number };
 }
 
 let printed: Printed;
@@ -39,4 +40,9 @@ test("a module that the program changes later is still remarked on", () => {
 
 test("what is said later about how it travels counts at once", () => {
   expect(printed.choice).toEqual({ byValue: 2, hasText: true });
+});
+
+test("V8 need not list all scripts for each function that is made from a text", () => {
+  expect(printed.generated.made).toEqual(Array.from({ length: 1200 }, (_, i) => i));
+  expect(printed.generated.listings).toBe(0);
 });

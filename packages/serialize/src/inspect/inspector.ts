@@ -4,6 +4,8 @@
 import type inspector from "node:inspector";
 import type v8 from "node:v8";
 import { runInThisContext } from "node:vm";
+import { serializeLimits } from "../limits.js";
+import { LruMap } from "../lru-map.js";
 import { builtinModule } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
 import { isNativeText } from "./builtins.js";
@@ -53,7 +55,9 @@ const slot = Symbol.for("acme.serialize.slot");
 const held = runInThisContext("globalThis") as Record<symbol, unknown>;
 const group = "acme.serialize";
 const store = `function () { globalThis[Symbol.for("acme.serialize.slot")] = this; }`;
-const scripts = new Map<string, LoadedScript>();
+const scripts = new LruMap<string, LoadedScript>(serializeLimits.parsedScripts);
+/** How the script of what `new Function` and its like make begins. It has no name, which nobody need be asked for. */
+const generated = /^\((async )?function\*? anonymous\([\s\S]*?\n\) \{\n/;
 
 /** Looks at a function. Synchronous; about 0.1 ms. */
 export function inspectFunction(target: object): InspectedFunction {
@@ -88,7 +92,8 @@ export function loadedScript(id: string, fn: object): LoadedScript {
   if (known !== undefined) return known;
   const source = scriptText(fn);
   if (source !== undefined) {
-    if (announced.has(id)) return keep(id, source);
+    const isGenerated = generated.test(source) && sourceMapUrl(source) === "";
+    if (isGenerated || announced.has(id)) return keep(id, source);
     const running = runningScript(id, fn, source);
     if (running !== undefined) return running;
   }
@@ -320,7 +325,11 @@ function ask<T>(method: string, parameters: object): T {
  */
 function debug(lingerMs = 0): void {
   const wasDebugging = isDebugging;
-  if (!wasDebugging) ask("Debugger.enable", {});
+  if (!wasDebugging) {
+    // All that are still there are told of again.
+    announced.clear();
+    ask("Debugger.enable", {});
+  }
   isDebugging = true;
   if (lingerMs > 0) {
     clearTimeout(lingering);

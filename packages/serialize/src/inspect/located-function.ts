@@ -105,12 +105,12 @@ function placeOf(source: string, offset: number): Place {
   }
 }
 
-const maps = new Map<string, SourceMap | undefined>();
+const maps = new WeakMap<LoadedScript, SourceMap | undefined>();
 
 /** The place in the author's file, when the script carries its source map inline. */
 export function originalPlace(script: LoadedScript, place: Place): Place | undefined {
-  if (!maps.has(script.id)) maps.set(script.id, inlineMap(script.sourceMapUrl));
-  const entry: unknown = maps.get(script.id)?.findEntry(place.line, place.column);
+  if (!maps.has(script)) maps.set(script, inlineMap(script.sourceMapUrl));
+  const entry: unknown = maps.get(script)?.findEntry(place.line, place.column);
   const { originalLine: line, originalColumn: column } = (entry ?? {}) as {
     originalLine?: number;
     originalColumn?: number;
