@@ -38,3 +38,9 @@ it("is not taken when another version wrote it", () => {
   expect(() => takeCluster(marker)).toThrow(/another version/);
   expect(readdirSync(folder)).toHaveLength(1);
 });
+
+it("keeps time limits that never end", () => {
+  const options = { startTimeoutMs: Number.POSITIVE_INFINITY, drainTimeoutMs: 5 };
+  const { saved } = takeCluster(leaveCluster({ ...left().saved, options }));
+  expect(saved.options).toEqual({ startTimeoutMs: Number.MAX_SAFE_INTEGER, drainTimeoutMs: 5 });
+});

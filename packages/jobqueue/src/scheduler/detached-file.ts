@@ -53,11 +53,15 @@ const prefix = "detached-";
 export const markerOf = ({ folder, tag }: ClusterContact): string =>
   join(folder, `${prefix}${tag.replaceAll(/[^\w.-]/g, "_")}.json`);
 
+/** JSON would make null of a time without end, which counts as no time at all. */
+const finite = (_name: string, value: unknown): unknown =>
+  value === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : value;
+
 /** Nobody sees half of it. */
 export function leaveCluster(saved: SavedCluster): string {
   const marker = markerOf(saved.contact);
   const fresh = `${marker}.${process.pid}.tmp`;
-  writeFileSync(fresh, `${JSON.stringify(saved, null, 2)}\n`, { mode: 0o600 });
+  writeFileSync(fresh, `${JSON.stringify(saved, finite, 2)}\n`, { mode: 0o600 });
   renameSync(fresh, marker);
   return marker;
 }
