@@ -257,6 +257,15 @@ test("signals that come just as an item or a lease does lose neither", async () 
   expect(await new Lock("hasty", one).locked()).toBe(false);
 });
 
+test("a scatter ends with its signal while a worker takes nothing", async () => {
+  const pid = await one.submit(() => process.pid, []).result();
+  (await one.scatter(1)).release();
+  process.kill(pid, "SIGSTOP");
+  onTestFinished(() => void process.kill(pid, "SIGCONT"));
+  const scattering = one.scatter(2, { signal: AbortSignal.timeout(200) });
+  await expect(scattering).rejects.toMatchObject({ name: "TimeoutError" });
+});
+
 test("a scatter that is aborted leaves nothing on the scheduler", async () => {
   const held = async () => [...(await one.hasWhat()).values()].flat();
   const before = new Set(await held());

@@ -19,7 +19,7 @@ import { ReferenceNames, refuseRemote } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import { isPlainObject } from "./plain-object.js";
-import { ofWaiting, timeoutSeconds } from "./shell/limited.js";
+import { limited, ofWaiting, timeoutSeconds } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
 import type { WorkerPeers } from "./shell/worker-peers.js";
@@ -196,7 +196,7 @@ async function scatterDirect(
       parcel.set(key, values.get(key) as Serialized);
     }
   }
-  const given = await deliver(parcels, peers);
+  const given = await limited(deliver(parcels, peers), () => "scatter", { signal: options.signal });
   return new Map([...values].filter(([key]) => !given.has(key)));
 }
 
