@@ -8,7 +8,7 @@ import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { limited, type WaitOptions, waitingNames } from "./shell/limited.js";
+import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
 import { failureOf, openValue, valueOfRecord } from "./values.js";
@@ -123,12 +123,8 @@ export class Future<T = unknown> extends RemoteValue {
    *   which case the task goes on, after all that somebody waits for
    */
   result(options: WaitOptions = {}): Promise<T> {
-    const value = limited(this.#result(options), () => `the result of ${this.describe()}`, options);
-    if (options.timeoutMs === undefined && options.signal === undefined) return value;
-    return value.catch((error) => {
-      void this.#noLongerAwaited();
-      throw error;
-    });
+    const what = () => `the result of ${this.describe()}`;
+    return limitedWait((ifGivenUp) => this.#result(options, ifGivenUp), what, options);
   }
 
   /**
@@ -137,12 +133,14 @@ export class Future<T = unknown> extends RemoteValue {
    * @throws CancelledError; WaitTimeoutError or the signal's reason
    */
   exception(options: WaitOptions = {}): Promise<Error | undefined> {
-    return limited(this.#exception(options), () => `the end of ${this.describe()}`, options);
+    const what = () => `the end of ${this.describe()}`;
+    return limitedWait((ifGivenUp) => this.#exception(options, ifGivenUp), what, options);
   }
 
   /** Waits until the task is done in whatever way; fetches nothing and throws no error of it. */
   wait(options: WaitOptions = {}): Promise<void> {
-    return limited(this.#settled(options), () => `the end of ${this.describe()}`, options);
+    const what = () => `the end of ${this.describe()}`;
+    return limitedWait((ifGivenUp) => this.#settled(options, ifGivenUp), what, options);
   }
 
   /**
@@ -230,24 +228,20 @@ export class Future<T = unknown> extends RemoteValue {
     return this.#hold.submission.keys?.[this.#hold.index];
   }
 
-  async #result(options: WaitOptions): Promise<T> {
+  async #result(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<T> {
     checkOptions(waitingNames, options);
     const record = this.record ?? (await this.posted());
     if (this.isReleased) throw new FutureUseError(`${record.key} was released`);
-    this.#hold.session.awaited(record, true);
-    const value = await valueOfRecord(this.#hold.session, record);
-    return (await openValue(value)) as T;
+    const { session } = this.#hold;
+    session.awaited(record, true);
+    ifGivenUp(() => {
+      if (!record.isSettled) session.awaited(record, false);
+    });
+    return (await openValue(await valueOfRecord(session, record, ifGivenUp))) as T;
   }
 
-  /** A limited wait for the value ended without one. */
-  async #noLongerAwaited(): Promise<void> {
-    await this.#hold.submission.done;
-    const { record, session } = this.#hold;
-    if (record !== undefined && !record.isSettled) session.awaited(record, false);
-  }
-
-  async #exception(options: WaitOptions): Promise<Error | undefined> {
-    await this.#settled(options);
+  async #exception(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<Error | undefined> {
+    await this.#settled(options, ifGivenUp);
     const { failure, hasFailed } = this.#hold.submission;
     if (hasFailed) return failure as Error;
     const { record } = this.#hold;
@@ -257,9 +251,9 @@ export class Future<T = unknown> extends RemoteValue {
     throw error;
   }
 
-  async #settled(options: WaitOptions): Promise<void> {
+  async #settled(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<void> {
     checkOptions(waitingNames, options);
-    await new Promise<void>((resolve) => this.whenDone(resolve));
+    await new Promise<void>((resolve) => ifGivenUp(this.whenDone(resolve)));
   }
 
   /**

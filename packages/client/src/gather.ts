@@ -7,9 +7,9 @@ import { Future } from "./future.js";
 import { type All, refuseOther } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { limited, ofWaiting, type WaitOptions } from "./shell/limited.js";
+import { type IfGivenUp, limitedWait, ofWaiting, type WaitOptions } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
-import { collect } from "./values.js";
+import { type Collector, collect } from "./values.js";
 
 export interface GatherOptions extends WaitOptions {
   /** What to do about tasks without value: reject (default), or leave them out (`undefined`). */
@@ -23,14 +23,15 @@ export function gather<T>(
   nested: T,
   options: GatherOptions,
 ): Promise<Gathered<T, undefined>> {
-  const work = gatherNow(session, nested, options);
-  return limited(work, () => "gathering", options) as Promise<Gathered<T, undefined>>;
+  const begin = (ifGivenUp: IfGivenUp) => gatherNow(session, nested, options, ifGivenUp);
+  return limitedWait(begin, () => "gathering", options) as Promise<Gathered<T, undefined>>;
 }
 
 async function gatherNow(
   session: Session,
   nested: unknown,
   options: GatherOptions,
+  ifGivenUp: IfGivenUp,
 ): Promise<unknown> {
   checkOptions(gatherNames, options);
   const { errors = "raise" } = options;
@@ -45,13 +46,14 @@ async function gatherNow(
     futures.push(future);
     records.push(record);
   }
-  await collect(session, records, {
+  const collector: Collector = {
     value: (index, value) => void values.set(futures[index] as Future, value),
     failed: (_index, error) => onFailed(error),
     unreadable: (_index, error) => {
       throw error;
     },
-  });
+  };
+  await collect(session, records, collector, ifGivenUp);
   return rebuild(nested, 0, (future) => values.get(future));
 
   function onFailed(error: unknown): undefined {

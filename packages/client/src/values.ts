@@ -8,6 +8,7 @@ import { CancelledError, KilledWorker, LostDataError, TaskError } from "./errors
 import { clientLimits } from "./limits.js";
 import { inflate } from "./python/pack-python.js";
 import type { DeliveredValue, FutureRecord, ValueWaiter } from "./shell/future-record.js";
+import type { IfGivenUp } from "./shell/limited.js";
 
 /** Who brings values: the session of a client. */
 interface ValueSource {
@@ -19,9 +20,15 @@ interface ValueSource {
 }
 
 /** @throws what the task threw, CancelledError, LostDataError, ClientClosedError */
-export function valueOfRecord(session: ValueSource, record: FutureRecord): Promise<DeliveredValue> {
+export function valueOfRecord(
+  session: ValueSource,
+  record: FutureRecord,
+  ifGivenUp: IfGivenUp,
+): Promise<DeliveredValue> {
   return new Promise((resolve, reject) => {
-    askForValue(session, record, { value: resolve, failed: () => reject(failureOf(record)) });
+    const waiter = { value: resolve, failed: () => reject(failureOf(record)) };
+    askForValue(session, record, waiter);
+    ifGivenUp(() => record.removeWaiters((one) => one === waiter));
   });
 }
 
@@ -74,7 +81,7 @@ function isAlone({ byteLength, buffer }: Uint8Array): boolean {
 // since a promise for each costs more than the rest of its way through the client.
 
 /** Is told of each record by its place; what it throws ends the waiting. */
-interface Collector {
+export interface Collector {
   value(index: number, value: unknown): void;
   /** The task has no value. */
   failed(index: number, error: Error): void;
@@ -91,6 +98,7 @@ export function collect(
   session: ValueSource,
   records: readonly FutureRecord[],
   collector: Collector,
+  ifGivenUp: IfGivenUp,
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
@@ -99,6 +107,10 @@ export function collect(
       startWaiting(session, record, new Place(collection, record, index)),
     );
     if (unasked.length > 0) session.want(unasked);
+    const isOurs = (waiter: ValueWaiter) => waiter instanceof Place && waiter.isOf(collection);
+    ifGivenUp(() => {
+      for (const record of records) record.removeWaiters(isOurs);
+    });
   });
 }
 
@@ -162,6 +174,10 @@ class Place implements ValueWaiter {
     this.#collection = collection;
     this.#record = record;
     this.#index = index;
+  }
+
+  isOf(collection: Collection): boolean {
+    return this.#collection === collection;
   }
 
   value(delivered: DeliveredValue): void {

@@ -3,7 +3,14 @@
 import { checkOptions } from "@acme/protocol";
 import { type Future, futuresOf } from "./future.js";
 import { type All, refuseOther } from "./known-options.js";
-import { limited, ofWaiting, type WaitOptions, waitingNames } from "./shell/limited.js";
+import {
+  type IfGivenUp,
+  limited,
+  limitedWait,
+  ofWaiting,
+  type WaitOptions,
+  waitingNames,
+} from "./shell/limited.js";
 
 export interface WaitForOptions extends WaitOptions {
   /** `ALL_COMPLETED` (default), `FIRST_COMPLETED`, or `FIRST_EXCEPTION` (or all without one). */
@@ -117,7 +124,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
   #later: F[] = [];
   #running = 0;
   /** Of all who wait in `next`. */
-  readonly #wakes: (() => void)[] = [];
+  readonly #wakes = new Set<() => void>();
 
   /** @internal */
   constructor(options: WaitOptions) {
@@ -130,7 +137,8 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
     future.whenDone(() => {
       this.#running -= 1;
       this.#later.push(future);
-      for (const wake of this.#wakes.splice(0)) wake();
+      for (const wake of this.#wakes) wake();
+      this.#wakes.clear();
     });
   }
 
@@ -141,8 +149,12 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
       const value = this.#ready.pop();
       if (value !== undefined) return { done: false, value };
       if (this.#running === 0) return { done: true, value: undefined };
-      const ended = new Promise<void>((resolve) => this.#wakes.push(resolve));
-      await limited(ended, () => "the end of another future", this.#options);
+      const ended = (ifGivenUp: IfGivenUp) =>
+        new Promise<void>((resolve) => {
+          this.#wakes.add(resolve);
+          ifGivenUp(() => this.#wakes.delete(resolve));
+        });
+      await limitedWait(ended, () => "the end of another future", this.#options);
     }
   }
 

@@ -68,6 +68,11 @@ export class FutureRecord {
     return isFirst;
   }
 
+  removeWaiters(isGone: (waiter: ValueWaiter) => boolean): void {
+    const left = this.#waiters.filter((waiter) => !isGone(waiter));
+    this.#waiters = left.length === 0 ? nobody : left;
+  }
+
   /** Calls back after each change of status; returns how to stop it. */
   watch(changed: () => void): () => void {
     this.#watchers ??= new Set();

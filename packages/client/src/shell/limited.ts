@@ -53,3 +53,28 @@ export function limited<T>(work: Promise<T>, what: () => string, options: WaitOp
       stop = onAbort(signal, () => end(() => reject(signal.reason)));
   });
 }
+
+/** Is given what takes a wait back; that is called if the wait is given up, or at once if it has been. */
+export type IfGivenUp = (undo: () => void) => void;
+
+const never: IfGivenUp = () => {};
+
+/**
+ * The same for a wait that would stay with what it waits for: programs poll, for hours.
+ *
+ * @throws WaitTimeoutError, or the reason of the signal
+ */
+export function limitedWait<T>(
+  begin: (ifGivenUp: IfGivenUp) => Promise<T>,
+  what: () => string,
+  options: WaitOptions,
+): Promise<T> {
+  if (options.signal === undefined && options.timeoutMs === undefined) return begin(never);
+  let undos: (() => void)[] | undefined = [];
+  const work = begin((undo) => (undos === undefined ? undo() : void undos.push(undo)));
+  return limited(work, what, options).catch((error) => {
+    for (const undo of undos ?? []) undo();
+    undos = undefined;
+    throw error;
+  });
+}
