@@ -41,6 +41,12 @@ const ofWorkloads: readonly OfWorkload[] = [
   { workload: "map-10k", what: "10,000 tiny tasks", ...perSecond },
   { workload: "map-100k", what: "100,000 tiny tasks", ...perSecond },
   { workload: "submit-loop", what: "5,000 tiny tasks, a submit each", ...perSecond },
+  {
+    workload: "nested",
+    what: "a task that waits for 4 others",
+    figure: "millisPerParent",
+    unit: "ms",
+  },
   { workload: "latency", what: "one tiny task and its result", figure: "p50", unit: "ms" },
   { workload: "latency", what: "one tiny task after a pause", figure: "pausedP50", unit: "ms" },
   {

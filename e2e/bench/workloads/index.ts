@@ -5,7 +5,7 @@ import { graphs } from "./graphs.js";
 import { idle } from "./idle.js";
 import { latency, latencyWarm } from "./latency.js";
 import { loss } from "./loss.js";
-import { map10k, map100k, submitLoop } from "./map.js";
+import { map10k, map100k, nested, submitLoop } from "./map.js";
 import { parallelMap } from "./parallel-map.js";
 import { programs } from "./programs.js";
 import { quality } from "./quality.js";
@@ -15,6 +15,7 @@ import { zero } from "./zero.js";
 export const workloads: readonly Workload[] = [
   map10k,
   submitLoop,
+  nested,
   latency,
   latencyWarm,
   ...graphs,

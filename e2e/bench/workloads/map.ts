@@ -82,6 +82,19 @@ export const submitLoop: Workload = {
   run: (repetition) => run(repetition, 5_000, "submit-loop"),
 };
 
+export const nested: Workload = {
+  name: "nested",
+  measures: "500 tasks that each send 4 tiny ones and wait for them, all processes fresh",
+  figures: [{ name: "millisPerParent", unit: "ms", better: "less", moonshot: [times(1, "best")] }],
+  bound: "a client for each parent, where the tasks of a worker of Dask share one",
+  next: "let the tasks of a thread share their connections",
+  run: async (repetition) => {
+    const tasks = 500;
+    const { figures } = await repetition.runProgram("nested", workers, { tasks });
+    return { millisPerParent: (figures.seconds! * 1000) / tasks };
+  },
+};
+
 export const map100k: Workload = {
   name: "map-100k",
   measures: "100,000 no-ops on 2 workers, submit to gathered, all processes fresh",

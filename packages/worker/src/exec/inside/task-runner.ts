@@ -1,6 +1,7 @@
 // Runs tasks one after the other inside an executor, thread or child process alike. The one place
 // where user code is called, and what that code may ask about the task it runs in. Knows neither
 // what carries its messages nor the scheduler.
+import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeCall } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
@@ -79,6 +80,7 @@ export class TaskRunner {
   #running: TaskRun | undefined;
   /** Tasks that asked for the cluster which runs them. */
   #askers: ((contact: ClusterContact) => void)[] = [];
+  #contact: ClusterContact | undefined;
   #draining = false;
   /** No run is started any more. */
   #isSpoilt = false;
@@ -144,7 +146,9 @@ export class TaskRunner {
         this.#running.current?.abort();
         return;
       case "cluster":
-        for (const tell of this.#askers.splice(0)) tell(command.contact);
+        // What TLS makes of certificates is kept for as long as they are the same object.
+        if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
+        for (const tell of this.#askers.splice(0)) tell(this.#contact as ClusterContact);
         return;
       case "rejoin":
         this.#isAway = false;
