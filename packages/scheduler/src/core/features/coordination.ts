@@ -132,7 +132,15 @@ const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: numbe
 
 export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): void {
   const { name, lease_id } = asked.request;
-  const semaphore = semaphoreNamed(turn, name);
+  const { forgottenLeaseMs } = turn.state.extensions;
+  let semaphore = semaphoreNamed(turn, name);
+  if (semaphore === undefined && forgottenLeaseMs !== undefined) {
+    // Whoever has registered it does not do that again.
+    semaphore = addSemaphore(turn, name, asked);
+    if (semaphore === undefined) return;
+    semaphore.maxLeases = 1;
+    semaphore.leaseTimeoutMs = forgottenLeaseMs;
+  }
   if (semaphore === undefined || semaphore.maxLeases === null) refuseUnknown(turn, asked);
   else if (semaphore.leases.has(lease_id) || hasRoom(semaphore)) grant(turn, semaphore, asked);
   else park(turn, asked, semaphore.waiters);

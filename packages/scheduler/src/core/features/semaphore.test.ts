@@ -1,7 +1,9 @@
 // Semaphores and locks: leases in order, asked twice, confirmed, expired, and closed.
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../fixtures/extension-world.js";
+import { coreLimits } from "../limits.js";
 import { locksAreHeld } from "../view.js";
+import type { Semaphore } from "./waiting.js";
 
 function world(max_leases = 1, lease_timeout: number | undefined = 30): ExtensionWorld {
   const made = new ExtensionWorld();
@@ -181,4 +183,25 @@ it("reserves only the leases that nobody has confirmed yet", () => {
   expect([w.reply(other), w.answer(value)]).toEqual([undefined, 2]);
   w.ask(release("mine"));
   expect(w.reply(other)).toBe(true);
+});
+
+it("takes any number of locks that are free, and keeps those that are not", () => {
+  const w = world(1, 2);
+  const of = (name: string, request: object) => w.answer({ ...request, name } as never);
+  of("held", { op: "semaphore_register", max_leases: 1 });
+  of("held", acquire("h"));
+  of("pair", { op: "semaphore_register", max_leases: 2 });
+  const { semaphores } = w.state.extensions;
+  const free = semaphores.get("s" as never) as Semaphore;
+  // As so many requests would, whose state is not checked after each.
+  for (let i = semaphores.size; i < coreLimits.extensionNames; i++) {
+    semaphores.set(`file-${i}` as never, { ...free, leases: new Map(), waiters: new Set() });
+  }
+  expect(of("new", { op: "semaphore_register", max_leases: 1 })).toBeNull();
+  expect([...semaphores.keys()]).toEqual(["held", "pair", "new"]);
+  expect(of("held", acquire("i", 0))).toBe(false);
+  expect([w.answer(acquire("a")), w.answer(acquire("b", 0))]).toEqual([true, false]);
+  const next = w.ask(acquire("c"));
+  for (let s = 0; s < 4; s++) w.pass(1000);
+  expect(w.reply(next)).toBe(true);
 });

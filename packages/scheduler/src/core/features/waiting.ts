@@ -113,6 +113,8 @@ export class Extensions {
   /** Semaphores with leases that may expire. */
   leased: Set<Semaphore> = new Set();
   nextLeaseCheckMs = 0;
+  /** The longest lease of the locks that were forgotten for want of room; undefined: none was. */
+  forgottenLeaseMs: number | undefined;
   /** Who asked for a lock, in order; the first holds it. */
   locks: Map<Name, string[]> = new Map();
   lockHolders: Map<string, LockHolder> = new Map();
@@ -253,20 +255,29 @@ export function recordOf(turn: Turn, { key, value }: Stored): Record<string, unk
 
 /** Whether there is room for one more name; if not, the request is refused. */
 export function hasRoomForName(turn: Turn, asked: Waiting): boolean {
-  const { variables, queues, flags, semaphores, locks, datasets, collectors } =
-    turn.state.extensions;
-  const names =
-    variables.size +
-    queues.size +
-    flags.size +
-    semaphores.size +
-    locks.size +
-    datasets.size +
-    collectors.size;
+  const { extensions } = turn.state;
+  if (namesOf(extensions) >= coreLimits.extensionNames) forgetFreeLocks(extensions);
+  const names = namesOf(extensions);
   if (names < coreLimits.extensionNames) return true;
   const text = `there are ${names} variables, queues, events, locks and datasets: delete some`;
   refuse(turn, asked.requestId, text, "RuntimeError");
   return false;
+}
+
+function namesOf(extensions: Extensions): number {
+  const { variables, queues, flags, semaphores, locks, datasets, collectors } = extensions;
+  const all = [variables, queues, flags, semaphores, locks, datasets, collectors];
+  return all.reduce((sum, { size }) => sum + size, 0);
+}
+
+/** Programs have a lock for each file, and close none. One that is asked for again is made anew. */
+function forgetFreeLocks(extensions: Extensions): void {
+  for (const [name, one] of extensions.semaphores) {
+    if (one.maxLeases !== 1 || takenLeases(one) > 0 || one.waiters.size > 0) continue;
+    extensions.semaphores.delete(name);
+    const leaseMs = one.leaseTimeoutMs ?? Number.POSITIVE_INFINITY;
+    extensions.forgottenLeaseMs = Math.max(extensions.forgottenLeaseMs ?? 0, leaseMs);
+  }
 }
 
 /** Whether there is room for a value; if not, the request is refused. */
