@@ -187,7 +187,7 @@ export const coreLimits = Object.freeze({
   /** Deadline of `kill` calls made for a restart, and of a parked restart or retirement. */
   callTimeoutMs: 30_000,
   retireTimeoutMs: 24 * 3_600_000,
-  /** Longest that any request may wait, whatever it asks for. */
+  /** Longest that a request may wait for workers, whatever it asks for. */
   timeoutMaxMs: 24 * 3_600_000,
   scatterTimeoutMs: 30_000,
   /** For a worker to copy values from others, or to drop them, on request. */

@@ -205,3 +205,14 @@ it("takes any number of locks that are free, and keeps those that are not", () =
   for (let s = 0; s < 4; s++) w.pass(1000);
   expect(w.reply(next)).toBe(true);
 });
+
+it("waits for as many days as it is asked to", () => {
+  const w = world(1, Number.POSITIVE_INFINITY);
+  const day = 24 * 3_600;
+  w.ask(acquire("a"));
+  const b = w.ask(acquire("b", 3 * day));
+  w.pass(2.9 * day * 1000);
+  expect(w.reply(b)).toBeUndefined();
+  w.pass(0.2 * day * 1000);
+  expect(w.reply(b)).toBe(false);
+});

@@ -136,11 +136,7 @@ const staleMax = 1_000;
 
 export function askedOf(turn: Turn, requestId: RequestId, request: ExtensionRequest): Waiting {
   const seconds = "timeout" in request ? request.timeout : undefined;
-  const { timeoutMaxMs } = coreLimits;
-  const deadlineMs =
-    seconds === undefined
-      ? Number.POSITIVE_INFINITY
-      : turn.nowMs + Math.min(seconds * 1000, timeoutMaxMs);
+  const deadlineMs = turn.nowMs + (seconds ?? Number.POSITIVE_INFINITY) * 1000;
   return { requestId, deadlineMs, request, taken: [] };
 }
 
