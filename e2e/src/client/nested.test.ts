@@ -6,6 +6,7 @@ import {
   compute,
   currentClient,
   delayed,
+  Event,
   each,
   LocalCluster,
   localClusterSetup,
@@ -122,6 +123,19 @@ describe("in a task of a cluster of one slot", () => {
     const threads = [];
     for (const x of range(4)) threads.push(await client.submit(leaves, [x]).result());
     expect(new Set(threads).size).toBe(4);
+  });
+
+  it("stops the tasks of a task that was cancelled", async () => {
+    const began = new Event("child began", client);
+    const child = async () => {
+      await began.set();
+      await new Promise((resolve) => setTimeout(resolve, 600_000));
+    };
+    const waits = async () => (await Client.connect()).submit(child, []).result();
+    const parent = client.submit(waits, []);
+    await began.wait();
+    await parent.cancel();
+    expect(await client.submit(() => 1, []).result({ timeoutMs: 15_000 })).toBe(1);
   });
 
   it("warns of a cluster that a task starts beside it", async () => {

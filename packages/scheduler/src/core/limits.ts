@@ -180,6 +180,8 @@ export const coreLimits = Object.freeze({
   flushMarks: 10_000,
   /** Tasks that collectors of metadata remember. */
   collectedTasks: 1_000_000,
+  /** For the client of a task to come back: mostly its thread was ended, and what it wanted keeps slots. */
+  taskLingerMs: 1_000,
   /** Shortest time between two looks for dropped clients that did not come back. */
   lingerLookMs: 100,
   /** Losses of a worker whose suspects ran isolated, before the task is given up. */

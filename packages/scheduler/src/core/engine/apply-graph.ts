@@ -50,6 +50,7 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
   client.sequenceDone = sequence;
   acknowledge(turn, client, sequence);
   const { graph, submitting_task, again = false, failed } = message;
+  client.isOfTask = submitting_task != null;
   applyPlan(turn, client, graph.keys, () => {
     const plan = planNative(turn.state, graph);
     const fillFailed: GraphPlan["fill"] = (task, index) => {

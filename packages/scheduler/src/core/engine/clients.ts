@@ -69,7 +69,8 @@ export function registerClient(turn: Turn, event: Registered): void {
 export function dropClient(turn: Turn, client: ClientState, reason: string): void {
   turn.state.clientOfLink.delete(client.link);
   client.link = -1;
-  const lingerMs = turn.state.settings.clientLingerMs;
+  const { clientLingerMs } = turn.state.settings;
+  const lingerMs = Math.min(clientLingerMs, client.isOfTask ? coreLimits.taskLingerMs : Infinity);
   if (client.acme === 0 || lingerMs <= 0) {
     removeClient(turn, client, reason);
     return;

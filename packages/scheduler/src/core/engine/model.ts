@@ -319,6 +319,8 @@ export class ClientState {
   releasedData: Map<TaskKey, number> | null = null;
   /** Keys are released at this time unless it comes back; Infinity: connected. */
   lingerUntilMs = Number.POSITIVE_INFINITY;
+  /** A task has opened it, as its graphs say. */
+  isOfTask = false;
   /** The latest graph update applied; they come in order, also after a reconnect. */
   sequenceDone = -1;
   /** It has said all that it wants. */
