@@ -1,10 +1,11 @@
-// Tasks that cannot start, for want of a resource or of an input, keep nobody else from working.
+// Tasks that cannot start, for want of a resource or of an input, and stopped workers keep nobody waiting.
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster, type LocalClusterOptions } from "@acme/client";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 
 const timeoutMs = 15_000;
 
@@ -73,3 +74,22 @@ test("a worker whose task waits for a peer that is stopped runs other tasks mean
   }
   expect(await waiting.result({ timeoutMs })).toBe(pid);
 });
+
+test("a client stops waiting for a stopped worker that the scheduler has given up", async () => {
+  vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__WORKER_TTL", "3s");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  const { client } = await start({ nWorkers: 2, threadsPerWorker: 1, logLevel: "silent" });
+  await client.waitForWorkers(2, { timeoutMs });
+  // Too large to come with the news of its end.
+  const future = client.submit(() => new Float64Array(100_000).fill(process.pid), []);
+  const pid = (await future.result())[0] as number;
+  process.kill(pid, "SIGSTOP");
+  try {
+    const scattered = client.scatter(7, { broadcast: true });
+    expect((await future.result({ timeoutMs: 2 * timeoutMs }))[0]).not.toBe(pid);
+    expect(await (await scattered).result()).toBe(7);
+  } finally {
+    // Its nanny may have ended it by now.
+    spawnSync("kill", ["-KILL", `${pid}`]);
+  }
+}, 60_000);

@@ -33,6 +33,8 @@ export const clientLimits = Object.freeze({
   workerConnectMs: 2_000,
   /** How long a worker that did not answer is left alone. */
   workerSilenceMs: 60_000,
+  /** How often the scheduler is asked whether it still has the workers that are waited for. */
+  workerLookMs: 2_000,
   /** For the values of one message to or from a worker. */
   transferMs: 300_000,
   /** Young garbage is collected each time so many bytes went to or came from workers. */

@@ -17,6 +17,7 @@ import {
   clientId,
   isAcmeError,
   type TaskKey,
+  type WireMap,
   type WireValue,
   wireKey,
 } from "@acme/protocol";
@@ -115,7 +116,11 @@ export class Session {
     this.#pool = new RpcPool({ security: options.security });
     const limits = { poolConnections: clientLimits.waitingConnections };
     this.#waitingPool = new RpcPool({ security: options.security, limits });
-    if (options.directToWorkers !== false) this.workers = new WorkerPeers(options.security);
+    if (options.directToWorkers !== false) {
+      const soon = { timeoutMs: clientLimits.workerLookMs };
+      const ask = (workers: string[]) => this.call({ op: "ncores", workers }, soon);
+      this.workers = new WorkerPeers(options.security, ask as (all: string[]) => Promise<WireMap>);
+    }
     const submittingTask =
       options.ownTask === undefined ? null : wireKey(options.ownTask as TaskKey);
     const who = { client: this.id, submittingTask };

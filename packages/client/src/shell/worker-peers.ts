@@ -15,13 +15,21 @@ import { clientLimits } from "../limits.js";
 
 type Values = ReadonlyMap<TaskKey, Serialized>;
 
+/** Asks the scheduler which of these workers it has. @throws AcmeError */
+type StillThere = (addresses: string[]) => Promise<{ has(address: string): boolean }>;
+
 export class WorkerPeers {
   readonly #pool: RpcPool;
   readonly #garbage = new YoungGarbage();
   /** When each worker that did not answer may be asked again. */
   readonly #silentUntilMs = new Map<string, number>();
+  /** How many calls are under way to each worker. */
+  readonly #underWay = new Map<string, number>();
+  readonly #stillThere: StillThere;
+  #lookTimer: NodeJS.Timeout | undefined;
 
-  constructor(security: Security | undefined) {
+  constructor(security: Security | undefined, stillThere: StillThere) {
+    this.#stillThere = stillThere;
     this.#pool = new RpcPool({ security, connectTimeoutMs: clientLimits.workerConnectMs });
   }
 
@@ -60,10 +68,13 @@ export class WorkerPeers {
   }
 
   close(): Promise<void> {
+    clearInterval(this.#lookTimer);
     return this.#pool.close();
   }
 
   async #call(address: string, request: { op: string }, acknowledge: boolean): Promise<unknown> {
+    this.#underWay.set(address, (this.#underWay.get(address) ?? 0) + 1);
+    this.#lookTimer ??= setInterval(() => void this.#look(), clientLimits.workerLookMs).unref();
     try {
       const timeoutMs = clientLimits.transferMs;
       return await this.#pool.call(address, request, { timeoutMs, acknowledge });
@@ -72,6 +83,26 @@ export class WorkerPeers {
       this.#forgetOldSilence();
       this.#silentUntilMs.set(address, performance.now() + clientLimits.workerSilenceMs);
       return undefined;
+    } finally {
+      const left = (this.#underWay.get(address) as number) - 1;
+      if (left === 0) this.#underWay.delete(address);
+      else this.#underWay.set(address, left);
+    }
+  }
+
+  /** A worker whose machine hangs or is off closes no connection; the scheduler gives it up in time. */
+  async #look(): Promise<void> {
+    const asked = [...this.#underWay.keys()];
+    if (asked.length === 0) {
+      clearInterval(this.#lookTimer);
+      this.#lookTimer = undefined;
+      return;
+    }
+    try {
+      const there = await this.#stillThere(asked);
+      for (const address of asked) if (!there.has(address)) this.#pool.forget(address);
+    } catch (error) {
+      if (!isAcmeError(error)) throw error;
     }
   }
 
