@@ -1,6 +1,6 @@
 // Clusters whose workers are jobs of a real SLURM: they grow, shrink, lose jobs and end, and what was
 // computed stays. Every test leaves an empty queue.
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ParallelMap } from "@acme/client";
@@ -244,8 +244,7 @@ it("gives up when every job fails, with what the jobs said", async () => {
 });
 
 it("finds what jobs said where the user has SLURM write it", async () => {
-  const folder = join(farm.env.ACME_HOME as string, "said here");
-  mkdirSync(folder);
+  const folder = mkdtempSync(join(farm.env.ACME_HOME as string, "said here "));
   const jobExtraDirectives = [`--output="${folder}/%x-%j.out"`];
   const jobs = await start({ nodePath: "/no/such/node", jobExtraDirectives });
   await jobs.scale(2);
