@@ -244,9 +244,11 @@ def runs_without_a_future(c):
 def in_the_order_of_completion(c):
     from distributed import as_completed
 
-    pauses = [3.0, 0.0, 1.0]
-    futures = [c.submit(slow, pause, pause, pure=False) for pause in pauses]
-    completed = as_completed(futures)
+    # Each needs the one before: otherwise the order depends on which of them share a worker.
+    zero = c.submit(slow, 0.0, 0.0, pure=False)
+    one = c.submit(lambda before: slow(before + 1, 1.0), zero)
+    three = c.submit(lambda before: slow(before + 2, 1.0), one)
+    completed = as_completed([three, zero, one])
     count = completed.count()
     first = completed.next()
     rest = [future.result() for future in completed]
