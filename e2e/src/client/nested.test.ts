@@ -1,5 +1,6 @@
 // Code inside of a task finds the cluster that runs it, and waits for tasks of its own without keeping
 // these from running: there is one slot, and more parents than that.
+import type { Socket } from "node:net";
 import {
   Client,
   clusterCleanup,
@@ -161,4 +162,59 @@ it("connects to an unencrypted cluster too", async () => {
   await using client = await Client.connect(cluster, { onLog: () => {} });
   const parent = client.submit(connects, [3]);
   expect(await parent.result({ timeoutMs: 60_000 })).toEqual([cluster.schedulerAddress, 30]);
+});
+
+describe("the clients of tasks in one thread", () => {
+  const unencrypted = { ...oneSlot, security: false } as const;
+
+  it("come one after the other over one connection, and inherit nothing", async () => {
+    const inTurn = async () => {
+      let connections = 0;
+      const channels = process.getBuiltinModule("node:diagnostics_channel");
+      channels.subscribe("net.client.socket", () => connections++);
+      const ids = [];
+      const values = [];
+      for (const x of [1, 2, 3]) {
+        const client = await Client.connect();
+        ids.push(client.id);
+        // Under a key that the one before had, which would give its value.
+        values.push(await client.submit((y: number) => y, [x], { key: "same" }).result());
+        await client.close();
+      }
+      return { connections, ids: new Set(ids).size, values };
+    };
+    await using cluster = await LocalCluster.start(unencrypted);
+    await using client = await Client.connect(cluster, { onLog: () => {} });
+    const told = await client.submit(inTurn, []).result({ timeoutMs: 60_000 });
+    expect(told).toEqual({ connections: 1, ids: 3, values: [1, 2, 3] });
+  });
+
+  it("have a connection each while they are open together, and get a new one for one that broke", async () => {
+    const together = async () => {
+      const sockets: Socket[] = [];
+      const channels = process.getBuiltinModule("node:diagnostics_channel");
+      channels.subscribe("net.client.socket", (told) => {
+        sockets.push((told as { socket: Socket }).socket);
+      });
+      const round = (xs: number[]) =>
+        Promise.all(
+          xs.map(async (x) => {
+            const client = await Client.connect();
+            const value = await client.submit((y: number) => 10 * y, [x]).result();
+            await client.close();
+            return value;
+          }),
+        );
+      const values = [await round([1, 2]), await round([3, 4])];
+      for (const socket of sockets) socket.destroy();
+      values.push(await round([5]));
+      return { connections: sockets.length, values };
+    };
+    await using cluster = await LocalCluster.start(unencrypted);
+    await using client = await Client.connect(cluster, { onLog: () => {} });
+    expect(await client.submit(together, []).result({ timeoutMs: 60_000 })).toEqual({
+      connections: 4,
+      values: [[10, 20], [30, 40], [50]],
+    });
+  });
 });

@@ -63,6 +63,8 @@ export const clientLimits = Object.freeze({
   awakeLookMs: 200,
   /** How long `close()` waits for the scheduler to say goodbye. */
   closeMs: 1_000,
+  /** How long the connection of a task's client stays open for that of the next task in its thread. */
+  keptConnectionMs: 5_000,
   /** Bytes of values in one scatter request. */
   scatterBytes: 256 * MiB,
   /** After a scatter has failed, until its keys are released. */

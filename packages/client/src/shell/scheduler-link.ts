@@ -1,6 +1,7 @@
 // One connection to the scheduler: registration, then a stream both ways. Knows how to speak, not
 // what is said.
 import { createRequire } from "node:module";
+import { isDeepStrictEqual } from "node:util";
 import { type CloseInfo, type Connection, connect, type Security, Stream, Timer } from "@acme/comm";
 import {
   acmeProtocol,
@@ -21,6 +22,8 @@ interface LinkOptions {
   readonly security: Security | undefined;
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** The client of a task on that task's own cluster. The next one in its thread gets its connection. */
+  readonly isOfTask: boolean;
   readonly onMessages: (messages: SchedulerToClient[]) => void;
   /** What the scheduler has to say about versions that differ. */
   readonly onWarning: (message: string) => void;
@@ -28,61 +31,87 @@ interface LinkOptions {
   readonly onClose: (info: CloseInfo, farewell: string | undefined) => void;
 }
 
+type Contact = Pick<LinkOptions, "address" | "security">;
+
 export class SchedulerLink {
+  /** Waits for the client of the next task of this thread: a new connection costs more than a short task. */
+  static #kept: { readonly link: SchedulerLink; readonly timer: Timer } | undefined;
+
   /** The scheduler is one of dask's own, in Python. */
   readonly isDask: boolean;
   /** Port of its HTTP server; null: none. */
   readonly httpPort: number | null;
   /** The scheduler has heard before what this client wants. */
   isKnown = false;
+  readonly #contact: Contact;
   readonly #stream: Stream;
-  readonly #onMessages: LinkOptions["onMessages"];
+  /** Undefined while no client is registered. */
+  #client: LinkOptions | undefined;
+  /** Whose registration is not answered yet. */
+  #newcomer: { readonly options: LinkOptions; readonly registered: Deferred } | undefined;
+  /** Hears whether the stream stays open after its client has left. */
+  #onLeft: ((isKept: boolean) => void) | undefined;
   #farewell: string | undefined;
 
-  private constructor(stream: Stream, identity: Identity, options: LinkOptions) {
-    this.#stream = stream;
+  private constructor(contact: Contact, connection: Connection, identity: Identity) {
+    this.#contact = contact;
     this.isDask = identity.isDask;
     this.httpPort = identity.httpPort;
-    this.#onMessages = options.onMessages;
+    this.#stream = new Stream(connection, {
+      onBatch: (batch) => this.#receive(batch),
+      onClose: (info) => {
+        const why = `the connection ended: ${info.reason}`;
+        this.#newcomer?.registered.reject(new RegistrationError(contact.address, why));
+        this.#onLeft?.(false);
+        this.#client?.onClose(info, this.#farewell);
+      },
+    });
   }
 
   /** @throws ConnectError, HandshakeError, RegistrationError */
   static async open(options: LinkOptions): Promise<SchedulerLink> {
-    const { address, client, security, timeoutMs, signal } = options;
+    const { address, security, timeoutMs, signal } = options;
+    const kept = await SchedulerLink.#takeKept(options);
+    if (kept !== undefined) return kept;
     const connection = await connect(address, { security, timeoutMs, signal, retry: true });
     const identity = await askIdentity(connection, options);
-    const { isDask } = identity;
+    const link = new SchedulerLink({ address, security }, connection, identity);
+    const own = identity.isDask ? { versions: {} } : { ...ownRegistration(), columns: true };
+    await link.#register(options, timeoutMs, () =>
+      connection.send({ op: "register-client", client: options.client, reply: false, ...own }),
+    );
+    return link;
+  }
+
+  /** Undefined also if it has ended unnoticed: a new connection tells what the matter is. */
+  static async #takeKept(options: LinkOptions): Promise<SchedulerLink | undefined> {
+    const { address, security, client } = options;
+    const kept = SchedulerLink.#kept;
+    if (kept === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
+    const { link, timer } = kept;
+    if (!isDeepStrictEqual(link.#contact, { address, security })) return undefined;
+    SchedulerLink.#kept = undefined;
+    timer.clear();
+    if (!link.#stream.isOpen) return undefined;
+    link.#stream.connection.ref();
+    const timeoutMs = Math.min(options.timeoutMs, clientLimits.reconnectTryMs);
+    const ask = () => link.#stream.send([{ op: "register-client", client, ...ownRegistration() }]);
+    return link.#register(options, timeoutMs, ask).then(
+      () => link,
+      () => undefined,
+    );
+  }
+
+  async #register(options: LinkOptions, timeoutMs: number, ask: () => void): Promise<void> {
     const registered = deferred();
-    let open = false;
-    const stream = new Stream(connection, {
-      onBatch: (batch) => {
-        // Dask's scheduler misses packages of Python in us.
-        const told = isDask ? { ...options, onWarning: () => {} } : options;
-        if (!open) link.isKnown = batch[0]?.get("known") === true;
-        const messages = open ? batch : takeReply(told, batch, registered);
-        open = true;
-        if (messages.length > 0) link.#receive(messages, options);
-      },
-      onClose: (info) => {
-        registered.reject(new RegistrationError(address, `the connection ended: ${info.reason}`));
-        if (open) options.onClose(info, link.#farewell);
-      },
-    });
-    const link = new SchedulerLink(stream, identity, options);
-    const timer = new Timer(() => connection.abort("registration took too long"), timeoutMs);
+    this.#newcomer = { options, registered };
+    const timer = new Timer(() => this.abort("registration took too long"), timeoutMs);
     try {
-      connection.send({
-        op: "register-client",
-        client,
-        reply: false,
-        versions: isDask ? {} : hostVersions(),
-        ...(isDask ? {} : { acme: acmeProtocol, columns: true }),
-      });
+      ask();
       await registered.promise;
-      return link;
     } catch (error) {
-      open = false;
-      connection.abort("registration failed");
+      this.#client = undefined;
+      this.abort("registration failed");
       throw error;
     } finally {
       timer.clear();
@@ -98,7 +127,7 @@ export class SchedulerLink {
   #sendToDask(messages: readonly ClientToScheduler[]): void {
     const { messages: translated, replies } = toDask(messages);
     if (translated.length > 0) this.#stream.send(translated as never);
-    if (replies.length > 0) setImmediate(() => this.#onMessages(replies));
+    if (replies.length > 0) setImmediate(() => this.#client?.onMessages(replies));
   }
 
   #sendInParts(messages: readonly ClientToScheduler[]): void {
@@ -121,25 +150,73 @@ export class SchedulerLink {
     this.#stream.connection.unref();
   }
 
-  /** Says goodbye and ends; resolves when it has ended. */
+  /** Says goodbye; resolves when the connection has ended, or is free for the next client. */
   async close(): Promise<void> {
     if (!this.#stream.isOpen) return;
-    this.#stream.push({ op: "close-client" });
+    const keep = this.#client?.isOfTask === true && !this.isDask;
+    this.#stream.push({ op: "close-client", ...(keep ? { keep } : {}) });
     const timer = new Timer(
       () => this.abort("the scheduler did not say goodbye"),
       clientLimits.closeMs,
     );
-    await this.#stream.close({ reason: "the client is closed" });
+    if (keep && (await this.#left())) this.#keep();
+    else await this.#stream.close({ reason: "the client is closed" });
     timer.clear();
+  }
+
+  #left(): Promise<boolean> {
+    return new Promise((resolve) => {
+      this.#onLeft = resolve;
+    });
+  }
+
+  /** In the place of the one that was kept before. */
+  #keep(): void {
+    this.#client = undefined;
+    this.#farewell = undefined;
+    this.unref();
+    SchedulerLink.#endKept();
+    const timer = new Timer(SchedulerLink.#endKept, clientLimits.keptConnectionMs).unref();
+    SchedulerLink.#kept = { link: this, timer };
+  }
+
+  static #endKept(): void {
+    const kept = SchedulerLink.#kept;
+    if (kept === undefined) return;
+    SchedulerLink.#kept = undefined;
+    kept.timer.clear();
+    void kept.link.#stream.close({ reason: "no further client came" });
   }
 
   abort(reason: string): void {
     this.#stream.connection.abort(reason);
   }
 
-  #receive(batch: readonly WireMap[], options: LinkOptions): void {
+  /** The first message is the reply to the registration; returns what came right after it. */
+  #takeReply(batch: WireMap[]): WireMap[] {
+    if (this.#newcomer === undefined) return batch;
+    const { options, registered } = this.#newcomer;
+    const { address } = options;
+    const [reply, ...rest] = batch;
+    this.#newcomer = undefined;
+    this.isKnown = reply?.get("known") === true;
+    const warning = reply?.get("warning");
+    // Dask's scheduler misses packages of Python in us.
+    if (typeof warning === "string" && !this.isDask) options.onWarning(warning);
+    const error = reply?.get("error") || (reply?.get("status") === "error" && reply.get("message"));
+    if (error || reply?.get("op") !== "stream-start") {
+      const why = error ? String(error) : "its answer is no stream-start";
+      registered.reject(new RegistrationError(address, why));
+    } else {
+      this.#client = options;
+      registered.resolve();
+    }
+    return rest;
+  }
+
+  #receive(batch: WireMap[]): void {
     const messages: SchedulerToClient[] = [];
-    for (const each of batch) {
+    for (const each of this.#takeReply(batch)) {
       if (each.get("op") === keysInMemory.op) {
         keysInMemory.unfold(each, messages);
         continue;
@@ -148,10 +225,13 @@ export class SchedulerLink {
       // A scheduler of a later version may say more than this client knows.
       if (message.op === null) continue;
       if (message.op === "close") this.#farewell = farewell;
-      if (message.op === "stream-closed") this.#farewell = farewellFor(message.reason);
+      if (message.op === "stream-closed") {
+        this.#farewell = farewellFor(message.reason);
+        this.#onLeft?.(message.kept === true);
+      }
       messages.push(message);
     }
-    options.onMessages(messages);
+    if (messages.length > 0) this.#client?.onMessages(messages);
   }
 }
 
@@ -185,19 +265,6 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
   } finally {
     timer.clear();
   }
-}
-
-/** The first message is the reply to the registration; returns what came right after it. */
-function takeReply(options: LinkOptions, batch: WireMap[], registered: Deferred): WireMap[] {
-  const { address, onWarning } = options;
-  const [reply, ...rest] = batch;
-  const warning = reply?.get("warning");
-  if (typeof warning === "string") onWarning(warning);
-  const error = reply?.get("error") || (reply?.get("status") === "error" && reply.get("message"));
-  if (error) registered.reject(new RegistrationError(address, String(error)));
-  else if (reply?.get("op") === "stream-start") registered.resolve();
-  else registered.reject(new RegistrationError(address, "its answer is no stream-start"));
-  return rest;
 }
 
 interface Deferred {
@@ -271,3 +338,5 @@ export const hostVersions = (): object => ({
   host: { node: process.versions.node, OS: process.platform, machine: process.arch },
   packages: { acme: version },
 });
+
+const ownRegistration = () => ({ versions: hostVersions(), acme: acmeProtocol });

@@ -373,6 +373,7 @@ export class Session {
       security: this.#options.security,
       timeoutMs,
       signal,
+      isOfTask: this.#options.ownTask !== undefined,
       onMessages: (messages) => {
         this.#loop.now({ type: "scheduler-messages", link: number, messages });
       },

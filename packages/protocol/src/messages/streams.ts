@@ -201,7 +201,10 @@ const clientMessages = {
   "report-key": { key: anyKey },
   "update-data": { who_has: mapOf(key, list(name)), nbytes: mapOf(key, byteCount) },
   "heartbeat-client": {},
-  "close-client": {},
+  /** `keep` is ours: the stream stays open for the next client. */
+  "close-client": { keep: optional(bool) },
+  /** Ours: the next client of a stream that was kept. Its fields are those of the request. */
+  "register-client": { client: name, versions: optional(anything), acme: integerIn(1, 2 ** 31) },
   "close-stream": {},
   "subscribe-topic": { topic: name },
   "unsubscribe-topic": { topic: name },
@@ -236,8 +239,8 @@ const messagesToClient = {
   event: { topic: name, event: anything },
   "adjust-heartbeat-interval": { interval: number },
   error: { message: optional(text) },
-  /** Ours says why. */
-  "stream-closed": { reason: optional(text) },
+  /** Ours says why, or that the stream is `kept` for the next client. */
+  "stream-closed": { reason: optional(text), kept: optional(bool) },
   close: {},
 };
 

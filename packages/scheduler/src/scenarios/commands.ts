@@ -248,7 +248,12 @@ const fromClients: Record<string, Handler> = {
     world.fromClient(word(command, 0), { op: "report-key", key: word(command, 1) });
   },
   close(world, command) {
-    world.fromClient(word(command, 0), { op: "close-client" });
+    const keep = command.options.get("keep") === "yes";
+    world.fromClient(word(command, 0), { op: "close-client", keep });
+  },
+  "next-client"(world, command) {
+    const client = word(command, 1);
+    world.fromClient(word(command, 0), { op: "register-client", client, acme: 1 });
   },
   "client-heartbeat"(world, command) {
     world.fromClient(word(command, 0), { op: "heartbeat-client" });

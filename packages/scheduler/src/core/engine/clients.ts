@@ -6,13 +6,15 @@ import {
   type ClientId,
   type ClientToScheduler,
   clientId,
+  type SchedulerToClient,
   type TaskKey,
   taskKey,
   unknownKeyReason,
   type WireKey,
 } from "@acme/protocol";
-import type { SchedulerEvent } from "../events.js";
+import type { RequestId, SchedulerEvent } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { send } from "../outbox.js";
 import { applyPart, receiveGraph } from "./apply-graph.js";
 import { addTo, copyOf, has, sizeOf } from "./collections.js";
 import { desire, dropIfIdle, fireAndForget, postponeKeys, report, undesire } from "./desires.js";
@@ -26,13 +28,20 @@ import { heartbeatIntervalS } from "./workers.js";
 
 type Registered = Extract<SchedulerEvent, { type: "client-registered" }>;
 
-export function registerClient(turn: Turn, event: Registered): void {
+/** Without `requestId` it came on a stream that was kept, and is answered there. */
+type Registration = Omit<Registered, "type" | "requestId"> & { requestId?: RequestId };
+
+export function registerClient(turn: Turn, event: Registration): void {
   const state = turn.state;
+  const answer = (start: SchedulerToClient): void => {
+    if (event.requestId === undefined) send(turn.out, event.link, start);
+    else reply(turn, event.requestId, [start]);
+  };
   const acme = event.acme ?? 0;
   const versions = versionsIn(event.versions);
   const refused = refusal(state, "client", { acme, versions });
   if (refused !== null) {
-    reply(turn, event.requestId, [{ op: "stream-start", error: refused }]);
+    answer({ op: "stream-start", error: refused });
     turn.out.close.push({ link: event.link, reason: refused });
     return;
   }
@@ -53,13 +62,12 @@ export function registerClient(turn: Turn, event: Registered): void {
   state.clientOfLink.set(event.link, client);
   const warning =
     acme > 0 ? clientWarning(state, versions) : packageWarning(state, versions.packages, "Client");
-  const start = {
+  answer({
     op: "stream-start",
     ...(acme > 0 ? { acme: acmeProtocol } : {}),
     ...(acme > 0 && client.isKnown ? { known: true } : {}),
     ...(warning === null ? {} : { warning }),
-  };
-  reply(turn, event.requestId, [start]);
+  });
   const text = `client ${event.client} connected`;
   log(turn, { level: "info", event: "client-registered", text, client: event.client });
   announce(turn, ["all", event.client], "add-client", { client: event.client });
@@ -180,11 +188,14 @@ const handlers: { [Op in ClientToScheduler["op"]]?: Handler<Op> } = {
     const interval = heartbeatIntervalS(turn.state.clients.size) * 10;
     toClient(turn, client, { op: "adjust-heartbeat-interval", interval });
   },
-  "close-client"(turn, client) {
-    toClient(turn, client, { op: "stream-closed" });
-    if (client.link >= 0) turn.out.close.push({ link: client.link, reason: "the client closed" });
+  "close-client"(turn, client, { keep }) {
+    const { link } = client;
+    toClient(turn, client, { op: "stream-closed", ...(keep ? { kept: true } : {}) });
+    if (link >= 0 && !keep) turn.out.close.push({ link, reason: "the client closed" });
     removeClient(turn, client, "it closed");
   },
+  // A stream has one client at a time.
+  "register-client": () => {},
   "close-stream": () => {},
 };
 

@@ -2,6 +2,7 @@
 // decisions that look at many tasks come once at the end. To know all of it, read model.ts, state.ts and
 // turn.ts first, then clients.ts and apply-graph.ts (tasks come), task-states.ts and transitions.ts (what
 // becomes of them), place.ts, dispatch.ts and steal.ts (where they run), workers.ts and worker-messages.ts.
+import { clientId } from "@acme/protocol";
 import type { SchedulerEvent } from "../events.js";
 import type { Outbox } from "../outbox.js";
 import {
@@ -78,8 +79,10 @@ function handle(turn: Turn, event: SchedulerEvent): void {
     case "client-messages": {
       for (const message of event.messages) {
         const client = state.clientOfLink.get(event.link);
-        if (client === undefined) state.counters.lateMessages += 1;
-        else clientMessage(turn, client, message);
+        if (client !== undefined) clientMessage(turn, client, message);
+        else if (message.op !== "register-client") state.counters.lateMessages += 1;
+        else
+          registerClient(turn, { ...message, link: event.link, client: clientId(message.client) });
       }
       return;
     }
