@@ -1,4 +1,4 @@
-// Tasks that cannot start, for want of a resource or of an input, and stopped workers keep nobody waiting.
+// Tasks that cannot start, for want of a resource or of an input, and stopped processes keep nobody waiting.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster, type LocalClusterOptions } from "@acme/client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { command, contactIn, startMs, TestFolder } from "../commands/processes.js";
 
 const timeoutMs = 15_000;
 
@@ -92,4 +93,35 @@ test("a client stops waiting for a stopped worker that the scheduler has given u
     // Its nanny may have ended it by now.
     spawnSync("kill", ["-KILL", `${pid}`]);
   }
+}, 60_000);
+
+test("the versions of the others are told while a worker is stopped", async () => {
+  const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
+  await client.waitForWorkers(2, { timeoutMs });
+  const [stopped, other] = Object.keys((await client.schedulerInfo()).workers);
+  const pid = await client.submit(() => process.pid, [], { workers: stopped }).result();
+  process.kill(pid, "SIGSTOP");
+  try {
+    const { workers } = await client.getVersions();
+    expect([...(workers as Map<string, unknown>).keys()]).toEqual([other]);
+  } finally {
+    process.kill(pid, "SIGCONT");
+  }
+}, 60_000);
+
+test("a restart with a time limit ends although the scheduler is stopped", async () => {
+  using folder = new TestFolder();
+  const contact = folder.file("scheduler.json");
+  const flags = ["--host", "127.0.0.1", "--port", "0", "--no-dashboard", "--no-restart"];
+  const scheduler = command("scheduler", [...flags, "--scheduler-file", contact]);
+  onTestFinished(async () => {
+    scheduler.kill("SIGCONT");
+    scheduler.kill();
+    await scheduler;
+  });
+  await expect.poll(() => contactIn(contact), { timeout: startMs }).toBeDefined();
+  await using client = await Client.connect({ schedulerFile: contact }, { onLog: () => {} });
+  await client.whoHas([]);
+  scheduler.kill("SIGSTOP");
+  await expect(client.restart({ timeoutMs: 100 })).rejects.toMatchObject({ code: "RPC_TIMEOUT" });
 }, 60_000);

@@ -422,7 +422,7 @@ export class Client {
     return inspection.waitForWorkers(this.#session, count, options);
   }
 
-  /** Versions of client, scheduler and workers. */
+  /** Versions of client, scheduler and workers. A worker that is silent for 10 s is left out. */
   getVersions(): Promise<Record<string, unknown>> {
     return inspection.versions(this.#session);
   }

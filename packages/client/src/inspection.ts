@@ -192,7 +192,8 @@ export async function restart(session: Session, options: RestartOptions): Promis
   const { waitForWorkers: wait = true, timeoutMs, signal } = options;
   const timeout = timeoutSeconds(timeoutMs);
   const request = { op: "restart", client: session.id, timeout, wait_for_workers: wait };
-  await session.call(request, { signal });
+  const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+  await session.call(request, answeredBy(endMs, signal));
 }
 
 /**
@@ -242,9 +243,11 @@ async function expectedWorkers(session: Session, options: CallOptions) {
 /** Versions of all parts, in dask's shape. */
 export async function versions(session: Session): Promise<Record<string, unknown>> {
   const question = { op: "versions" };
+  // A worker that hangs is left out like one that fails. Dask's scheduler takes no such limit.
+  const timeout = session.isDask ? undefined : timeoutSeconds(clientLimits.versionsMs);
   const [scheduler, workers] = await Promise.all([
     ask(session, question),
-    ask(session, { op: "broadcast", msg: question, on_error: "ignore" }),
+    ask(session, { op: "broadcast", msg: question, on_error: "ignore", timeout }),
   ]);
   return { client: hostVersions(), scheduler, workers };
 }

@@ -59,6 +59,8 @@ export const clientLimits = Object.freeze({
   askMs: 30_000,
   /** The same for `health()`, which is asked by whoever wants to know whether to wait. */
   healthMs: 1_000,
+  /** For a worker to tell its versions. */
+  versionsMs: 10_000,
   /** How often it is looked whether results are still waited for that keep the process alive. */
   awakeLookMs: 200,
   /** How long `close()` waits for the scheduler to say goodbye. */

@@ -131,6 +131,8 @@ const schedulerRequests = {
     hosts: optional(list(name)),
     nanny: optional(bool),
     on_error: optional(literal("raise", "return", "return_pickle", "ignore")),
+    /** Ours: a worker that has not answered by then has failed. */
+    timeout: optional(seconds),
     serializers: optional(anything),
   },
   proxy: { msg: anything, worker: name, serializers: optional(anything) },

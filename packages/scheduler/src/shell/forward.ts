@@ -77,6 +77,8 @@ export interface ForwardOptions {
   /** What stands in the place of a failed answer; "raise": the whole request fails; "ignore": nothing. */
   onError: "raise" | "ignore" | OnForwardError;
   signal?: AbortSignal | undefined;
+  /** For each answer; default `shellLimits.forwardTimeoutMs`. */
+  timeoutMs?: number | undefined;
 }
 
 /** Asks all addresses at once. */
@@ -103,17 +105,14 @@ export async function broadcast(
 export async function forward(
   request: unknown,
   address: string,
-  { pool, signal }: Omit<ForwardOptions, "onError">,
+  { pool, signal, timeoutMs = shellLimits.forwardTimeoutMs }: Omit<ForwardOptions, "onError">,
 ): Promise<WireValue> {
   const isMap = request instanceof Map && typeof request.get("op") === "string";
   if (!isMap && typeof (request as { op?: unknown } | null)?.op !== "string") {
     throw new WireFormatError("the request to pass on must be a map with an op");
   }
   try {
-    return await pool.call(address, request as WireMap, {
-      timeoutMs: shellLimits.forwardTimeoutMs,
-      signal,
-    });
+    return await pool.call(address, request as WireMap, { timeoutMs, signal });
   } catch (error) {
     throw new ForwardError(address, error);
   }

@@ -234,7 +234,7 @@ function workersToClose(shell: ShellContext, request: Request<"workers_to_close"
 
 function broadcastTo(
   shell: ShellContext,
-  { msg, workers, hosts, nanny, on_error = "raise" }: Request<"broadcast">,
+  { msg, workers, hosts, nanny, on_error = "raise", timeout }: Request<"broadcast">,
   { signal }: RpcContext,
 ): Promise<RpcReply> {
   const { pool, pickles } = shell;
@@ -245,7 +245,8 @@ function broadcastTo(
     onError = (error) => pickles.exception(pythonName(error), messageOf(error));
   }
   const recipients = workersThatAnswer(shell, op, { workers, hosts, nanny });
-  return broadcast(msg, recipients, { pool, signal, onError });
+  const timeoutMs = timeout === undefined ? undefined : timeout * 1000;
+  return broadcast(msg, recipients, { pool, signal, onError, timeoutMs });
 }
 
 /** Only to its own workers and their nannies: a scheduler is no way into other networks. */
