@@ -175,11 +175,10 @@ describe("the clients of tasks in one thread", () => {
       const ids = [];
       const values = [];
       for (const x of [1, 2, 3]) {
-        const client = await Client.connect();
+        await using client = await Client.connect();
         ids.push(client.id);
         // Under a key that the one before had, which would give its value.
         values.push(await client.submit((y: number) => y, [x], { key: "same" }).result());
-        await client.close();
       }
       return { connections, ids: new Set(ids).size, values };
     };
@@ -199,10 +198,8 @@ describe("the clients of tasks in one thread", () => {
       const round = (xs: number[]) =>
         Promise.all(
           xs.map(async (x) => {
-            const client = await Client.connect();
-            const value = await client.submit((y: number) => 10 * y, [x]).result();
-            await client.close();
-            return value;
+            await using client = await Client.connect();
+            return await client.submit((y: number) => 10 * y, [x]).result();
           }),
         );
       const values = [await round([1, 2]), await round([3, 4])];

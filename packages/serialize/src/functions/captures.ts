@@ -156,7 +156,9 @@ function captureValue(
     captures.recreated.push({ name, initialiser });
     return;
   }
-  const used = binding === undefined && name === "exports" ? free.members.get(name) : undefined;
+  const isModule =
+    binding === undefined ? name === "exports" : name.startsWith("__vite_ssr_import_");
+  const used = isModule ? free.members.get(name) : undefined;
   const shared = sharedVariable(name, value, binding, { variables, located });
   captures.values.push({ name, value: partOf(value, used), shared });
 }

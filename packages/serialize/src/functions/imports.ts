@@ -33,7 +33,7 @@ export function importRecord(
   if (node.type !== "VariableDeclarator" || !node.init) return undefined;
   const path = patternPath(node.id, local);
   const source = path && moduleCall(node.init);
-  if (source === undefined || path === undefined) return undefined;
+  if (source === undefined || path === undefined || isVirtual(source)) return undefined;
   return {
     local,
     kind: source.kind,
@@ -42,6 +42,9 @@ export function importRecord(
     interop: source.interop,
   };
 }
+
+/** Made up by vite or a plugin of it, such as the helper for `using`: no other process can import it. */
+const isVirtual = ({ specifier }: ModuleCall): boolean => specifier.startsWith("/@id/__x00__");
 
 function fromStatement(
   local: string,

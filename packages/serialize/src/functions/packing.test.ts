@@ -42,6 +42,18 @@ test("import() and imports of transformed modules", async () => {
   expect(named()).toEqual(["pkg", "function"]);
 });
 
+test("the helper that the runner puts in for `using` goes with the function", async () => {
+  const disposes = await trip(async () => {
+    const events: string[] = [];
+    {
+      await using _resource = { [Symbol.asyncDispose]: async () => void events.push("disposed") };
+      events.push("used");
+    }
+    return events;
+  });
+  expect(await disposes()).toEqual(["used", "disposed"]);
+});
+
 test("an instance of an importable class goes with a reference to it", async () => {
   const { frames } = await encodeValue([new Importable(3), new Importable(4)]);
   const [first, second] = (await decodeValue(frames)) as Importable[];
