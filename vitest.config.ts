@@ -73,11 +73,11 @@ const longUnits = [
 /** What everybody does on SLURM. */
 const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
 
-/** Only `pnpm test:systems` runs them, on each version, though they stand with their topic. */
-const onEachVersion = [
-  "e2e/src/backend/ranks.test.ts",
-  "e2e/src/slurm/{endings,lost-node,walltime}.test.ts",
-];
+/** The demo's job, and one try of each other system that needs a batch system. */
+const onceOnSlurm = ["e2e/src/slurm/{connectome,mpi}.test.ts", "e2e/src/queues/**/*.test.ts"];
+
+/** Only `pnpm test:systems` runs it, on each version, though it stands with its topic. */
+const onEachVersion = "e2e/src/backend/ranks.test.ts";
 
 /** They take longest, so they begin first, lest one of them ends alone. */
 const longest = [
@@ -148,7 +148,7 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
-          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, ...onEachVersion],
+          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, onEachVersion],
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
@@ -162,12 +162,13 @@ export default defineConfig({
           sequence: { groupOrder: 2 },
         },
       },
-      // In roots of their own: `pnpm test:systems`.
+      // `pnpm test:systems`: the files of e2e/systems say which of these run where.
       {
         test: {
           ...endToEnd,
           name: "systems",
-          include: ["e2e/src/systems/**/*.test.ts", ...onEachVersion],
+          include: ["e2e/src/{systems,slurm}/**/*.test.ts", onEachVersion],
+          exclude: [usualOnSlurm, ...onceOnSlurm],
           maxWorkers: 1,
           sequence: { groupOrder: 5 },
         },
@@ -185,8 +186,7 @@ export default defineConfig({
         test: {
           ...endToEnd,
           name: "slurm-long",
-          include: ["e2e/src/{slurm,queues}/**/*.test.ts"],
-          exclude: [usualOnSlurm, ...onEachVersion],
+          include: onceOnSlurm,
           maxWorkers: 1,
           sequence: { groupOrder: 4 },
         },

@@ -13,8 +13,8 @@ const { machine, source } = (await import(circumstances)) as Circumstances;
 
 /** What a file of e2e/systems says. */
 interface OutsideSystem {
-  /** Code name of the release of Debian that it comes from. */
-  readonly debian: string;
+  /** Code name of the release of Debian that it comes from; without one, tests set it up here. */
+  readonly debian?: string;
   /** What is installed there; the record names their versions. */
   readonly packages: readonly string[];
   /** Files, from this folder. */
@@ -64,8 +64,10 @@ async function testSystem(name: string): Promise<string[]> {
   );
   process.stdout.write(`${name}\n`);
   try {
-    const args = ["make", system.debian, name, ...system.packages];
-    await execa(debian, args, { stderr: ["pipe", "inherit"] });
+    if (system.debian !== undefined) {
+      const args = ["make", system.debian, name, ...system.packages];
+      await execa(debian, args, { stderr: ["pipe", "inherit"] });
+    }
   } catch (error) {
     if (!(error instanceof ExecaError) || error.exitCode !== cannotCode) throw error;
     process.exitCode = 1;
@@ -90,6 +92,15 @@ async function testSystem(name: string): Promise<string[]> {
   return [`${name}: ${counts} in ${record.durationSeconds} s`, ...failures];
 }
 
+/** The program and its arguments that run a command where the system is. */
+function within(
+  name: string,
+  release: string | undefined,
+  command: readonly string[],
+): [string, readonly string[]] {
+  return release === undefined ? ["env", command] : [debian, ["run", release, name, ...command]];
+}
+
 async function runTests(name: string, { debian: release, tests }: OutsideSystem): Promise<Report> {
   const path = `${reports}${name}.json`;
   rmSync(path, { force: true });
@@ -100,7 +111,7 @@ async function runTests(name: string, { debian: release, tests }: OutsideSystem)
   // With this process all that runs there ends; a kinder signal would not reach it.
   const way = { stdio: "inherit", reject: false, killSignal: "SIGKILL" } as const;
   const options = { cwd: repository, env, ...way };
-  const { exitCode } = await execa(debian, ["run", release, name, ...command], options);
+  const { exitCode } = await execa(...within(name, release, command), options);
   try {
     return JSON.parse(readFileSync(path, "utf8"));
   } catch (cause) {
@@ -125,7 +136,7 @@ function outcome({ testResults }: Report) {
 
 async function versions(name: string, { debian: release, packages }: OutsideSystem) {
   const ask = async (...command: readonly string[]) => {
-    const { stdout } = await execa(debian, ["run", release, name, ...command]);
+    const { stdout } = await execa(...within(name, release, command));
     return stdout.split("\n").map((line) => line.split(" "));
   };
   const query = ["dpkg-query", "--show", "--showformat=$" + "{Package} $" + "{Version}\\n"];
