@@ -100,6 +100,8 @@ class CoreFuzz {
   readonly #random: Random;
   readonly #names = new Vocabulary("f");
   #links: FuzzLink[] = [];
+  /** A shell tells of the end of every link, also of those that the core has closed. */
+  readonly #closed: SchedulerEvent[] = [];
   #nowMs = 1e12;
   #lastLink = 0;
   #lastRequest = 0;
@@ -283,7 +285,7 @@ class CoreFuzz {
   #step(events: readonly SchedulerEvent[]): void {
     const out = newOutbox();
     try {
-      step(this.state, events, this.#nowMs, out);
+      step(this.state, [...this.#closed.splice(0), ...events], this.#nowMs, out);
       validate(this.state);
       this.#carryOut(out);
       if (this.#random.chance(0.05)) {
@@ -318,6 +320,8 @@ class CoreFuzz {
       const closed = this.#links.find((one) => one.link === link);
       if (closed === undefined) continue;
       this.#links = this.#links.filter((one) => one !== closed);
+      const type = closed.kind === "worker" ? "worker-gone" : "client-gone";
+      this.#closed.push({ type, link, reason: "the scheduler closed it" });
     }
     for (const call of out.calls) encodeMessage(call.request);
     this.#transfers.push(...out.transfers);
