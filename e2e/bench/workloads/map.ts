@@ -86,8 +86,8 @@ export const nested: Workload = {
   name: "nested",
   measures: "500 tasks that each send 4 tiny ones and wait for them, all processes fresh",
   figures: [{ name: "millisPerParent", unit: "ms", better: "less", moonshot: [times(1, "best")] }],
-  bound: "a client for each parent, where the tasks of a worker of Dask share one",
-  next: "let the tasks of a thread share their connections",
+  bound: "a client for each parent, which examines the function that it sends",
+  next: "nothing planned: the rest of the profile is flat",
   run: async (repetition) => {
     const tasks = 500;
     const { figures } = await repetition.runProgram("nested", workers, { tasks });
