@@ -52,9 +52,8 @@ const long = [
   "e2e/src/front/{connect,map-command,page,page-details}.test.ts",
   "e2e/src/functions/node-24.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
-  "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler,drop-in}.test.ts",
-  "e2e/src/python/{everyday,extensions,js-from-python,js-profile,large-graphs,local-workers}.test.ts",
-  "e2e/src/python/{map-calls,mixed,operations,programs,unfolder-killed}.test.ts",
+  "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
+  "e2e/src/python/{js-from-python,local-workers,map-calls,mixed,programs}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
   "e2e/src/resilience/{full-spill-disk,service,ten-kills}.test.ts",
   "e2e/src/security/commands.test.ts",
@@ -76,8 +75,12 @@ const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
 /** The demo's job, and one try of each other system that needs a batch system. */
 const onceOnSlurm = ["e2e/src/slurm/{connectome,mpi}.test.ts", "e2e/src/queues/**/*.test.ts"];
 
-/** Only `pnpm test:systems` runs it, on each version, though it stands with its topic. */
-const onEachVersion = "e2e/src/backend/ranks.test.ts";
+/** Only `pnpm test:systems` runs them, though they stand with their topic. */
+const ofSystems = [
+  "e2e/src/backend/ranks.test.ts",
+  "e2e/src/python/{drop-in,everyday,extensions,js-profile}.test.ts",
+  "e2e/src/python/{large-graphs,operations,unfolder-killed}.test.ts",
+];
 
 /** They take longest, so they begin first, lest one of them ends alone. */
 const longest = [
@@ -148,7 +151,7 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
-          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, onEachVersion],
+          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, ...ofSystems],
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
@@ -167,7 +170,7 @@ export default defineConfig({
         test: {
           ...endToEnd,
           name: "systems",
-          include: ["e2e/src/{systems,slurm}/**/*.test.ts", onEachVersion],
+          include: ["e2e/src/{systems,slurm}/**/*.test.ts", ...ofSystems],
           exclude: [usualOnSlurm, ...onceOnSlurm],
           maxWorkers: 1,
           sequence: { groupOrder: 5 },
