@@ -11,6 +11,8 @@ const given = process.argv.slice(2);
 /** Every node process would read these when it starts, for a tenth of a second; only npm needs them. */
 const { NODE_EXTRA_CA_CERTS: registryCertificates, ...environment } = process.env;
 if (registryCertificates) environment.ACME_REGISTRY_CA_CERTS = registryCertificates;
+// Or each start of Python would compile pandas' and Dask's modules again.
+delete environment.PYTHONDONTWRITEBYTECODE;
 
 /** Resolves with the exit code, and with what was printed if that is kept back. */
 function run(args, { env = {}, keepsOutput = false } = {}) {
