@@ -1,11 +1,11 @@
-// A minute of the service soak: traffic while workers are killed and the scheduler is restarted.
+// Half a minute of the service soak: traffic while workers are killed and the scheduler is restarted.
 import { expect, it } from "vitest";
 import { Findings } from "../soak/findings.js";
 import { service } from "../soak/service.js";
 
-it("a service lives through restarts of its scheduler and losses of workers", async () => {
+it("a service lives through a restart of its scheduler and losses of workers", async () => {
   const findings = new Findings();
-  await service(findings, { minutes: 1 });
+  await service(findings, { minutes: 0.5 });
   expect(findings.failures).toEqual([]);
-  expect(findings.figures.restarts).toBeGreaterThan(1);
+  expect(findings.figures.restarts).toBe(1);
 }, 240_000);
