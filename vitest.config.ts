@@ -1,6 +1,6 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, posix } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer } from "vitest/node";
 
@@ -46,14 +46,14 @@ const measuring = [
 
 /** Thorough rather than quick: many programs, many histories, other surroundings. */
 const long = [
-  "e2e/src/{fuzz,mpi,outside,pack,sim,spark}/**/*.test.ts",
-  "e2e/src/backend/{contract,examples}.test.ts",
+  "e2e/src/{fuzz,mpi,pack,sim,spark}/**/*.test.ts",
+  "e2e/src/backend/contract.test.ts",
   "e2e/src/client/new-scheduler.test.ts",
-  "e2e/src/front/{connect,map-command,page,page-details}.test.ts",
+  "e2e/src/front/{connect,map-command,page}.test.ts",
   "e2e/src/functions/node-24.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
-  "e2e/src/python/{js-from-python,local-workers,map-calls,mixed,programs}.test.ts",
+  "e2e/src/python/{js-from-python,map-calls,mixed}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
   "e2e/src/resilience/{full-spill-disk,service,ten-kills}.test.ts",
   "e2e/src/security/commands.test.ts",
@@ -73,27 +73,28 @@ const longUnits = [
 const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
 
 /** The demo's job, and one try of each other system that needs a batch system. */
-const onceOnSlurm = ["e2e/src/slurm/{connectome,mpi}.test.ts", "e2e/src/queues/**/*.test.ts"];
+const onceOnSlurm = ["e2e/src/slurm/connectome.test.ts", "e2e/src/queues/**/*.test.ts"];
 
-/** Only `pnpm test:systems` runs them, though they stand with their topic. */
-const ofSystems = [
-  "e2e/src/backend/ranks.test.ts",
-  "e2e/src/python/{drop-in,everyday,extensions,js-profile}.test.ts",
-  "e2e/src/python/{large-graphs,operations,unfolder-killed}.test.ts",
-];
+const systems = join(import.meta.dirname, "e2e/systems");
+
+/** What a system names, `pnpm test:systems` alone runs, wherever it stands. */
+const ofSystems = readdirSync(systems)
+  .filter((file) => file.endsWith(".json"))
+  .flatMap((file): string[] => JSON.parse(readFileSync(join(systems, file), "utf8")).tests)
+  .map((test) => posix.join("e2e/src/systems", test));
 
 /** They take longest, so they begin first, lest one of them ends alone. */
 const longest = [
   "readme/pages",
-  "pack/from-url",
-  "outside",
+  "pack/",
   "spark/spark",
-  "python/programs",
+  "resilience/",
+  "fuzz/",
   "sim/sim",
+  "functions/node-24",
+  "python/conformance",
   "map/chaos",
-  "python/ext",
   "security/com",
-  "readme/readme",
   "commands/",
 ];
 
@@ -151,7 +152,8 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
-          exclude: ["e2e/src/{slurm,queues,systems}/**", ...measuring, ...long, ...ofSystems],
+          // No folder is left out as a whole: a file that nobody has named runs here.
+          exclude: [...measuring, ...long, usualOnSlurm, ...onceOnSlurm, ...ofSystems],
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
@@ -161,17 +163,16 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e-long",
           include: long,
+          exclude: ofSystems,
           maxWorkers: 2,
           sequence: { groupOrder: 2 },
         },
       },
-      // `pnpm test:systems`: the files of e2e/systems say which of these run where.
       {
         test: {
           ...endToEnd,
           name: "systems",
-          include: ["e2e/src/{systems,slurm}/**/*.test.ts", ...ofSystems],
-          exclude: [usualOnSlurm, ...onceOnSlurm],
+          include: ofSystems,
           maxWorkers: 1,
           sequence: { groupOrder: 5 },
         },

@@ -10,6 +10,9 @@ type Circumstances = typeof import("../../bench/circumstances.js");
 /** Compiled beside this folder. */
 const circumstances = new URL("../bench/circumstances.js", import.meta.url).href;
 const { machine, source } = (await import(circumstances)) as Circumstances;
+type Incumbent = typeof import("../../bench/incumbent.js");
+const incumbent = new URL("../bench/incumbent.js", import.meta.url).href;
+const { install } = (await import(incumbent)) as Incumbent;
 
 /** What a file of e2e/systems says. */
 interface OutsideSystem {
@@ -36,6 +39,7 @@ interface Report {
 
 const repository = fileURLToPath(new URL("../../../", import.meta.url));
 const debian = `${repository}e2e/systems/debian`;
+const tools = `${repository}.ci/tools`;
 const results = `${repository}e2e/results/systems/`;
 /** Below the repository, which a system shares with this machine. */
 const reports = `${repository}e2e/dist/systems/`;
@@ -64,7 +68,9 @@ async function testSystem(name: string): Promise<string[]> {
   );
   process.stdout.write(`${name}\n`);
   try {
-    if (system.debian !== undefined) {
+    // Where it cannot, the tests that need them say so.
+    if (system.debian === undefined) await execa(tools, { stderr: "inherit", reject: false });
+    else {
       const args = ["make", system.debian, name, ...system.packages];
       await execa(debian, args, { stderr: ["pipe", "inherit"] });
     }
@@ -106,8 +112,9 @@ async function runTests(name: string, { debian: release, tests }: OutsideSystem)
   rmSync(path, { force: true });
   const files = tests.map((file) => join("e2e/src/systems", file));
   const command = ["node", "test.mjs", "--project", "systems", ...files];
-  // Nothing is left out there: what a test needs is among the packages. No registry is asked.
-  const env = { CI: "true", ACME_TEST_REPORT: path, NODE_EXTRA_CA_CERTS: undefined };
+  // Nothing is left out there: what a test needs is among the packages. A root has no network.
+  const offline = release === undefined ? {} : { NODE_EXTRA_CA_CERTS: undefined };
+  const env = { CI: "true", ACME_TEST_REPORT: path, ...offline };
   // With this process all that runs there ends; a kinder signal would not reach it.
   const way = { stdio: "inherit", reject: false, killSignal: "SIGKILL" } as const;
   const options = { cwd: repository, env, ...way };
@@ -134,18 +141,24 @@ function outcome({ testResults }: Report) {
   return { passed, failed: [...failed, ...broken] };
 }
 
+/** Of those packages that are there: a machine without dpkg has its programs from elsewhere. */
 async function versions(name: string, { debian: release, packages }: OutsideSystem) {
-  const ask = async (...command: readonly string[]) => {
-    const { stdout } = await execa(...within(name, release, command));
-    return stdout.split("\n").map((line) => line.split(" "));
+  const ask = async (command: readonly string[], names: readonly string[]) => {
+    if (names.length === 0) return [];
+    const options = { reject: release !== undefined, lines: true } as const;
+    const { stdout } = await execa(...within(name, release, [...command, ...names]), options);
+    return stdout.map((line) => line.split(" "));
   };
   const query = ["dpkg-query", "--show", "--showformat=$" + "{Package} $" + "{Version}\\n"];
   const ofDebian = packages.filter((each) => !each.includes(":"));
   const ofPython = packages.flatMap((each) => /^pypi:([\w.-]+)/.exec(each)?.[1] ?? []);
+  // On this machine the tests have made an environment that is called as the system is.
+  const isOwn = release === undefined && ofPython.length > 0;
+  const python = isOwn ? install(name.replace(/-here$/, ""), ofPython).python : "python3";
   const program = `import sys; from importlib.metadata import version
 for name in sys.argv[1:]: print(name, version(name))`;
   return Object.fromEntries([
-    ...(await ask(...query, ...ofDebian)),
-    ...(ofPython.length === 0 ? [] : await ask("python3", "-c", program, ...ofPython)),
+    ...(await ask(query, ofDebian)),
+    ...(await ask([python, "-c", program], ofPython)),
   ]);
 }
