@@ -133,18 +133,31 @@ it("stays smooth with a thousand workers", async (context) => {
     const { metrics } = await devtools.send("Performance.getMetrics");
     return 1000 * (metrics.find(({ name }) => name === "ScriptDuration")?.value ?? Number.NaN);
   };
-  const frames: number[] = [];
   let before = await scriptMs();
+  const nextFrame = async (script = "") => {
+    await page.evaluate(
+      `new Promise((seen) => requestAnimationFrame(() => { ${script}; setTimeout(seen); }))`,
+    );
+    const earlier = before;
+    before = await scriptMs();
+    return before - earlier;
+  };
+  const median = (all: number[]) => all.sort((a, b) => a - b)[all.length / 2] as number;
+  const frames: number[] = [];
   for (let i = 0; i < 60; i++) {
     await page.keyboard.press(["+", "+", "ArrowLeft", "-", "-"][i % 5] as string);
-    await page.evaluate("new Promise((seen) => requestAnimationFrame(() => setTimeout(seen)))");
-    const now = await scriptMs();
-    frames.push(now - before);
-    before = now;
+    frames.push(await nextFrame());
   }
-  const median = frames.sort((a, b) => a - b)[30];
-  console.info(`the page's script takes ${median?.toFixed(1)} ms of a frame`);
-  expect(median).toBeLessThan(16);
+  await page.evaluate(`globalThis.numbers = new Float32Array(2e6);
+    globalThis.plainLoop = (all) => { for (let i = 0; i < all.length; i++) all[i] += i; }; 0`);
+  const loops: number[] = [];
+  for (let i = 0; i < 20; i++) loops.push(await nextFrame("plainLoop(numbers)"));
+  const [frameMs, loopMs] = [median(frames), median(loops)];
+  console.info(
+    `a frame's script takes ${frameMs.toFixed(1)} ms, a plain loop ${loopMs.toFixed(1)} ms`,
+  );
+  // Sixty frames a second, but for machines that are slow at everything.
+  expect(frameMs).toBeLessThan(Math.max(16, 5 * loopMs));
 });
 
 it("can be used by keyboard alone, and is a report without a scheduler", async (context) => {
