@@ -1,5 +1,6 @@
 // The page of conformance for people, made from the two records of its results.
 // Runs nothing.
+import { alignedTable } from "../bench/table.js";
 import type { Comparison, JudgedCase } from "./compare.js";
 import type { DaskTests, JudgedTest, Tally } from "./dask-tests.js";
 import { explained } from "./differences.js";
@@ -39,10 +40,10 @@ function table(compared: Comparison & Recorded): string[] {
   const lines = rows.map(({ row, verdict, cases: count }) => {
     const odd = cases.filter((one) => one.rows.includes(row) && one.verdict !== "same");
     const notes = odd.map(({ topic, name, verdict }) => `${verdict}: ${topic}, ${name}`);
-    return `| \`${row}\` | ${count} | ${verdict} | ${cell(notes.join("; "))} |`;
+    return [`\`${row}\``, `${count}`, verdict, cell(notes.join("; "))];
   });
-  const head = "| name | programs | verdict | which |\n| --- | --: | --- | --- |";
-  return [about.join(" "), `${head}\n${lines.join("\n")}`, ...oddities(cases)];
+  const head = ["name", "programs", "verdict", "which"];
+  return [about.join(" "), alignedTable([head, ...lines]), ...oddities(cases)];
 }
 
 function oddities(cases: readonly JudgedCase[]): string[] {
@@ -50,12 +51,11 @@ function oddities(cases: readonly JudgedCase[]): string[] {
   if (odd.length === 0) return [];
   const lines = odd.map((one) => {
     const { topic, name, verdict, dask, acme } = one;
-    const [there, here] = [dask, acme].map((end) => cell(words(end ?? {})));
-    const why = cell(explained(one) ?? "");
-    return `| ${topic}: ${name} | ${verdict} | ${there} | ${here} | ${why} |`;
+    const ends = [dask, acme].map((end) => cell(words(end ?? {})));
+    return [`${topic}: ${name}`, verdict, ...ends, cell(explained(one) ?? "")];
   });
-  const head = "| program | verdict | dask | ours | why |\n| --- | --- | --- | --- | --- |";
-  return ["## What is refused or differs", `${head}\n${lines.join("\n")}`];
+  const head = ["program", "verdict", "dask", "ours", "why"];
+  return ["## What is refused or differs", alignedTable([head, ...lines])];
 }
 
 function testsPart(found: DaskTests & Recorded): string[] {
@@ -76,11 +76,13 @@ On our scheduler ${shareOf(found)} pass (distributed ${versions.distributed}, ${
   }. Without the tests that have the scheduler run a function of their own, found by
 the call \`run_on_scheduler\` in their text, it is ${shareOf(outside)}.`;
   const odd = tests.filter(({ reason, text }) => reason !== undefined || text !== undefined);
-  const lines = odd.map(
-    ({ test, dask, reason }) => `| ${cell(test)} | ${dask} | ${cell(reason ?? "not explained")} |`,
-  );
-  const head = "| test that fails | on dask's own | why |\n| --- | --- | --- |";
-  const lists = odd.length === 0 ? [] : [`${head}\n${lines.join("\n")}`];
+  const lines = odd.map(({ test, dask, reason }) => [
+    cell(test),
+    dask,
+    cell(reason ?? "not explained"),
+  ]);
+  const head = ["test that fails", "on dask's own", "why"];
+  const lists = odd.length === 0 ? [] : [alignedTable([head, ...lines])];
   return [
     "## Dask's own tests",
     about,
