@@ -59,6 +59,15 @@ export function install(
   return { python, versions: versionsOf(python, packages) };
 }
 
+/** The packages of those environments that tests, soaks and benchmarks share. */
+const shared = {
+  python: ["dask", "distributed", "numpy", "pandas", "pyarrow"],
+  spark: ["pyspark"],
+} as const;
+
+/** @throws Error with pip's words */
+export const installShared = (name: keyof typeof shared): Incumbent => install(name, shared[name]);
+
 /** Files of tests that run side by side make one environment once. */
 function inTurn(lock: string, work: () => void): void {
   for (;;) {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { install } from "../incumbent.js";
+import { installShared } from "../incumbent.js";
 import { makeSite } from "../site.js";
 import { killDuring, survivorWorks, type Victim } from "./kills.js";
 
@@ -30,7 +30,7 @@ function random(): number {
   return (state >>> 0) / 2 ** 32;
 }
 
-const dask = install("python", ["dask", "distributed", "numpy", "pandas", "pyarrow"]);
+const dask = installShared("python");
 const [credentials, remove] = makeSite({ dask });
 const folder = mkdtempSync(join(tmpdir(), "acme-kills-"));
 const site = { dask, folder, tls: credentials.tls };

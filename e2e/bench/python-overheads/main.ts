@@ -7,7 +7,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { install } from "../incumbent.js";
+import { installShared } from "../incumbent.js";
 import type { SchedulerName } from "../python-cluster.js";
 import { makeSite } from "../site.js";
 import type { Measured } from "./figures.js";
@@ -60,7 +60,7 @@ const isWanted = ({ part, name }: Setting): boolean =>
 const chosen = settings.filter(isWanted);
 const shrink = given.quick ? 10 : 1;
 
-const dask = install("python", ["dask", "distributed", "numpy", "pandas", "pyarrow"]);
+const dask = installShared("python");
 const [credentials, remove] = makeSite({ dask });
 const folder = mkdtempSync(join(tmpdir(), "acme-overheads-"));
 const site = { dask, folder, tls: given.insecure ? null : credentials.tls };

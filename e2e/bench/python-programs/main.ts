@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
-import { install } from "../incumbent.js";
+import { installShared } from "../incumbent.js";
 import { makeSite } from "../site.js";
 import { type Both, repeated } from "./repeat.js";
 import { printTable, writeRecord } from "./report.js";
@@ -28,7 +28,7 @@ if (unknown.length > 0) {
 }
 const chosen = programNames.filter((one) => positionals.length === 0 || positionals.includes(one));
 
-const dask = install("python", ["dask", "distributed", "numpy", "pandas", "pyarrow"]);
+const dask = installShared("python");
 const [site, remove] = makeSite({ dask });
 const scratch = mkdtempSync(join(tmpdir(), "acme-programs-"));
 const shared = {

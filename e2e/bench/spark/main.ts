@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { install } from "../incumbent.js";
+import { installShared } from "../incumbent.js";
 import { atExit } from "../process.js";
 import { startDaemon } from "./daemon.js";
 
@@ -15,7 +15,7 @@ const sources = fileURLToPath(new URL("../../../bench/spark/", import.meta.url))
 
 type Times = Readonly<Record<string, number>>;
 
-const { python, versions } = install("spark", ["pyspark"]);
+const { python, versions } = installShared("spark");
 const find = "import os, pyspark; print(os.path.dirname(pyspark.__file__))";
 const { stdout: sparkHome } = await execa(python, ["-c", find]);
 const env = { SPARK_HOME: sparkHome, PYSPARK_PYTHON: python };

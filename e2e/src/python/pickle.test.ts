@@ -3,8 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { readPickle, writePickle } from "@acme/python";
 import { expect, it } from "vitest";
-import { install } from "../../bench/incumbent.js";
-import { skipWithReason } from "../skip-with-reason.js";
+import { pythonFor } from "./site.js";
 
 const program = `
 import base64, collections, datetime, decimal, enum, fractions, functools, json, operator, pathlib
@@ -78,12 +77,7 @@ interface Sent {
 }
 
 it("gives Python back what it pickled", { timeout: 300_000 }, (context) => {
-  let python = "";
-  try {
-    ({ python } = install("python", ["dask", "distributed", "numpy", "pandas", "pyarrow"]));
-  } catch (error) {
-    skipWithReason(context, "numpy cannot be installed here", error);
-  }
+  const python = pythonFor(context);
   const run = (mode: string, input = "") =>
     JSON.parse(
       execFileSync(python, ["-c", program, mode], { input, maxBuffer: 2 ** 28 }).toString(),

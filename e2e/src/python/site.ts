@@ -7,7 +7,7 @@ import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { openClusterDirectory } from "@acme/credentials";
 import { execa } from "execa";
-import { install } from "../../bench/incumbent.js";
+import { installShared } from "../../bench/incumbent.js";
 import {
   ask,
   command,
@@ -39,13 +39,10 @@ export interface WorkerOptions {
 /** For a process to end by itself. */
 const endMs = 20_000;
 
-/** Packages of the environment that all tests with Python share. */
-const packages = ["distributed", "dask", "numpy", "pandas", "pyarrow"];
-
-/** The interpreter of that environment; skips the test where it cannot be made. */
+/** The interpreter that all tests with Python share; skips the test where it cannot be installed. */
 export function pythonFor(context: SkippableContext): string {
   try {
-    return install("python", packages).python;
+    return installShared("python").python;
   } catch (error) {
     skipWithReason(context, "dask cannot be installed here", error);
     return "";

@@ -10,8 +10,7 @@ import {
   writePython,
 } from "@acme/python";
 import { expect, it } from "vitest";
-import { install } from "../../bench/incumbent.js";
-import { skipWithReason } from "../skip-with-reason.js";
+import { pythonFor } from "./site.js";
 
 const program = `
 import base64, datetime, decimal, json, sys
@@ -97,12 +96,7 @@ else:
 `;
 
 it("reads and writes values as the table says", { timeout: 300_000 }, (context) => {
-  let python = "";
-  try {
-    ({ python } = install("python", ["dask", "distributed", "numpy", "pandas", "pyarrow"]));
-  } catch (error) {
-    skipWithReason(context, "dask cannot be installed here", error);
-  }
+  const python = pythonFor(context);
   const run = (mode: string, input = "") =>
     JSON.parse(
       execFileSync(python, ["-c", program, mode], { input, maxBuffer: 2 ** 28 }).toString(),

@@ -13,9 +13,8 @@ const lanes = 4;
 const rounds = 5;
 
 export async function crossing(findings: Findings, { values }: SoakOptions): Promise<void> {
-  const packages = ["distributed", "dask", "numpy", "pandas", "pyarrow"];
-  const { install } = (await import(incumbent)) as Incumbent;
-  const { python: executable, versions } = install("python", packages);
+  const { installShared } = (await import(incumbent)) as Incumbent;
+  const { python: executable, versions } = installShared("python");
   findings.note("versions", versions);
   findings.note("work", { arrayBytes, lanes, workers: "2 Node, 2 Python" });
   for (let round = 1; round <= (values ?? rounds); round++) {

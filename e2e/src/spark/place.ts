@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { SparkOptions } from "@acme/jobqueue";
 import { expect, vi } from "vitest";
-import { install } from "../../bench/incumbent.js";
+import { installShared } from "../../bench/incumbent.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
 export interface SparkPlace {
@@ -32,7 +32,7 @@ export const sparkMs = 300_000;
 export function needSpark(context: SkippableContext): void {
   const { SPARK_HOME: home, PATH } = process.env;
   try {
-    const folder = home ? join(home, "bin") : dirname(install("spark", ["pyspark"]).python);
+    const folder = home ? join(home, "bin") : dirname(installShared("spark").python);
     vi.stubEnv("PATH", `${folder}:${PATH}`);
     vi.stubEnv("JAVA_TOOL_OPTIONS", quickJava);
   } catch (error) {

@@ -12,7 +12,7 @@ const circumstances = new URL("../bench/circumstances.js", import.meta.url).href
 const { machine, source } = (await import(circumstances)) as Circumstances;
 type Incumbent = typeof import("../../bench/incumbent.js");
 const incumbent = new URL("../bench/incumbent.js", import.meta.url).href;
-const { install } = (await import(incumbent)) as Incumbent;
+const { installShared } = (await import(incumbent)) as Incumbent;
 
 /** What a file of e2e/systems says. */
 interface OutsideSystem {
@@ -20,6 +20,8 @@ interface OutsideSystem {
   readonly debian?: string;
   /** What is installed there; the record names their versions. */
   readonly packages: readonly string[];
+  /** The environment of Python that its tests make here; the record names those versions too. */
+  readonly environment?: Parameters<Incumbent["installShared"]>[0];
   /** Files, from this folder. */
   readonly tests: readonly string[];
 }
@@ -142,7 +144,7 @@ function outcome({ testResults }: Report) {
 }
 
 /** Of those packages that are there: a machine without dpkg has its programs from elsewhere. */
-async function versions(name: string, { debian: release, packages }: OutsideSystem) {
+async function versions(name: string, { debian: release, packages, environment }: OutsideSystem) {
   const ask = async (command: readonly string[], names: readonly string[]) => {
     if (names.length === 0) return [];
     const options = { reject: release !== undefined, lines: true } as const;
@@ -152,13 +154,12 @@ async function versions(name: string, { debian: release, packages }: OutsideSyst
   const query = ["dpkg-query", "--show", "--showformat=$" + "{Package} $" + "{Version}\\n"];
   const ofDebian = packages.filter((each) => !each.includes(":"));
   const ofPython = packages.flatMap((each) => /^pypi:([\w.-]+)/.exec(each)?.[1] ?? []);
-  // On this machine the tests have made an environment that is called as the system is.
-  const isOwn = release === undefined && ofPython.length > 0;
-  const python = isOwn ? install(name.replace(/-here$/, ""), ofPython).python : "python3";
   const program = `import sys; from importlib.metadata import version
 for name in sys.argv[1:]: print(name, version(name))`;
-  return Object.fromEntries([
-    ...(await ask(query, ofDebian)),
-    ...(await ask([python, "-c", program], ofPython)),
-  ]);
+  return {
+    ...Object.fromEntries(await ask(query, ofDebian)),
+    ...Object.fromEntries(await ask(["python3", "-c", program], ofPython)),
+    ...(environment !== undefined && installShared(environment).versions),
+    node: process.version,
+  };
 }
