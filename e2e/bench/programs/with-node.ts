@@ -1,6 +1,6 @@
 // What no scheduler in Node can be faster than: a client, a relay and a worker that pass messages on and do
 // nothing else, or two writers of files. Does what latency.ts, data.ts and parallel-map.ts do, and the least
-// of zero.ts; each part is a process of this file.
+// of zero.ts; each part is a process or thread of this file.
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -19,6 +19,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import tls from "node:tls";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { parentPort, Worker, workerData } from "node:worker_threads";
 import { answer, check, type Figures, parametersOf, percentiles } from "./serve.js";
 
 interface Given {
@@ -68,10 +69,30 @@ function relay(): void {
   });
 }
 
+const noOrder = -1;
+
+/** Computes in another thread, as a worker must that is to answer while a task runs. */
 async function worker(relayPort: number): Promise<void> {
   const socket = await connect(relayPort);
-  socket.on("data", (number: Buffer) => socket.write(`${Number(number) + 1}`));
+  // The quickest way to wake a thread; the way back has to wake a loop that waits for sockets too.
+  const order = new Int32Array(new SharedArrayBuffer(4)).fill(noOrder);
+  const argv = [process.argv[2], "thread"];
+  const thread = new Worker(new URL(import.meta.url), { argv, workerData: order });
+  await once(thread, "message");
+  socket.on("data", (number: Buffer) => {
+    Atomics.store(order, 0, Number(number));
+    Atomics.notify(order, 0);
+  });
+  thread.on("message", (result: number) => socket.write(`${result}`));
   listen(holdValue);
+}
+
+function compute(order: Int32Array): void {
+  parentPort?.postMessage("ready");
+  for (;;) {
+    Atomics.wait(order, 0, noOrder);
+    parentPort?.postMessage(Atomics.exchange(order, 0, noOrder) + 1);
+  }
 }
 
 /** Takes values of the size that all have, says that each is there, and gives it back when asked. */
@@ -216,6 +237,7 @@ async function client(): Promise<void> {
 const [role, given] = process.argv.slice(3);
 if (role === "relay") relay();
 else if (role === "worker") await worker(Number(given));
+else if (role === "thread") compute(workerData);
 else if (role === "crowd") crowd();
 else if (role === "writer") writer(Number(given));
 else await client();

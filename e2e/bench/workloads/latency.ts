@@ -62,7 +62,8 @@ export const latency: Workload = {
   ],
   systems: ["acme", "dask", "dask-inf", "ray", "node"],
   bound:
-    "code of three processes that runs too seldom to be compiled well or to find its caches warm",
+    "code of three processes that runs too seldom to be compiled well or to find its caches warm; " +
+    "after a pause, bare Node takes about a tenth of the time of dask by itself",
   next: "wake the control thread of a worker once for a call instead of twice",
   run,
 };
