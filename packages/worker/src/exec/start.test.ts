@@ -10,6 +10,15 @@ it("keeps loaders and flags, drops scripts, debugger ports and this repository's
   expect(inheritedExecArgv(["--max-old-space-size=9", "--input-type", "module"])).toEqual([]);
 });
 
+it.for([
+  ["--test-name-pattern", "slow", "--test-timeout", "500"],
+  ["--inspect-publish-uid", "http"],
+  ["-p", "-e", "f()"],
+  ["--max_old_space_size=9"],
+])("drops %s with its value, which would be run as the program", (given) => {
+  expect(inheritedExecArgv([...given, "--title", "mine"])).toEqual(["--title", "mine"]);
+});
+
 it("leaves threads what they inherit by themselves", () => {
   expect(threadExecArgv(["--import", "tsx", "--expose-gc"])).toBeUndefined();
   expect(threadExecArgv(["--import", "tsx"])).toEqual(["--import", "tsx"]);

@@ -16,24 +16,23 @@ function compiled(file: URL): URL {
   return file;
 }
 
-const withValue = /^(-e|--eval|-p|--print|-pe|--input-type|--inspect-port)$/;
-const alone = /^--(eval|print|input-type|inspect|watch|test|max-old-space-size)(?![^=-])/;
-const noConsole = /^(-i|--interactive|-c|--check)$/;
-const condition = /^(-C|--conditions)$/;
+/** What makes node do something else than run a file, or concerns one process alone. */
+const ofProgram =
+  /^(-(e|p|pe|i|c)$|--(eval|print|input-type|interactive|check|inspect|watch|test|max-old-space-size)\b)/;
 /** Resolves this repository's packages to their sources, which executors cannot run. */
 const sourceCondition = "@acme/source";
 
 /** Options of this process that child processes should have too: loaders, no debugger port. */
 export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv): string[] {
-  const kept: string[] = [];
-  for (let i = 0; i < execArgv.length; i++) {
-    const option = execArgv[i] as string;
-    if (withValue.test(option)) i++;
-    else if (condition.test(option) && execArgv[i + 1] === sourceCondition) i++;
-    else if (option === `--conditions=${sourceCondition}`) continue;
-    else if (!alone.test(option) && !noConsole.test(option)) kept.push(option);
+  // Node takes no value that begins with a dash. One that stayed alone would be run as the program.
+  const options: string[][] = [];
+  for (const word of execArgv) {
+    if (word.startsWith("-")) options.push([word]);
+    else options.at(-1)?.push(word);
   }
-  return kept;
+  const isKept = ([name = "", value = name]: readonly string[]) =>
+    !ofProgram.test(name.replaceAll("_", "-")) && !value.endsWith(sourceCondition);
+  return options.filter(isKept).flat();
 }
 
 /** Options for threads; undefined where they inherit them all by themselves, which suits best. */
