@@ -74,6 +74,21 @@ it("is started again where it was, and its client and workers go on", async () =
   expect(contactOf("killed")).toBeUndefined();
 });
 
+it("is started again where it was although a preload has used the channel to its watcher", async () => {
+  using folder = new TestFolder();
+  const preload = folder.file("reports.cjs");
+  writeFileSync(preload, "setInterval(() => process.send?.({ required: 1 }), 20).unref();");
+  const flags = ["--name", "reported", "--port", "0", "--no-dashboard"];
+  const watcher = command("scheduler", flags, ["--require", preload]);
+  running.push(watcher);
+  await using client = await Client.connect({ name: "reported" }, { timeoutMs: startMs });
+  const { id, address } = await client.schedulerInfo();
+  killScheduler(watcher.pid as number);
+  const now = () => client.schedulerInfo().catch(() => ({ id }));
+  await expect.poll(now).not.toMatchObject({ id });
+  expect(contactOf("reported")?.address).toBe(address);
+});
+
 const pythonProgram = `
 import os, signal, sys, time
 from distributed import Client

@@ -72,6 +72,14 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     ]);
   });
 
+  it("takes no message of a function's own for the end of its call", async () => {
+    const posts = async () => {
+      (await import("node:worker_threads")).parentPort?.postMessage({ loaded: "a module" });
+      return getTaskContext().comm.allreduce(1);
+    };
+    expect(await onTeam(posts)).toBe(2);
+  });
+
   it("goes on after an error that all members come back from", async () => {
     const before = reports.length;
     const bad = (x: number) => {

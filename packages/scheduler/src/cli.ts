@@ -39,6 +39,8 @@ function supervise(): void {
     // It was not there yet, and leaves nothing behind if it is told.
     asked.forEach(pass);
     child.on("message", (former: Belongings) => {
+      // Node under `--watch` and preloaded modules use the channel too.
+      if (former.place === undefined) return;
       if (life.former === undefined) heedSignals();
       listens = true;
       life = { ...life, former };

@@ -61,13 +61,14 @@ export class Member {
     });
   }
 
+  /** Not all is ours: node under `--watch` and the modules of a function may use the port too. */
   #hearThread(message: FromThread): void {
     if (message.type === "joined") void this.#join(message);
     else if (message.type === "failed") this.#parts.onFailed(message.message);
     else if (message.type === "left") void this.#leave();
     else if (message.type === "printed") {
       this.#send({ op: "printed", call: message.call, text: message.text });
-    } else {
+    } else if (message.type === "ended") {
       clearInterval(this.#pulse);
       const { call, failed, frames } = message;
       const value = frames === null ? {} : { value: Serialized.acme(frames) };

@@ -124,7 +124,8 @@ function startThread(
       if (message.type === "log") onLog?.(message.record);
       else if (message.type === "start-failed") fail(message.error);
       else if (message.type === "listening") resolve({ thread, listening: message, ended });
-      else over(endOf(message));
+      // Not all is the scheduler's: node under `--watch` and preloaded modules use the port too.
+      else if (message.type === "ended") over(endOf(message));
     });
   });
 }
