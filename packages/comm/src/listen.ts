@@ -155,7 +155,8 @@ function opened(
 ): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen(place, () => {
+    // Else the processes of `node:cluster` share one port, and each gets connections of the others.
+    server.listen({ ...place, exclusive: true }, () => {
       server.off("error", reject);
       resolve();
     });

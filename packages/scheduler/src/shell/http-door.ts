@@ -83,7 +83,7 @@ function listenAt(place: HttpAddress, options: DoorOptions): Promise<HttpServer>
   };
   return new Promise((resolve, reject) => {
     door.on("error", (cause) => reject(new HttpListenError(options.address, cause)));
-    door.listen(place, () => {
+    door.listen({ ...place, exclusive: true }, () => {
       const { address: host, port } = door.address() as AddressInfo;
       resolve({ host, port, close });
     });
