@@ -101,6 +101,7 @@ export class LocalCluster implements Cluster {
   readonly #nannies: NannyServer[] = [];
   #python: PythonWorkers | undefined;
   #started = 0;
+  #hadWorker = false;
   #keepsAlive = true;
   /** The last change of size; changes follow each other. */
   #scaling: Promise<void> = Promise.resolve();
@@ -255,7 +256,7 @@ export class LocalCluster implements Cluster {
   }
 
   close(): Promise<void> {
-    this.#closing ??= this.#close();
+    this.#closing ??= this.#close("the local cluster was closed");
     return this.#closing;
   }
 
@@ -288,35 +289,48 @@ export class LocalCluster implements Cluster {
       security: this.security,
       entry: workerEntry(),
       onLog: this.#onLog,
+      firstStarts: this.#hadWorker ? undefined : clusterLimits.firstStarts,
+      onRegistered: () => {
+        this.#hadWorker = true;
+      },
       ...when,
       worker: { ...this.#worker, name },
     });
     this.#nannies.push(nanny);
     if (!this.#keepsAlive) nanny.unref();
     // One that gave up is not there any more: the next `scale` makes up for it.
-    void nanny.ended.then(() => {
+    void nanny.ended.then((code) => {
       const index = this.#nannies.indexOf(nanny);
-      if (index >= 0) this.#nannies.splice(index, 1);
+      if (index < 0) return;
+      this.#nannies.splice(index, 1);
+      if (code !== 0) this.#endIfWorkersCannotStart();
     });
     return nanny;
   }
 
+  /** Its clients would wait for ever. */
+  #endIfWorkersCannotStart(): void {
+    if (this.#hadWorker || this.#nannies.length > 0 || this.#python !== undefined) return;
+    const why = "no worker of the local cluster could start; see their errors on standard error";
+    this.#closing ??= this.#close(why);
+  }
+
   /** Nothing is handed over: the whole cluster ends. The scheduler takes its workers along. */
-  async #close(): Promise<void> {
+  async #close(reason: string): Promise<void> {
     // Whoever closes it waits for its end, also after `unref()`.
     const awake = setInterval(() => {}, clusterLimits.closeGraceMs);
     try {
-      await this.#end();
+      await this.#end(reason);
     } finally {
       clearInterval(awake);
     }
   }
 
-  async #end(): Promise<void> {
+  async #end(reason: string): Promise<void> {
     await this.#scaling.catch(() => {});
     const nannies = [...this.#nannies];
     const scheduler = await this.#starting.catch(() => undefined);
-    await scheduler?.close("the local cluster was closed");
+    await scheduler?.close(reason);
     for (const nanny of nannies) nanny.leave(clusterLimits.closeGraceMs);
     await Promise.all([this.#python?.close(), ...nannies.map((nanny) => nanny.ended)]);
     await this.#entry?.remove();
@@ -366,7 +380,8 @@ async function securityOf({ security = true }: LocalClusterOptions): Promise<Sec
   }
   if (security !== true) return security;
   const { makeCertificates } = await import("@acme/credentials/certificates");
-  return makeCertificates("local");
+  // They end with the cluster, whatever its program takes for the date and however long it runs.
+  return makeCertificates("local", { fromMs: 0, untilMs: Date.UTC(9999, 0) });
 }
 
 const listenAddress = (security: Security | undefined): string =>

@@ -46,6 +46,10 @@ export interface NannyServerOptions {
   onLog?: ((record: LogRecord) => void) | undefined;
   /** The scheduler has told the worker that it ends. */
   onSchedulerEnded?: (() => void) | undefined;
+  /** The worker is registered with a scheduler. */
+  onRegistered?: (() => void) | undefined;
+  /** Starts before a worker that was never registered is given up; default: as for any other. */
+  firstStarts?: number | undefined;
   /** The worker is not started before this; default: at once. */
   startAfter?: Promise<unknown> | undefined;
   /** Between two looks at the worker's memory; default 200. */
@@ -112,7 +116,8 @@ class Nanny implements NannyServer {
     this.ready = new Promise((resolve) => {
       this.#sayReady = resolve;
     });
-    const state = newNannyState({ memoryLimitBytes: options.worker.memoryLimitBytes });
+    const { firstStarts, worker } = options;
+    const state = newNannyState({ memoryLimitBytes: worker.memoryLimitBytes, firstStarts });
     this.#loop = new TurnLoop({
       step: (events, nowMs) => {
         const out = newNannyOutbox();
@@ -191,10 +196,13 @@ class Nanny implements NannyServer {
 
   #hear(message: FromWorkerProcess): void {
     if (message.type === "ready") this.#sayReady();
-    else if (message.type === "registered") this.#loop.post({ type: "registered" });
-    else if (message.type === "scheduler-ended") this.#options.onSchedulerEnded?.();
+    else if (message.type === "registered") {
+      this.#loop.post({ type: "registered" });
+      this.#options.onRegistered?.();
+    } else if (message.type === "scheduler-ended") this.#options.onSchedulerEnded?.();
     else if (message.type === "log") this.#options.onLog?.(message.record);
-    else {
+    // Not all is the worker's: node under `--watch` and preloaded modules use the channel too.
+    else if (message.type === "stuck") {
       this.#logger.error(`${message.reason}; the worker process is ended`);
       this.#child.signal("SIGKILL");
     }

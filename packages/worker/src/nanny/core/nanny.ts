@@ -56,6 +56,8 @@ export const newNannyOutbox = (): NannyOutbox => new NannyOutbox();
 export interface NannyOptions {
   /** Of the child and its descendants; null: memory is not watched. */
   memoryLimitBytes: number | null;
+  /** Starts before the nanny gives up a child that was never registered; default: as for any other. */
+  firstStarts?: number | undefined;
   limits?: Partial<NannyLimits>;
 }
 
@@ -82,6 +84,8 @@ export class NannyState {
   startAtMs = 0;
   /** Starts since the child was last registered. */
   starts = 0;
+  /** After so many of them the nanny gives up. */
+  startsMax: number;
   afterExit: AfterExit = "restart";
   /** When a child that was asked to go gets SIGKILL; null: it was not asked. */
   killAtMs: number | null = null;
@@ -96,6 +100,7 @@ export class NannyState {
   constructor(options: NannyOptions) {
     this.memoryLimitBytes = options.memoryLimitBytes;
     this.limits = { ...nannyLimits, ...options.limits };
+    this.startsMax = options.firstStarts ?? this.limits.startsWithoutRegistration;
   }
 }
 
@@ -307,6 +312,7 @@ function childRegistered(core: NannyCore): void {
   if (state.child !== "running") return;
   state.registered = true;
   state.starts = 0;
+  state.startsMax = state.limits.startsWithoutRegistration;
   for (const { requestId, reply } of state.awaitRegistered) {
     answer(core, requestId, reply);
   }
@@ -367,8 +373,8 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
 /** The first starts follow at once, later ones after a growing delay, until it is given up. */
 function startAgain(core: NannyCore): void {
   const { state } = core;
-  const { immediateRestarts, backOffMs, backOffMaxMs, startsWithoutRegistration } = state.limits;
-  if (state.starts >= startsWithoutRegistration) {
+  const { immediateRestarts, backOffMs, backOffMaxMs } = state.limits;
+  if (state.starts >= state.startsMax) {
     log(
       core,
       "error",

@@ -100,6 +100,18 @@ describe("a nanny and its child", () => {
     expect(bench.wait(1_000_000)).toEqual(newNannyOutbox());
   });
 
+  it("gives up sooner only as long as no child was registered", () => {
+    const fresh = new Bench({ firstStarts: 2 });
+    const served = running({ firstStarts: 2 });
+    fresh.step();
+    served.step(crash);
+    const exits = [fresh, served].map((bench) => {
+      bench.step(started, crash);
+      return bench.step(started, crash).exit;
+    });
+    expect(exits).toEqual([{ code: nannyExitCodes.crashLoop }, null]);
+  });
+
   it("leaves with a child that was asked to go", () => {
     const bench = running();
     const out = bench.step({ type: "exited", code: 0, signal: null });
