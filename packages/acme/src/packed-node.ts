@@ -149,7 +149,7 @@ export function judgeNode(file: string, facts: NodeFacts): PackedNode {
 function archOf(file: string): string | null {
   const header = Buffer.alloc(20);
   const descriptor = openSync(file, "r");
-  readSync(descriptor, header);
+  readSync(descriptor, header, 0, header.length, null);
   closeSync(descriptor);
   if (header.toString("latin1", 0, 4) !== "\x7fELF") return null;
   const machine = header.readUInt16LE(18);

@@ -2,7 +2,7 @@
 // what came, without a copy where nobody else has the bytes.
 import { deaths, isAcmeError, plainErrorFields, Serialized } from "@acme/protocol";
 import { readPython, readPythonException } from "@acme/python";
-import { decodeError, decodeValue } from "@acme/serialize";
+import { decodeError, decodeValue, isPromise } from "@acme/serialize";
 import type { RemoteBytes } from "./core/index.js";
 import { CancelledError, KilledWorker, LostDataError, TaskError } from "./errors.js";
 import { clientLimits } from "./limits.js";
@@ -183,7 +183,7 @@ class Place implements ValueWaiter {
   value(delivered: DeliveredValue): void {
     try {
       const value = openValue(delivered);
-      if (!(value instanceof Promise)) this.#opened(value);
+      if (!isPromise(value)) this.#opened(value);
       else {
         value.then(
           (opened) => this.#opened(opened),

@@ -105,8 +105,7 @@ class RpcServer {
     try {
       const handler = this.#find(request.op);
       if (handler === undefined) throw new UnknownOpError(request.op);
-      const reply = handler(request.fields, turn);
-      return (reply instanceof Promise ? await reply : reply) ?? null;
+      return (await handler(request.fields, turn)) ?? null;
     } catch (error) {
       turn.fail();
       // A wait that its caller may end is no failure when it ends: some poll a queue all day.

@@ -104,7 +104,7 @@ export function readPrivateFile(path: string): string {
 
 function readAll(path: string, file: number): string {
   const bytes = Buffer.alloc(credentialLimits.fileBytes + 1);
-  const length = readSync(file, bytes);
+  const length = readSync(file, bytes, 0, bytes.length, null);
   if (length <= credentialLimits.fileBytes) return bytes.toString("utf8", 0, length);
   throw new LooseCredentialsError(path, `${path} is too long to be a cluster's file`);
 }

@@ -120,8 +120,12 @@ export function afterCall<T, R>(
   } catch (error) {
     return failed(error);
   }
-  return value instanceof Promise ? value.then(next, failed) : next(value);
+  return isLater(value) ? value.then(next, failed) : next(value);
 }
+
+/** Not by its class: libraries replace `Promise`, which async functions go on making. */
+const isLater = <T>(value: Maybe<T>): value is Promise<T> =>
+  typeof (value as Partial<Promise<T>> | undefined)?.then === "function";
 
 /** What is identical for two names of one file. */
 interface FileId {

@@ -48,7 +48,7 @@ export {
   type LoadedFunction,
   loadExport,
 } from "./load/modules.js";
-export type { MaybePromise } from "./maybe-promise.js";
+export { isPromise, type MaybePromise } from "./maybe-promise.js";
 export { FunctionShipError, type FunctionWarning, type ShipErrorCode } from "./ship-error.js";
 export { type ClassEncoding, registerClass } from "./values/classes.js";
 export type { DecodeOptions } from "./values/decode.js";

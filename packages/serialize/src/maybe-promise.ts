@@ -4,8 +4,20 @@
 /** Either the value itself or a promise of it; `await` works on both. */
 export type MaybePromise<T> = T | Promise<T>;
 
+/** What async functions return, also where a library such as zone.js has replaced `Promise`. */
+const EnginePromise = (async () => {})().constructor;
+
+/**
+ * Whether there is something to wait for.
+ *
+ * @example
+ * ```ts
+ * const found = decodeValue(frames);
+ * const value = isPromise(found) ? await found : found;
+ * ```
+ */
 export function isPromise<T>(value: MaybePromise<T>): value is Promise<T> {
-  return value instanceof Promise;
+  return value instanceof EnginePromise || value instanceof Promise;
 }
 
 /** Continues with a value, at once when it is there. */

@@ -233,7 +233,8 @@ function readSoon(libc: Libc, sources: readonly Source[]): readonly Source[] {
 
 /** @returns false at its end */
 function read({ end, listener }: Source): boolean {
-  const bytes = readSync(end, chunk);
+  // With all arguments: once graceful-fs has patched it, it reads nothing without them.
+  const bytes = readSync(end, chunk, 0, chunk.length, null);
   if (bytes > 0) listener(Buffer.from(chunk.subarray(0, bytes)));
   return bytes > 0;
 }

@@ -1,9 +1,11 @@
 // Sends the tasks of one map and tells how each ended, and why one gave nothing; counts the slots that
 // there are for them. Packs the function once for the whole map, and holds nothing of a task that is
 // over. It does not know what the values are.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
+import { isPromise } from "@acme/serialize";
 import type { Client } from "../client.js";
 import { CancelledError, KilledWorker } from "../errors.js";
 import {
@@ -176,7 +178,7 @@ export class TaskSender implements CallSender {
       value: (delivered) => {
         try {
           const value = openValue(delivered);
-          if (value instanceof Promise) value.then(opened, failed);
+          if (isPromise(value)) value.then(opened, failed);
           else opened(value);
         } catch (error) {
           failed(error as Error);

@@ -4,7 +4,7 @@
 import { hostname } from "node:os";
 import { Script } from "node:vm";
 import { AcmeError, isAcmeError } from "@acme/protocol";
-import { decodeError, encodeError, encodeValue, exportsOf } from "@acme/serialize";
+import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import { CallTimeoutError } from "../../errors.js";
 import { ResultValueError } from "../map-errors.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
@@ -156,8 +156,7 @@ class TaskCalls {
     try {
       // Each promise costs the hooks that tell calls apart, so only what is one is waited for.
       const found = this.#store?.find?.(index);
-      value =
-        (found instanceof Promise ? await found : found) ?? (await this.#made(call, index, own));
+      value = (isPromise(found) ? await found : found) ?? (await this.#made(call, index, own));
       if (this.#store === undefined && !isAlone && !isPlain(value)) {
         report.encoded.push({ at, frames: (await encodeValue(value, { isResult: true })).frames });
         value = null;
@@ -180,7 +179,7 @@ class TaskCalls {
   async #made(call: CurrentCall, index: number, own: readonly unknown[]): Promise<unknown> {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
     let value = call.run(() => callOnce(this.#job, args));
-    if (value instanceof Promise) value = await value;
+    if (isPromise(value)) value = await value;
     if (this.#job.isPython) {
       const [kind, given, shown] = value as PythonReport;
       call.show(shown);

@@ -1,5 +1,6 @@
 // The elements of arrays as bytes: in one type, in fields of one width, and those of all calls as
 // one array, padded where results differ in length. Knows no files.
+
 import {
   asArray,
   convert,
@@ -10,6 +11,7 @@ import {
   type TypedArray,
   textWidth,
 } from "@acme/hdf5";
+import { isPromise } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { commonDtype, type ResultLayout } from "./result-values.js";
 
@@ -175,7 +177,7 @@ async function* blocksOf(sources: ElementSources, plan: Plan): AsyncGenerator<Ui
       const out = new Uint8Array((end - from) * rowBytes);
       for (let i = from; i < end; i++) {
         const bytes = piece(sources[i], plan, 0, 1);
-        out.set(bytes instanceof Promise ? await bytes : bytes, (i - from) * rowBytes);
+        out.set(isPromise(bytes) ? await bytes : bytes, (i - from) * rowBytes);
       }
       yield out;
     }

@@ -3,7 +3,7 @@
 // what carries its messages nor the scheduler.
 import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
-import { decodeCall } from "@acme/serialize";
+import { decodeCall, isPromise } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
 import {
   type Batch,
@@ -238,7 +238,7 @@ export class TaskRunner {
     const returned = resolved(call(), () => this.#isCancelled(run));
     const value: unknown = isThenable(returned) ? await returned : returned;
     const encoded = encodeResult(command, value);
-    const { form, frames } = encoded instanceof Promise ? await encoded : encoded;
+    const { form, frames } = isPromise(encoded) ? await encoded : encoded;
     const { startMs } = run;
     const stopMs = this.#nowMs();
     const template = this.#templates.get(number);
