@@ -1,6 +1,6 @@
 // The commands as a user starts them, as real processes, and what is left of them afterwards.
 // What they must do is for the tests to say. Processes are found in /proc, so on Linux alone.
-import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
@@ -21,6 +21,8 @@ interface CommandSurroundings {
   readonly buffer?: boolean;
   /** Where relative paths begin. */
   readonly cwd?: string;
+  /** This stream goes to a disk that is full. */
+  readonly full?: "stdout" | "stderr";
 }
 
 /** Starts `acme-scheduler`, `acme-worker` or `acme`. */
@@ -28,7 +30,7 @@ export function command(
   name: "scheduler" | "worker" | "acme",
   args: readonly string[],
   nodeOptions: readonly string[] = [],
-  { env, buffer, cwd }: CommandSurroundings = {},
+  { env, buffer, cwd, full }: CommandSurroundings = {},
 ) {
   const root = dirname(require.resolve(`@acme/${name}/package.json`));
   return execa(join(root, "bin", name === "acme" ? "acme.js" : `acme-${name}.js`), args, {
@@ -39,6 +41,7 @@ export function command(
     buffer: buffer ?? true,
     env: { NO_COLOR: "1", ...env },
     ...(cwd === undefined ? {} : { cwd }),
+    ...(full && { [full]: openSync("/dev/full", "w") }),
   });
 }
 

@@ -1,6 +1,8 @@
 // The face of a cluster: submits calls, fetches values, asks questions. Everything here is thin:
 // what it does is in the modules that it calls.
+
 import { displayAs } from "@acme/cluster";
+import { standardError } from "@acme/comm";
 import { checkOptions, expectKind, type TaskKey, taskKey } from "@acme/protocol";
 import { getReadyToPack } from "@acme/serialize";
 import {
@@ -476,5 +478,5 @@ displayAs(Client, ({ schedulerAddress, isOpen, session, dashboardLink: link }) =
 }));
 
 function warnOnStandardError(entry: ClientLogEntry): void {
-  if (entry.level === "warn") process.stderr.write(`acme client: ${entry.message}\n`);
+  if (entry.level === "warn") standardError.write(`acme client: ${entry.message}\n`);
 }

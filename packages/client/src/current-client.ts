@@ -1,7 +1,9 @@
 // The client that is used when none is given: the newest open one that a setup helper made. Kept
 // under a registered symbol, so that two copies of this package agree. And what counts as a client where
 // one is given.
+
 import { LocalCluster } from "@acme/cluster";
+import { standardError } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { Client } from "./client.js";
 import { Delayed } from "./delayed.js";
@@ -92,7 +94,7 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
   if (setup !== undefined && !told.has(setup)) {
     told.add(setup);
     const where = `the cluster that runs it, ${client.schedulerAddress}`;
-    process.stderr.write(`${setup}: inside of a task this connects to ${where}; none is started\n`);
+    standardError.write(`${setup}: inside of a task this connects to ${where}; none is started\n`);
   }
   return client;
 }
@@ -158,12 +160,12 @@ export async function clusterCleanup(client?: Client): Promise<void> {
   const closing =
     givenClient(client, "clusterCleanup()", "clusterCleanup(client)") ?? currentClient();
   if (closing === undefined) {
-    process.stderr.write("acme: there is no client, so nothing was cleaned up\n");
+    standardError.write("acme: there is no client, so nothing was cleaned up\n");
     return;
   }
   const address = closing.schedulerAddress;
   await closing.close();
-  process.stderr.write(`acme: the client of ${address} is closed\n`);
+  standardError.write(`acme: the client of ${address} is closed\n`);
 }
 
 // `compute` as a function: values of delayed calls, with the current client if none is given.

@@ -66,6 +66,7 @@ export {
   SecurityFilesError,
 } from "./security.js";
 
+export { standardError } from "./standard-error.js";
 export { Stream, type StreamOptions } from "./stream.js";
 
 export { Timer, timerMsMax } from "./timer.js";

@@ -103,8 +103,30 @@ function writePlainly(at: Level, line: readonly unknown[]): void {
 
 /** What writes the lines; pino is one. */
 type LineWriter = ((options: object, destination: object) => Logger) & {
-  destination(place: object): object;
+  destination(place: object): Destination;
 };
+
+interface Destination {
+  write(line: string): unknown;
+  on(event: "error", listener: () => void): unknown;
+}
+
+/** Lines that cannot be written are lost, as on a full disk: a destination would throw, and keep them all. */
+function jsonLines(writer: LineWriter): { write(line: string): void } {
+  let destination: Destination | undefined;
+  const forget = () => {
+    destination = undefined;
+  };
+  return {
+    write: (line) => {
+      if (destination === undefined) {
+        destination = writer.destination({ fd: stderr, sync: true });
+        destination.on("error", forget);
+      }
+      destination.write(line);
+    },
+  };
+}
 
 /**
  * The log of a process. It goes to standard error, as JSON or at a terminal as text, since standard output
@@ -123,7 +145,7 @@ export function processLogger(
   const options = { name, level, base: { name, pid: process.pid } };
   return lazyLogger(level, () => {
     const writer = load();
-    return writer(options, terminalLines() ?? writer.destination({ fd: stderr, sync: true }));
+    return writer(options, terminalLines() ?? jsonLines(writer));
   });
 }
 

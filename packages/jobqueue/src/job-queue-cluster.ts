@@ -3,7 +3,7 @@
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
 import { type Cluster, displayAs } from "@acme/cluster";
-import { type Security, Timer } from "@acme/comm";
+import { type Security, standardError, Timer } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
 import {
   type Adaptive,
@@ -406,7 +406,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const order = ["info", "warn", "error", "silent"];
     const { logLevel = "warn" } = this.#parts.options;
     if (order.indexOf(entry.level) < order.indexOf(logLevel)) return;
-    process.stderr.write(`${this.constructor.name}: ${entry.text}\n`);
+    standardError.write(`${this.constructor.name}: ${entry.text}\n`);
   }
 }
 

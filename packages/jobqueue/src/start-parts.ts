@@ -2,7 +2,7 @@
 // scheduler that nodes can reach, the script. Submits no workers.
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import type { Security } from "@acme/comm";
+import { type Security, standardError } from "@acme/comm";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
@@ -97,7 +97,7 @@ async function inJob(system: BatchSystem, making: Making, place: SchedulerInJob)
   const script = driver.script(job, { tag, workerCommand });
   const startMs = options.startTimeoutMs;
   const onWaiting = (text: string) => {
-    if (options.logLevel === "info") process.stderr.write(`${text}\n`);
+    if (options.logLevel === "info") standardError.write(`${text}\n`);
   };
   return schedulerInJob({ ...making, job, script, startMs, onWaiting });
 }

@@ -5,7 +5,13 @@ import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { addressTowards, formatAddress, interfaceAddress, parseAddress } from "@acme/comm";
+import {
+  addressTowards,
+  formatAddress,
+  interfaceAddress,
+  parseAddress,
+  standardError,
+} from "@acme/comm";
 import type { Launcher } from "@acme/mpi";
 import { withoutLauncher } from "@acme/mpi/launch";
 import { die, joinWorld } from "@acme/mpi/world";
@@ -77,7 +83,7 @@ export async function compute(
     const call = lastCall.read();
     const doing = call === undefined ? "before its first call" : `and had begun ${call}`;
     const why = worker.signalCode ?? `exit code ${worker.exitCode}`;
-    process.stderr.write(`acme: rank ${rank} died (${why}) ${doing}\n`);
+    standardError.write(`acme: rank ${rank} died (${why}) ${doing}\n`);
     // Launchers end everybody as soon as one rank fails, and rank 0 does so in better order.
     await Promise.race([asked, sleep(2 * backendLimits.deathWordMs)]);
   }
@@ -117,7 +123,7 @@ export async function computeTogether(
   const onFailed = (message: string) => {
     const call = lastCall.read();
     const doing = call === undefined ? "" : `, which had begun ${call},`;
-    process.stderr.write(`acme: the team of rank ${rank}${doing} is over: ${message}\n`);
+    standardError.write(`acme: the team of rank ${rank}${doing} is over: ${message}\n`);
     lastCall.remove();
     // Launchers end everybody when a rank is gone that had MPI.
     setTimeout(die, backendLimits.deathWordMs);

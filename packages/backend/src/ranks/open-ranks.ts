@@ -2,6 +2,7 @@
 // compute and never do.
 import { resolve } from "node:path";
 import { Client } from "@acme/client";
+import { standardError } from "@acme/comm";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
 import type { BackendParts } from "../backend.js";
@@ -76,4 +77,4 @@ async function computing(
   }
 }
 
-const say = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
+const say = (text: string): void => standardError.write(`acme: ${text}\n`);

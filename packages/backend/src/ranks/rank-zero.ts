@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client, ClusterHandle } from "@acme/client";
-import { interfaceAddress, type LogRecord, parseAddress } from "@acme/comm";
+import { interfaceAddress, type LogRecord, parseAddress, standardError } from "@acme/comm";
 import { createPassingCluster, readContactFile, writeContactFile } from "@acme/credentials";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
@@ -65,7 +65,7 @@ async function bystanderOf(launcher: Launcher, { processPerModel = 1 }: RankOpti
   if (processPerModel === 1) return undefined;
   const { NonMember } = await import("@acme/mpi/world");
   return new NonMember(launcher, (message) => {
-    process.stderr.write(`acme: rank 0: ${message}\n`);
+    standardError.write(`acme: rank 0: ${message}\n`);
     process.exit(1);
   });
 }
@@ -111,7 +111,7 @@ class DeathWatch {
   readonly heard = (record: LogRecord): void => {
     if (this.#isStopped) return;
     if (record.event === "worker-removed") this.#end(record);
-    else if (record.level === "error") process.stderr.write(`acme: ${record.message}\n`);
+    else if (record.level === "error") standardError.write(`acme: ${record.message}\n`);
   };
 
   stop(): void {
@@ -129,7 +129,7 @@ class DeathWatch {
   #end({ workerName, tasks }: LogRecord): never {
     const [call] = Array.isArray(tasks) ? tasks : [];
     const what = call === undefined ? "" : `, which was making ${callNamed(String(call))}`;
-    process.stderr.write(`acme: rank ${workerName} is gone${what}: this ends all ranks\n`);
+    standardError.write(`acme: rank ${workerName} is gone${what}: this ends all ranks\n`);
     // At once: the program is not to go on without it. The others end when nobody answers any more.
     process.exit(1);
   }

@@ -2,6 +2,7 @@
 // machine first, to know what all of them will take. Making one does nothing but read the arguments.
 import { randomInt } from "node:crypto";
 import { LocalCluster } from "@acme/cluster";
+import { standardError } from "@acme/comm";
 import { checkOptions, expectKind } from "@acme/protocol";
 import { Snapshot } from "@acme/serialize";
 import { askUser, hasTerminal } from "../ask-user.js";
@@ -253,7 +254,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const plan = { ...this.#plan(options), isHere: debug };
     const run = new MapRun<unknown, Output>(plan);
     if (triesOne) {
-      process.stderr.write(`acme: ${dryRunText(await dryRun(plan.fn, plan.inputs))}\n`);
+      standardError.write(`acme: ${dryRunText(await dryRun(plan.fn, plan.inputs))}\n`);
       await askToGoOn(options.interactive ?? true);
     }
     const results: unknown[] = [];

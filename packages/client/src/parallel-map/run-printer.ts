@@ -2,6 +2,7 @@
 // file, and Ctrl-C. Everything goes to standard error; the program's own output stays its own.
 import { appendFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { standardError } from "@acme/comm";
 import { formatStamp } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { ArgumentError } from "../errors.js";
@@ -73,7 +74,7 @@ export class RunPrinter {
   callLog(index: number, text: string): void {
     this.#bar?.clear();
     const lines = text.trimEnd().split("\n");
-    process.stderr.write(lines.map((line) => `[${this.#name} ${index}] ${line}\n`).join(""));
+    standardError.write(lines.map((line) => `[${this.#name} ${index}] ${line}\n`).join(""));
   }
 
   /** The run has ended with an error, which whoever began it gets. */
@@ -94,14 +95,14 @@ export class RunPrinter {
     if (known > 0) this.say(`${known}${of} results are there already, from an earlier run`);
     for (const note of notes) this.say(note, "WARNING");
     if (!this.#prints || this.#verbose === false) return;
-    this.#bar = new ProgressBar(count, process.stderr, undefined, known);
+    this.#bar = new ProgressBar(count, standardError, undefined, known);
   }
 
   #sayDashboard({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
     if (dashboard === null) return;
     for (const line of dashboardLines(dashboard, address, false)) this.log?.line("INFO", line);
     if (!this.#prints || this.#verbose === false) return;
-    const isSeen = process.stderr.isTTY === true;
+    const isSeen = standardError.isTTY;
     for (const line of dashboardLines(dashboard, address, isSeen)) tell(line);
   }
 
@@ -168,10 +169,10 @@ function firstOf(files: readonly string[]): string {
 }
 
 function tell(text: string): void {
-  process.stderr.write(`acme: ${text}\n`);
+  standardError.write(`acme: ${text}\n`);
 }
 
-/** Where it is shown; `process.stderr` fits. */
+/** Where it is shown; `standardError` fits. */
 export interface ProgressStream {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;

@@ -4,6 +4,7 @@ import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { Client, setCurrentClient } from "@acme/client";
+import { standardError } from "@acme/comm";
 import { accessByFile, type Contact } from "@acme/credentials";
 import { expectKind, isAcmeError, unknownOption } from "@acme/protocol";
 import { JobOptionError } from "../errors.js";
@@ -129,7 +130,7 @@ class Run {
   }
 
   #say(text: string): void {
-    process.stderr.write(`SLURMRunner: ${this.#world.role} ${this.#world.rank}: ${text}\n`);
+    standardError.write(`SLURMRunner: ${this.#world.role} ${this.#world.rank}: ${text}\n`);
   }
 }
 

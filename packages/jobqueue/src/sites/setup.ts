@@ -12,6 +12,7 @@ import {
   type Question,
   setCurrentClient,
 } from "@acme/client";
+import { standardError } from "@acme/comm";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { SLURMCluster } from "../batch-clusters.js";
 import type { JobReport } from "../core/index.js";
@@ -33,7 +34,7 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
   const setup = readSetup(options, site);
   const around = await clientOfTask(site.name);
   if (around !== undefined) return around;
-  const line = new StatusLine(site.name, process.stderr);
+  const line = new StatusLine(site.name, standardError);
   const existing = site.isForgiving ? await healthyClient() : undefined;
   if (existing !== undefined) {
     line.say(`using the client of ${existing.schedulerAddress} that is there; none was started`);
@@ -176,7 +177,7 @@ async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine)
 function sayDashboard({ dashboardLink: link, name }: SLURMCluster, line: StatusLine): void {
   if (link === null) return;
   const dashboard = { link, machine: hostname() };
-  for (const text of dashboardLines(dashboard, name, process.stderr.isTTY)) line.say(text);
+  for (const text of dashboardLines(dashboard, name, standardError.isTTY)) line.say(text);
 }
 
 // Waits for the first workers of a cluster, shows what is happening meanwhile, and asks what to do
@@ -294,7 +295,7 @@ function describeJobs(jobs: readonly JobReport[]): string {
 // Shows how far the start of workers is: one line that changes on a terminal, a line at each change
 // elsewhere. Must not know what is waited for, nor for how long.
 
-/** Where it is shown; `process.stderr` fits. */
+/** Where it is shown; `standardError` fits. */
 interface StatusStream {
   readonly isTTY?: boolean | undefined;
   readonly columns?: number | undefined;

@@ -4,6 +4,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, join } from "node:path";
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import { standardError } from "@acme/comm";
 import { CommandError, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
@@ -74,7 +75,7 @@ const sayAway = (line: StatusLine, why = "") =>
   line.say(`SLURM's commands are here, but it does not answer (${why}): using this machine`);
 
 const lineFor = (name: string, isQuiet: boolean): StatusLine =>
-  new StatusLine(name, isQuiet ? { write: () => true } : process.stderr);
+  new StatusLine(name, isQuiet ? { write: () => true } : standardError);
 
 /** Without starting anything: most machines have no SLURM, and a map should begin at once there. */
 function isOnPath(command: string): boolean {

@@ -1,6 +1,8 @@
 // The cluster that a map gets by itself in a program that was handed to `spark-submit`: registered when this
 // package is imported. How workers are started is not known here.
+
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import { standardError } from "@acme/comm";
 import { isUnderSpark } from "../spark/launch-spark.js";
 import { SparkCluster } from "../spark/spark-cluster.js";
 import { awaitWorkers, StatusLine } from "./setup.js";
@@ -18,7 +20,7 @@ export const sparkProvider: ClusterProvider = {
 
   async start({ isQuiet = false, signal, setupTimeout, ...wish }: ProvideOptions) {
     const { workers, calls = 2, memPerWorker: memory } = wish;
-    const line = new StatusLine("acme", isQuiet ? { write: () => true } : process.stderr, "Spark");
+    const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
     const cluster = await SparkCluster.start({ nWorkers: workers, memory });
     try {
       // Neither the program nor spark-submit has said how many.

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { standardError } from "@acme/comm";
 import type { PreparedLaunch } from "../launch-command.js";
 import { mpiLimits } from "../limits.js";
 import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
@@ -116,6 +117,6 @@ export class LaunchedTeam {
   /** What tasks print. A launcher's own words on an end say less than what is known of it. */
   #print(text: string): void {
     this.#tail = (this.#tail + text).slice(-mpiLimits.tailCharacters);
-    if (this.isReady && !this.#isOver) process.stderr.write(text);
+    if (this.isReady && !this.#isOver) standardError.write(text);
   }
 }

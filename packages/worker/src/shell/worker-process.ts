@@ -54,6 +54,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
 // Options of node that only executors need, which take them from there.
 process.execArgv.push(...process.argv.splice(2));
 allowLateCompiling();
+// What tasks print goes there. Its reader may leave, and a disk may be full: no reason to lose them.
+process.stderr.on("error", () => {});
 process.on("SIGTERM", () => leave(leaveGraceMs, "SIGTERM"));
 // Batch systems send these to the whole job; the nanny has them too, and decides.
 for (const signal of ["SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => {});
