@@ -51,6 +51,9 @@ catalogs:
     fastify:
       specifier: 5.12.10
       version: 5.12.10
+    graceful-fs:
+      specifier: 4.2.12
+      version: 4.2.12
     h5wasm:
       specifier: 0.10.3
       version: 0.10.3
@@ -173,6 +176,9 @@ importers:
       esbuild:
         specifier: 'catalog:'
         version: 0.28.2
+      graceful-fs:
+        specifier: 'catalog:'
+        version: 4.2.12
       knip:
         specifier: 'catalog:'
         version: 6.55.0
@@ -1914,6 +1920,9 @@ packages:
     resolution: {integrity: sha512-vQKXkjX2W/gG5tm4ONpQTQe/7kDnij4Zb7M+QD7px80jVo9xZLwep2jz3UuYvY18WrsJkzKPGafp1nvwshe/0w==}
     engines: {node: ^20.19.0 || >=22.12.0}
 
+  graceful-fs@4.2.12:
+    resolution: {integrity: sha512-iuyGF2E4oafQfPsRrG2wtY2ILupMhvtdrhzrxB+0VcjsPpSPttpfYdjnGFGsTi5MaJFjI1jOKHPQ6UTbTj9TAw==}
+
   h5wasm@0.10.3:
     resolution: {integrity: sha512-W4Jy5ExtX/VNbyD8GdOBckDuj6AL16TemppVNxZsV3rJZEWCv2sxlCzOttZLer3zkMttbDYsWHl0qt1z3Bln+Q==}
 
@@ -3496,6 +3505,8 @@ snapshots:
   globster@1.0.1:
     dependencies:
       picomatch: 4.0.7
+
+  graceful-fs@4.2.12: {}
 
   h5wasm@0.10.3: {}
 

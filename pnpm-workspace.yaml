@@ -39,6 +39,7 @@ catalog:
   execa: 9.6.1
   fast-check: 4.10.2
   fastify: 5.12.10
+  graceful-fs: 4.2.12
   h5wasm: 0.10.3
   # Newer ones depend on a package that needs Node 22.
   knip: 6.55.0

@@ -48,7 +48,7 @@ const measuring = [
 const long = [
   "e2e/src/{fuzz,mpi,pack,sim,spark}/**/*.test.ts",
   "e2e/src/backend/contract.test.ts",
-  "e2e/src/client/new-scheduler.test.ts",
+  "e2e/src/client/{new-scheduler,surroundings}.test.ts",
   "e2e/src/front/{connect,map-command,page}.test.ts",
   "e2e/src/functions/node-24.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
