@@ -89,6 +89,21 @@ it("is started again where it was although a preload has used the channel to its
   expect(contactOf("reported")?.address).toBe(address);
 });
 
+it("is started again, as its worker is, when the folder in which both began is gone", async () => {
+  const folder = new TestFolder();
+  const place = { cwd: folder.path };
+  const flags = ["--name", "homeless", "--port", "0", "--no-dashboard"];
+  const watcher = command("scheduler", flags, [], place);
+  const nanny = command("worker", ["--cluster", "homeless", "--nworkers", "1"], [], place);
+  running.push(nanny, watcher);
+  await using client = await Client.connect({ name: "homeless" }, { timeoutMs: startMs });
+  await client.waitForWorkers(1);
+  folder[Symbol.dispose]();
+  const children = [watcher, nanny].flatMap(({ pid }) => childrenOf(pid as number));
+  for (const pid of children) process.kill(pid, "SIGKILL");
+  expect(await client.submit(() => process.cwd(), []).result({ timeoutMs: startMs })).toBe("/");
+});
+
 const pythonProgram = `
 import os, signal, sys, time
 from distributed import Client

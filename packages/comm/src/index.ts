@@ -39,6 +39,7 @@ export {
   terminalLines,
 } from "./logger.js";
 
+export { leaveLostFolder } from "./lost-folder.js";
 export { onAbort } from "./on-abort.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
 export {

@@ -1,7 +1,13 @@
 // The scheduler of the command `acme-scheduler`, with the flags of `dask scheduler`. Beside cli.ts, which
 // watches it, the only file of this package that may use signals, the environment and process exit.
 import { rmSync, writeFileSync } from "node:fs";
-import { addressTowards, RpcPool, type Security, type SecurityFiles } from "@acme/comm";
+import {
+  addressTowards,
+  leaveLostFolder,
+  RpcPool,
+  type Security,
+  type SecurityFiles,
+} from "@acme/comm";
 import { homeFolder } from "@acme/config";
 import {
   type Contact,
@@ -51,6 +57,7 @@ function followWatcher(): void {
 }
 
 async function main(): Promise<void> {
+  leaveLostFolder("acme-scheduler");
   const flags = command().parse().opts<Flags>();
   if (flags.towards !== undefined) flags.host.push(await hostTowards(flags.towards));
   const options = {

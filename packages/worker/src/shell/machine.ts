@@ -18,7 +18,8 @@ export class WorkFolderError extends AcmeError {
   readonly path: string;
 
   constructor(path: string, why: string, cause?: unknown) {
-    super(`Cannot use the folder ${path}: ${why}. Name another one with --local-directory.`, {
+    const advice = "Name another one with --local-directory, the option localDirectory, or TMPDIR";
+    super(`Cannot use the folder ${path}: ${why}. ${advice}.`, {
       cause,
     });
     this.path = path;

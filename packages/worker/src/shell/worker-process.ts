@@ -1,6 +1,6 @@
 // Entry of the process in which a nanny runs one worker. Takes its options over the channel to
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
-import type { LogRecord } from "@acme/comm";
+import { type LogRecord, leaveLostFolder } from "@acme/comm";
 import { endsForMemory } from "../exec/process-executor.js";
 import { allowLateCompiling } from "../exec/tiny-tasks.js";
 import { exitCodes, shellLimits } from "../limits.js";
@@ -28,6 +28,7 @@ const scheduler = new Promise<string>((resolve) => {
 async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<number> {
   leaveGraceMs = options.leaveGraceMs ?? leaveGraceMs;
   orphanGraceMs = options.orphanGraceMs ?? orphanGraceMs;
+  leaveLostFolder(options.name);
   // Before anything that would look for them is loaded.
   if (options.gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = options.gpus.join(",");
   try {
