@@ -130,7 +130,9 @@ if __name__ == "__main__":
 it("cancels the futures of a Python client, which goes on", {
   timeout: 300_000,
 }, async (context) => {
-  await using site = await pythonSite(context);
+  // With TLS, Dask's client now and then reaches the port of the dying process, and then stops trying:
+  // tornado raises a ValueError for that, and the client tries again only after an OSError.
+  await using site = await pythonSite(context, { insecure: true });
   await site.startWorkers(1, { nanny: false });
   const [pid] = childrenOf(site.scheduler.pid as number);
   const said = site.run(pythonProgram, [`${pid}`]);
