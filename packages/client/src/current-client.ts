@@ -1,7 +1,6 @@
 // The client that is used when none is given: the newest open one that a setup helper made. Kept
 // under a registered symbol, so that two copies of this package agree. And what counts as a client where
 // one is given.
-
 import { LocalCluster } from "@acme/cluster";
 import { standardError } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";

@@ -8,7 +8,7 @@ export const clusterLimits = Object.freeze({
   leaveExtraMs: 3_000,
   /** How long the last worker of a new cluster lets the others go first. */
   firstWorkerMs: 1_000,
-  /** Starts of a worker that is never registered, which take some 3 s: somebody waits for it. */
+  /** Starts of a worker that is never registered, which take 2 to 3 s: somebody waits for it. */
   firstStarts: 5,
   /** From the start of a cluster until others can find it: its own start comes first. */
   announceAfterMs: 300,

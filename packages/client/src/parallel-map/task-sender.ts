@@ -1,7 +1,6 @@
 // Sends the tasks of one map and tells how each ended, and why one gave nothing; counts the slots that
 // there are for them. Packs the function once for the whole map, and holds nothing of a task that is
 // over. It does not know what the values are.
-
 import { setTimeout as sleep } from "node:timers/promises";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";

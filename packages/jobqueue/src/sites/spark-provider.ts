@@ -1,6 +1,5 @@
 // The cluster that a map gets by itself in a program that was handed to `spark-submit`: registered when this
 // package is imported. How workers are started is not known here.
-
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/comm";
 import { isUnderSpark } from "../spark/launch-spark.js";

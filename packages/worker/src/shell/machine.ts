@@ -19,9 +19,7 @@ export class WorkFolderError extends AcmeError {
 
   constructor(path: string, why: string, cause?: unknown) {
     const advice = "Name another one with --local-directory, the option localDirectory, or TMPDIR";
-    super(`Cannot use the folder ${path}: ${why}. ${advice}.`, {
-      cause,
-    });
+    super(`Cannot use the folder ${path}: ${why}. ${advice}.`, { cause });
     this.path = path;
   }
 }

@@ -1,6 +1,5 @@
 // The elements of arrays as bytes: in one type, in fields of one width, and those of all calls as
 // one array, padded where results differ in length. Knows no files.
-
 import {
   asArray,
   convert,
