@@ -1,27 +1,40 @@
 // Backends on a cluster that the program has, as those of Spark are given.
+import { readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { openBackend } from "@acme/acme";
 import { LocalCluster } from "@acme/client";
-import { expect, it } from "vitest";
+import { afterAll, expect, it } from "vitest";
+import { temporaryFolder } from "../map/fixtures/map-site.js";
 
-it("runs on the cluster it is given, so many items of a list at a time, and leaves it open", async () => {
-  await using cluster = await LocalCluster.start({ nWorkers: 3 });
-  const busy = async (_: number) => {
-    const from = Date.now();
-    await new Promise((resolve) => setTimeout(resolve, 30));
-    return { process: process.pid, from, to: Date.now() };
-  };
-  const sizes: number[] = [];
-  const atATime: number[] = [];
-  for (const [parallelism, ofList] of [[2], [2, 1], [undefined, 3]]) {
-    await using backend = await openBackend({ spark: cluster, parallelism });
-    sizes.push(backend.size);
+const cluster = await LocalCluster.start({ nWorkers: 3 });
+afterAll(() => cluster.close());
+
+// One after the other on one cluster, which each backend has to leave open.
+it.for([
+  { ofBackend: 2, ofList: undefined, size: 2, atATime: 2 },
+  { ofBackend: 2, ofList: 1, size: 2, atATime: 1 },
+  { ofBackend: undefined, ofList: 3, size: 3, atATime: 3 },
+])(
+  "computes $atATime items at a time with a parallelism of $ofBackend, and $ofList for the list",
+  async ({ ofBackend, ofList, size, atATime }) => {
+    const begun = temporaryFolder();
+    const untilMs = Date.now() + 20_000;
+    // The first calls wait for each other: on a busy machine one worker may else do all before another begins.
+    const busy = async (item: number) => {
+      const from = Date.now();
+      writeFileSync(join(begun, `${item}`), "");
+      while (readdirSync(begun).length < atATime && Date.now() < untilMs) await sleep(5);
+      await sleep(30);
+      return { from, to: Date.now() };
+    };
+    await using backend = await openBackend({ spark: cluster, parallelism: ofBackend });
+    expect(backend.size).toBe(size);
     const data = backend.parallelize(Array(24).keys(), { parallelism: ofList });
     const calls = await backend.collect(backend.map(busy, data));
     expect(calls).toHaveLength(24);
     const running = ({ from }: { from: number }) =>
       calls.filter((other) => other.from <= from && from < other.to).length;
-    atATime.push(Math.max(...calls.map(running)));
-  }
-  expect(sizes).toEqual([2, 2, 3]);
-  expect(atATime).toEqual([2, 1, 3]);
-});
+    expect(Math.max(...calls.map(running))).toBe(atATime);
+  },
+);
