@@ -4,7 +4,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
-import { decodeError, decodeValue, type Snapshot } from "@acme/serialize";
+import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
 import { type ProvideOptions, provideCluster } from "../cluster-provider.js";
 import { currentClient, setCurrentClient } from "../current-client.js";
@@ -339,28 +339,35 @@ export interface DoneCall {
 /** A call that failed: its error, and where it ran as far as is known. */
 export type FailedCall = Omit<MapFailure, "index" | "args" | "attempts">;
 
-/** How the calls of a task ended that came back. */
-export function callEnds(indexes: readonly number[], report: CallsReport): CallEnd[] {
+/** How the calls of a task ended that came back. One whose value cannot be opened here has failed. */
+export async function callEnds(
+  indexes: readonly number[],
+  report: CallsReport,
+): Promise<CallEnd[]> {
   const { where } = report;
-  const failures = new Map(report.failures.map((failure) => [failure.at, failure]));
-  const encoded = new Map(report.encoded.map(({ at, frames }) => [at, frames]));
+  const failures = new Map<number, FailedCall>();
+  for (const { at, error, logTail } of report.failures) {
+    failures.set(at, { error: decodeError(error), logTail, ...where });
+  }
+  const values = [...report.values];
+  for (const { at, frames } of report.encoded) {
+    try {
+      // A class or a function in it may need a module that this process has not loaded yet.
+      const value = decodeValue(frames);
+      values[at] = isPromise(value) ? await value : value;
+    } catch (error) {
+      failures.set(at, { error: error as Error, logTail: "", ...where });
+    }
+  }
   return indexes.map((index, at) => {
     const durationMs = report.durationsMs[at] ?? 0;
     const failure = failures.get(at);
-    if (failure !== undefined) {
-      const error = decodeError(failure.error);
-      const payload: FailedCall = { error, logTail: failure.logTail, ...where };
-      const fault = { code: errorCodeOf(error), death: null, memory: null, payload };
-      return { index, ok: false, durationMs, fault };
+    if (failure === undefined) {
+      const payload: DoneCall = { value: values[at], durationMs, where };
+      return { index, ok: true, durationMs, payload };
     }
-    const frames = encoded.get(at);
-    const value = frames === undefined ? report.values[at] : decodeValue(frames);
-    return {
-      index,
-      ok: true,
-      durationMs,
-      payload: { value, durationMs, where } satisfies DoneCall,
-    };
+    const fault = { code: errorCodeOf(failure.error), death: null, memory: null, payload: failure };
+    return { index, ok: false, durationMs, fault };
   });
 }
 
@@ -397,8 +404,8 @@ export class LocalSender implements CallSender {
   ) {
     const { task, shared } = this.#task;
     const report = await task({ attempt, rows }, ...(shared as never[]));
-    if (!this.#wanted.delete(taskId)) return;
-    this.#listener.onEvent({ type: "task-ended", taskId, ends: callEnds(indexes, report) });
+    const ends = await callEnds(indexes, report);
+    if (this.#wanted.delete(taskId)) this.#listener.onEvent({ type: "task-ended", taskId, ends });
   }
 
   /** What runs cannot be stopped from here, but nobody hears of it. */

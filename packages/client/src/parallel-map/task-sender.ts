@@ -160,7 +160,9 @@ export class TaskSender implements CallSender {
     if (kept !== null) this.#session.release(kept);
     const ended = (report: CallsReport) => {
       for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
-      this.#listener.onEvent({ type: "task-ended", taskId, ends: callEnds(indexes, report) });
+      callEnds(indexes, report)
+        .then((ends) => this.#listener.onEvent({ type: "task-ended", taskId, ends }))
+        .catch(this.#listener.onFatal);
     };
     const failed = (error: Error) => {
       const report = reportIn(error);

@@ -2,7 +2,7 @@
 // when a call that took too long still goes on beside the next one. What it prints becomes its log.
 import { AsyncLocalStorage } from "node:async_hooks";
 import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
@@ -43,6 +43,7 @@ export class CurrentCall implements TaskContext {
   #signal: AbortSignal | undefined;
   #log: CallLog | undefined;
   #shown = "";
+  #isOver = false;
 
   constructor(rules: ContextRules, { index, attempt, timeLimitMs }: CallFacts) {
     this.taskId = index;
@@ -83,6 +84,7 @@ export class CurrentCall implements TaskContext {
   write(data: string | Uint8Array): void {
     this.#log ??= new CallLog(this.#rules, this.taskId, this.attempt);
     this.#log.write(data);
+    if (this.#isOver) this.#log.close();
   }
 
   /** What another process wrote for this call, and has kept. */
@@ -107,8 +109,9 @@ export class CurrentCall implements TaskContext {
     return shared[callKey].run(this, code);
   }
 
-  /** Nothing is written any more. */
+  /** What its timers print later still goes into its log, but keeps no file open. */
   close(): void {
+    this.#isOver = true;
     this.#log?.close();
   }
 }
@@ -148,12 +151,13 @@ class CallLog {
   shown = "";
   readonly #isShown: boolean;
   readonly #decoder = new StringDecoder("utf8");
+  readonly #path: string | undefined;
   #file: number | undefined;
   #room: number = mapLimits.logBytes;
 
   constructor({ name, logs, isShown }: LogRules, index: number, attempt: number) {
     this.#isShown = isShown;
-    this.#file = logs === null ? undefined : openLog(logs, `${name}_${index}.log`);
+    this.#path = logs === null ? undefined : join(logs, `${name}_${index}.log`);
     if (attempt > 1) this.#keep(`--- attempt ${attempt} ---\n`);
   }
 
@@ -172,11 +176,12 @@ class CallLog {
 
   /** At once, so that it is there when the process dies in the next line. */
   #keep(data: string | Uint8Array): void {
-    if (this.#file === undefined || this.#room <= 0) return;
+    if (this.#path === undefined || this.#room <= 0) return;
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
     this.#room -= bytes.length;
     const cut = `… more than ${mapLimits.logBytes} bytes are not kept\n`;
     try {
+      this.#file ??= openLog(this.#path);
       writeSync(this.#file, this.#room > 0 ? bytes : Buffer.from(cut));
     } catch {
       // A full disk is told by the result that cannot be written; a log is no reason to fail.
@@ -185,11 +190,7 @@ class CallLog {
   }
 }
 
-function openLog(folder: string, name: string): number | undefined {
-  try {
-    mkdirSync(folder, { recursive: true });
-    return openSync(join(folder, name), "a");
-  } catch {
-    return undefined;
-  }
+function openLog(path: string): number {
+  mkdirSync(dirname(path), { recursive: true });
+  return openSync(path, "a");
 }

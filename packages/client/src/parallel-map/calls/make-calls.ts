@@ -3,6 +3,7 @@
 // does not know who asked.
 import { hostname } from "node:os";
 import { Script } from "node:vm";
+import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import { CallTimeoutError } from "../../errors.js";
@@ -105,17 +106,13 @@ export interface ResultStore {
 /** @param store - default: the value itself goes back */
 export async function runEach(
   job: CallJob,
-  { rows, attempt }: SentCalls,
+  sent: SentCalls,
   shared: readonly unknown[],
   store?: ResultStore,
 ): Promise<CallsReport> {
   const calls = new TaskCalls(job, shared, store);
   try {
-    for (const row of rows) {
-      await calls.make(row, { attempt, isAlone: rows.length === 1 });
-      if (currentTask()?.isCancelled) throw new Error("cancelled between two calls");
-      if (store?.isDue) await calls.flush();
-    }
+    await calls.make(sent);
   } finally {
     // Also of a task that ends early: what it has done is not to be done again.
     await calls.flush();
@@ -143,52 +140,81 @@ class TaskCalls {
     this.report = { where, durationsMs: [], values: [], encoded: [], failures: [], logs: [] };
   }
 
-  async make(
-    [index, ...own]: SentCalls["rows"][number],
-    { attempt, isAlone }: { readonly attempt: number; readonly isAlone: boolean },
-  ): Promise<void> {
-    const { report } = this;
-    const { context = nobody, timeLimitMs, throws } = this.#job;
-    const at = report.values.length;
-    const startMs = performance.now();
-    const call = new CurrentCall(context, { index, attempt, timeLimitMs });
-    let value: unknown = null;
-    try {
-      // Each promise costs the hooks that tell calls apart, so only what is one is waited for.
-      const found = this.#store?.find?.(index);
-      value = (isPromise(found) ? await found : found) ?? (await this.#made(call, index, own));
-      if (this.#store === undefined && !isAlone && !isPlain(value)) {
-        report.encoded.push({ at, frames: (await encodeValue(value, { isResult: true })).frames });
+  /**
+   * One async function for all calls: node runs the hooks that tell calls apart for each promise, which
+   * costs more than a quick call does.
+   */
+  async make({ rows, attempt }: SentCalls): Promise<void> {
+    const { context = nobody, timeLimitMs } = this.#job;
+    const store = this.#store;
+    for (const [index, ...own] of rows) {
+      const startMs = performance.now();
+      const call = new CurrentCall(context, { index, attempt, timeLimitMs });
+      let value: unknown;
+      try {
+        const found = store?.find?.(index);
+        value = isPromise(found) ? await found : found;
+        if (value === undefined) {
+          value = this.#call(call, own);
+          // What microtasks of the call print is shown with the rest.
+          if (isPromise(value) || context.isShown) value = await value;
+          value = this.#keep(call, value, rows.length);
+          if (isPromise(value)) value = await value;
+          this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
+        }
+      } catch (error) {
+        this.#fail(call, error);
         value = null;
+      } finally {
+        call.close();
       }
-    } catch (error) {
-      // The task is to run elsewhere: the call asks for that, or what ran it is gone.
-      const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
-      if (isOthers || throws) throw error;
-      report.failures.push({ at, error: encodeError(error).frames, logTail: call.logTail });
-      value = null;
-    } finally {
-      call.close();
+      this.#end(call, value, performance.now() - startMs);
+      if (store?.isDue) await this.flush();
     }
-    if (call.shownLog !== "") report.logs.push({ at, text: call.shownLog });
-    report.values.push(value);
-    report.durationsMs.push(performance.now() - startMs);
   }
 
-  /** Makes the call; what it gives is stored, if there is a store. */
-  async #made(call: CurrentCall, index: number, own: readonly unknown[]): Promise<unknown> {
+  #call(call: CurrentCall, own: readonly unknown[]): unknown {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    let value = call.run(() => callOnce(this.#job, args));
-    if (isPromise(value)) value = await value;
+    return call.run(() => callOnce(this.#job, args));
+  }
+
+  /**
+   * Stores what a call gave, or encodes it by itself.
+   *
+   * @param calls - how many the task has
+   * @returns what stands for it among the values of the report, or a promise of that
+   */
+  #keep(call: CurrentCall, returned: unknown, calls: number): unknown {
+    let value = returned;
     if (this.#job.isPython) {
-      const [kind, given, shown] = value as PythonReport;
+      const [kind, given, shown] = returned as PythonReport;
       call.show(shown);
       value = this.#store === undefined ? [kind, given] : resultToStore([kind, given]);
     }
-    if (this.#store === undefined) return value;
-    const stored = await this.#store.put(index, value);
-    this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
-    return stored;
+    if (this.#store !== undefined) return this.#store.put(call.taskId, value);
+    if (calls === 1 || isPlain(value)) return value;
+    return encodeValue(value, { isResult: true }).then(({ frames }) => {
+      this.report.encoded.push({ at: this.report.values.length, frames: frames.map(copyOf) });
+      return null;
+    });
+  }
+
+  /** @throws the error, if it is to end the task */
+  #fail({ logTail }: CurrentCall, error: unknown): void {
+    // The task is to run elsewhere: the call asks for that, or what ran it is gone.
+    const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
+    if (isOthers || this.#job.throws) throw error;
+    const { failures, values } = this.report;
+    failures.push({ at: values.length, error: encodeError(error).frames.map(copyOf), logTail });
+  }
+
+  /** @throws Error if the task was cancelled meanwhile */
+  #end({ shownLog }: CurrentCall, value: unknown, durationMs: number): void {
+    const { logs, values, durationsMs } = this.report;
+    if (shownLog !== "") logs.push({ at: values.length, text: shownLog });
+    values.push(value);
+    durationsMs.push(durationMs);
+    if (currentTask()?.isCancelled) throw new Error("cancelled between two calls");
   }
 
   /** Makes safe what was stored, and tells of it. */
@@ -213,6 +239,13 @@ function callOnce(job: CallJob, args: readonly unknown[]): unknown {
   if (job.timeLimitMs === undefined) return awaitResult(fn(...args));
   return withTimeLimit(job.timeLimitMs, () => awaitResult(fn(...args)));
 }
+
+/**
+ * For what waits in the report while further calls are made: they may fill the same memory again, as functions
+ * do that keep an array to work in, and those of WebAssembly. The `slice` of a Buffer would not copy.
+ */
+const copyOf = <T extends NDArray["data"]>(data: T): T =>
+  (Buffer.isBuffer(data) ? Buffer.from(data) : data.slice()) as T;
 
 /** Can be sent for sure. */
 function isPlain(value: unknown): boolean {
@@ -386,8 +419,11 @@ export function returnResults(
   const { layout, returns } = job;
   const asArrays = (index: number, value: unknown) => {
     const arrays = layout && resultArrays(value, { index, layout, dtype: layout.dtype });
-    if (arrays) return arrays;
-    throw new ResultValueError(index, "it is no array, as resultShape asks for", undefined);
+    if (!arrays) {
+      throw new ResultValueError(index, "it is no array, as resultShape asks for", undefined);
+    }
+    if (sent.rows.length === 1) return arrays;
+    return arrays.map((array) => ({ ...array, data: copyOf(array.data) }));
   };
   const store = returns ? layout && { put: asArrays } : { put: () => null };
   return reportOrThrow(runEach(job, sent, shared, store ?? undefined), returns);

@@ -143,7 +143,7 @@ export class ResultFiles implements ResultStore {
   put(index: number, value: unknown): Promise<void> {
     const { layout, dtype, kind, name } = this.#place;
     this.#hasOwn = true;
-    if (this.#waiting.length === 0) this.#sinceMs = performance.now();
+    if (this.#batch.size === 0) this.#sinceMs = performance.now();
     if (value instanceof PickledResult) {
       return this.#add({ name: payloadFile(name, index, "pickle") }, [value.bytes]);
     }
@@ -196,8 +196,9 @@ export class ResultFiles implements ResultStore {
   }
 
   #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
-    const adding = this.#batch.addBytes(this.#place.payload + sep + file.name, parts);
-    return adding.then(() => void this.#waiting.push(file));
+    // One that cannot be written is no part of the batch, and the next takes its place.
+    this.#waiting[this.#batch.size] = file;
+    return this.#batch.addBytes(this.#place.payload + sep + file.name, parts);
   }
 
   get isDue(): boolean {
