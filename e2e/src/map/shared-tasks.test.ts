@@ -1,7 +1,15 @@
 // Quick calls share a task, which nobody is to notice: each has the result, the failure and the log
 // that it would have alone.
-import { readdirSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { ParallelMap, range } from "@acme/client";
 import { expect, it } from "vitest";
@@ -68,3 +76,34 @@ it("logs what calls print after their end, and keeps no file open for it", async
     )
     .toEqual([]);
 });
+
+it.for(["memory", "files"] as const)(
+  "tells of a slow call among quick ones before the next slow one ends (%s)",
+  async (output) => {
+    const folder = temporaryFolder();
+    const [made, told] = [join(folder, "made"), join(folder, "told")];
+    async function uneven(x: number) {
+      appendFileSync(made, `${x} `);
+      if (x === 150) await sleep(600);
+      while (x === 151 && !existsSync(told)) await sleep(10);
+      if (x === 149) throw new Error("before the slow one");
+      return x;
+    }
+    const where = output === "files" ? { outputDir: join(folder, "out") } : {};
+    const signal = AbortSignal.timeout(30_000);
+    const run = new ParallelMap(uneven, range(calls)).run({
+      ...site.here(),
+      ...where,
+      output,
+      signal,
+      onError: "continue",
+    });
+    for await (const call of run) {
+      if (call.index === 150) writeFileSync(told, "");
+      if ("value" in call) expect(call.value).toBe(call.index);
+    }
+    expect(run.report).toMatchObject({ done: calls - 1, failed: 1, retried: 0 });
+    const numbers = readFileSync(made, "utf8").trim().split(" ").map(Number);
+    expect(numbers.sort((a, b) => a - b)).toEqual(all);
+  },
+);

@@ -39,7 +39,14 @@ import {
   type Output,
   storageRules,
 } from "./compute-options.js";
-import type { CallEnd, MapEvent, MapRules, TaskId, TaskOrder } from "./core/state.js";
+import {
+  type CallEnd,
+  type MapEvent,
+  type MapRules,
+  mapCoreLimits,
+  type TaskId,
+  type TaskOrder,
+} from "./core/state.js";
 import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
 import type { Row } from "./inputs.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
@@ -276,7 +283,7 @@ export async function taskOfMap(
   const called = isPython
     ? storingJob
     : { fn: isHere ? fn : await onTeam(fn, ranks, inputs.snapshot), calls: inputs.layout };
-  const limits = isHere ? { throws: true } : { timeLimitMs };
+  const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs: mapCoreLimits.handBackMs };
   const job: CallJob = { ...called, ...limits, context };
   const task =
     folder === undefined
@@ -359,8 +366,8 @@ export async function callEnds(
       failures.set(at, { error: error as Error, logTail: "", ...where });
     }
   }
-  return indexes.map((index, at) => {
-    const durationMs = report.durationsMs[at] ?? 0;
+  return report.durationsMs.map((durationMs, at) => {
+    const index = indexes[at] as number;
     const failure = failures.get(at);
     if (failure === undefined) {
       const payload: DoneCall = { value: values[at], durationMs, where };

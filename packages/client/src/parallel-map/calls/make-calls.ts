@@ -45,6 +45,8 @@ export interface CallJob {
   readonly calls: CallLayout;
   /** Milliseconds that one call may take; undefined: any. */
   readonly timeLimitMs?: number | undefined;
+  /** A task makes no further call once its calls have taken this long; undefined: it makes all. */
+  readonly handBackMs?: number | undefined;
   /** What a call is told that asks. */
   readonly context?: ContextRules | undefined;
   /** What a call throws is thrown as it is, and ends the task. */
@@ -60,7 +62,7 @@ export interface SentCalls {
   readonly rows: readonly (readonly [index: number, ...own: unknown[]])[];
 }
 
-/** How the calls of one task ended, in their order. */
+/** How the calls of one task ended, in their order; of those that it hands back it says nothing. */
 export interface CallsReport {
   readonly where: Whereabouts;
   /** Without what it takes to make results safe, which several have in common. */
@@ -131,6 +133,7 @@ class TaskCalls {
   readonly #store: ResultStore | undefined;
   /** Calls whose results are written but not yet safe: they are told of only when they are. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
+  #spentMs = 0;
 
   constructor(job: CallJob, shared: readonly unknown[], store: ResultStore | undefined) {
     this.#job = job;
@@ -145,7 +148,7 @@ class TaskCalls {
    * costs more than a quick call does.
    */
   async make({ rows, attempt }: SentCalls): Promise<void> {
-    const { context = nobody, timeLimitMs } = this.#job;
+    const { context = nobody, timeLimitMs, handBackMs = Number.POSITIVE_INFINITY } = this.#job;
     const store = this.#store;
     for (const [index, ...own] of rows) {
       const startMs = performance.now();
@@ -169,6 +172,7 @@ class TaskCalls {
         call.close();
       }
       this.#end(call, value, performance.now() - startMs);
+      if (this.#spentMs >= handBackMs) return;
       if (store?.isDue) await this.flush();
     }
   }
@@ -214,6 +218,7 @@ class TaskCalls {
     if (shownLog !== "") logs.push({ at: values.length, text: shownLog });
     values.push(value);
     durationsMs.push(durationMs);
+    this.#spentMs += durationMs;
     if (currentTask()?.isCancelled) throw new Error("cancelled between two calls");
   }
 

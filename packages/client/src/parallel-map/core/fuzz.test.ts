@@ -133,7 +133,8 @@ class AnyMap {
     const fault = this.#fault();
     if (this.random(15) === 0) return { type: "task-failed", taskId, fault };
     if (this.random(40) === 0) return { type: "task-forgotten", taskId, fault };
-    const ends = order.indexes.map((index): CallEnd => {
+    const made = this.random(8) === 0 ? 1 + this.random(order.indexes.length) : undefined;
+    const ends = order.indexes.slice(0, made).map((index): CallEnd => {
       const durationMs = this.random(2) / 2 + this.random(20) / 10;
       if (this.random(30) === 0) return { index, ok: false, durationMs, fault };
       return { index, ok: true, durationMs, payload: index };

@@ -42,7 +42,7 @@ export type MapEvent =
   | { type: "slots"; count: number }
   /** How large the arguments of a call are, by those that were packed last. */
   | { type: "packed"; bytesPerCall: number }
-  /** A task came back; it says of each of its calls how that ended. */
+  /** A task came back; it says how its calls ended, or the first of them if they took too long. */
   | { type: "task-ended"; taskId: TaskId; ends: readonly CallEnd[] }
   /** A task gave nothing at all: its worker died of it, its value is lost. */
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
@@ -161,6 +161,8 @@ export const mapCoreLimits = Object.freeze({
   tasksAtLeast: 8,
   /** A task of several calls is to take about this long; calls of half of it go alone. */
   taskMs: 100,
+  /** Once its calls have taken this long they are not as small as it seemed: it hands the rest back. */
+  handBackMs: 500,
   /** No task is smaller than this share of what a slot has had, so that a map ends without crumbs. */
   crumbShare: 1 / 32,
   /** Nor is one shorter than this, since each task costs messages, … */
@@ -230,6 +232,8 @@ export class MapState {
   readonly waiting = new Queue<number>();
   /** Calls that are sent before those, each alone. */
   readonly alone = new Queue<number>();
+  /** Calls that tasks did not get to. They too go before those that wait, spread over all slots. */
+  readonly handedBack = new Queue<number>();
   /** Calls between two attempts, soonest first. */
   delayed: { readonly index: number; readonly atMs: number }[] = [];
   readonly tried = new Map<number, Tried>();
@@ -256,8 +260,8 @@ export class MapState {
 }
 
 /** Calls that have come and not ended. */
-export const openCalls = (state: MapState): number =>
-  state.waiting.length + state.alone.length + state.delayed.length + state.sent;
+export const openCalls = ({ waiting, alone, handedBack, delayed, sent }: MapState): number =>
+  waiting.length + alone.length + handedBack.length + delayed.length + sent;
 
 export interface Turn {
   readonly state: MapState;

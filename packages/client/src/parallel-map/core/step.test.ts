@@ -257,6 +257,17 @@ test("the first call of each slot, which is slow, does not speak for all", () =>
   expect(Math.min(...then.map(({ indexes }) => indexes.length))).toBeGreaterThan(10);
 });
 
+test("what a task hands back is spread over the slots that there are by now, as a first attempt", () => {
+  const { at, out } = afterPilot(5_000, 0.5);
+  const { taskId, indexes } = out.send[0]!;
+  const slots: MapEvent = { type: "slots", count: 20 };
+  const then = at(3_000, slots, ended(taskId, ok(indexes[0]!, 2_900)));
+  expect(then.outcomes).toMatchObject([{ index: indexes[0], status: "done" }]);
+  const again = then.send.slice(0, 40);
+  expect(again.flatMap((order) => order.indexes)).toEqual(indexes.slice(1));
+  expect(again.map(({ attempt }) => attempt)).toEqual(Array(40).fill(1));
+});
+
 test("large calls go alone, and at once", () => {
   const { state, out } = afterPilot(5_000, 200);
   expect(out.send.every(({ indexes }) => indexes.length === 1)).toBe(true);

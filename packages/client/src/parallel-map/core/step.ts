@@ -96,9 +96,11 @@ function known(
   }
 }
 
-/** A task came back and tells of each of its calls. */
+/** A task came back and tells of the calls that it made. */
 function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
+  const indexes = turn.state.tasks.get(taskId) ?? [];
   if (!forgetTask(turn.state, taskId)) return;
+  turn.state.handedBack.push(indexes.slice(ends.length));
   for (const end of ends) {
     if (turn.state.end !== null) return;
     remember(turn.state, end.durationMs);
@@ -194,6 +196,7 @@ function stop({ state, out }: Turn, end: MapEnd): void {
   state.sent = 0;
   state.waiting.clear();
   state.alone.clear();
+  state.handedBack.clear();
   state.delayed = [];
   state.tried.clear();
   // What this step wanted to send before has no one to take it any more.
@@ -209,6 +212,7 @@ function sendAndPull(turn: Turn): void {
   for (const index of state.alone.take(Math.min(state.alone.length, roomFor(state)))) {
     send(turn, [index]);
   }
+  if (state.handedBack.length > 0) sendHandedBack(turn);
   if (state.waiting.length > 0) {
     state.pilotUntilMs ??= nowMs + mapCoreLimits.pilotMs;
     sendWaiting(turn);
@@ -228,6 +232,14 @@ function wakeDelayed({ state, nowMs }: Turn): void {
   let due = 0;
   while (due < delayed.length && (delayed[due] as { atMs: number }).atMs <= nowMs) due += 1;
   if (due > 0) state.alone.push(delayed.splice(0, due).map(({ index }) => index));
+}
+
+/** Not each alone: one call may have been slow, and every task loads what the calls share. */
+function sendHandedBack(turn: Turn): void {
+  const { state } = turn;
+  const { handedBack } = state;
+  const perTask = Math.min(callsPerTask(state), Math.ceil(handedBack.length / 2 / slotsFor(state)));
+  while (handedBack.length > 0 && roomFor(state) > 0) send(turn, handedBack.take(perTask));
 }
 
 function sendWaiting(turn: Turn): void {
