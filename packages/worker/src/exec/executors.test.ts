@@ -78,6 +78,18 @@ it("gives each task a large input of its own, copied before or when it begins", 
   );
 });
 
+it("keeps a result in shared memory that the next task fills again", async () => {
+  room = await Room.open({ nthreads: 1 });
+  const fill = await room.teach((x: number) => {
+    const kept = globalThis as { heap?: SharedArrayBuffer };
+    kept.heap ??= new SharedArrayBuffer(1e6);
+    return new Uint8Array(kept.heap).fill(x);
+  });
+  const first = await room.run(fill, [1]);
+  await room.ok(await room.run(fill, [2]));
+  expect(((await room.value(first)) as Uint8Array)[0]).toBe(1);
+});
+
 it("moves large arrays through shared memory in both directions", async () => {
   room = await Room.open({ nthreads: 1 });
   const make = await room.teach((n: number) => new Float64Array(n).fill(7));

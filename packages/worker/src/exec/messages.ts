@@ -167,13 +167,16 @@ export function movedWith({ bytes, large }: Batch): ArrayBuffer[] | undefined {
 /** How a large frame leaves: shared with another thread, or as it is through a pipe. */
 export type Share = (frame: Uint8Array) => Uint8Array;
 
-/** A frame in memory that other threads see: itself if it lies there already, else a copy. */
-export const shareFrame: Share = (frame) => {
-  if (frame.buffer instanceof SharedArrayBuffer) return frame;
+/** A copy of a frame in memory that other threads see. */
+export const shareCopy: Share = (frame) => {
   const shared = new Uint8Array(new SharedArrayBuffer(frame.byteLength));
   shared.set(frame);
   return shared;
 };
+
+/** For frames that nobody writes to any more: one that lies in such memory needs no copy. */
+export const shareFrame: Share = (frame) =>
+  frame.buffer instanceof SharedArrayBuffer ? frame : shareCopy(frame);
 
 /** Leaves a frame where it is: a pipe reads it from there. */
 export const passFrame: Share = (frame) => frame;

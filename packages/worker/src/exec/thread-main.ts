@@ -12,7 +12,7 @@ import {
   isBatch,
   movedWith,
   type Report,
-  shareFrame,
+  shareCopy,
 } from "./messages.js";
 
 const port = parentPort;
@@ -20,7 +20,8 @@ assert(port !== null, "thread-main runs in a worker thread only");
 const { limits, workerAddress, ...data } = workerData as ThreadData;
 const cells = new Cells(data.cells, limits.cellBytes);
 const garbage = new GarbageWatch(data.memoryLimitBytes);
-const writer = new BatchWriter(shareFrame, limits.sharedFrameBytes);
+// A result may lie in shared memory that later tasks write to, such as that of WebAssembly with threads.
+const writer = new BatchWriter(shareCopy, limits.sharedFrameBytes);
 
 /** Something ended in a cell and the control thread was not told. */
 let unrung = false;
