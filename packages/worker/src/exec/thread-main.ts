@@ -6,14 +6,7 @@ import { getReadyToCall } from "@acme/serialize";
 import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
-import {
-  type Batch,
-  BatchWriter,
-  isBatch,
-  movedWith,
-  type Report,
-  shareCopy,
-} from "./messages.js";
+import { type Batch, BatchWriter, isBatch, movedWith, type Report, shareCopy } from "./messages.js";
 
 const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
