@@ -26,3 +26,10 @@ it.each([
   benchmark.kill(signal);
   expect(await Promise.all(ends)).toEqual([[exitCode, null], [false]]);
 });
+
+it("tells what a failed process said without its colours, since that goes into records", async () => {
+  const { BenchProcess } = await import(compiled);
+  const says = String.raw`console.error("\x1b[38;5;196mit fell\x1b[0m")`;
+  const failing = new BenchProcess({ file: process.execPath, args: ["-e", says] });
+  await expect(failing.line("done", 20_000)).rejects.toThrow(/:\nit fell$/);
+});

@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { constants } from "node:os";
 import { basename } from "node:path";
 import { createInterface } from "node:readline";
+import { stripVTControlCharacters } from "node:util";
 
 export interface Command {
   readonly file: string;
@@ -54,7 +55,7 @@ export class BenchProcess {
       this.#arrived?.();
     });
     createInterface({ input: child.stderr! }).on("line", (line) => {
-      this.#said.push(line);
+      this.#said.push(stripVTControlCharacters(line));
       this.#said.splice(0, this.#said.length - keptLines);
     });
     child.stdin!.on("error", () => {});

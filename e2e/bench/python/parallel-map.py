@@ -11,11 +11,15 @@ def product(x, y):
     return x * y
 
 
-def run(calls, output_dir, **options):
+def total(x, y):
+    return x + y
+
+
+def run(function, y, calls, output_dir, **options):
     from acme import ParallelMap
 
     start = time.perf_counter()
-    with ParallelMap(product, list(range(calls)), 3, output_dir=output_dir, **options) as pmap:
+    with ParallelMap(function, list(range(calls)), y, output_dir=output_dir, **options) as pmap:
         paths = pmap.compute()
     milliseconds = (time.perf_counter() - start) * 1000
     assert len(paths) == calls and all(os.path.exists(path) for path in paths)
@@ -34,8 +38,10 @@ if __name__ == "__main__":
     sys.stdin.readline()
     folder = tempfile.mkdtemp(dir=parameters["folder"])
     calls = parameters["calls"]
-    milliseconds, container = run(calls, os.path.join(folder, "files"))
-    pickles, _ = run(calls, os.path.join(folder, "pickles"), write_pickle=True)
+    milliseconds, container = run(product, 3, calls, os.path.join(folder, "files"))
+    # ACME scatters function and constant under their hashes. With the same ones, the release of
+    # the first map now and then takes them from the second.
+    pickles, _ = run(total, 4, calls, os.path.join(folder, "pickles"), write_pickle=True)
     done = {"milliseconds": milliseconds, "picklesMilliseconds": pickles, "container": container}
     print("done " + json.dumps(done), flush=True)
     sys.stdin.readline()
