@@ -24,6 +24,15 @@ export const coreLimits = Object.freeze({
   /** While more are queued, a worker gets short ones together until it has as much to do. */
   manyQueued: 256,
   togetherMs: 2.5,
+  /** Queued tasks whose results meet in one task go to one worker, if they are at most so many, … */
+  siblings: 32,
+  /** … meet within so many steps, of which none is needed by more than so many tasks, … */
+  stepsToJoin: 8,
+  siblingDependents: 4,
+  /** … and to move a result takes at least this share of the time to make it. */
+  costlyMoveShare: 0.1,
+  /** How far ahead of such tasks others may run, in tasks for each worker. */
+  passingPerWorker: 256,
   /** User priority of tasks that nobody waits for at the moment: below all that users give. */
   postponedPriority: Number.MIN_SAFE_INTEGER,
   /** Tasks of one chain that a worker has before their inputs, and inputs of a task that is sent so. */

@@ -270,6 +270,7 @@ export function leaveQueue(turn: Turn, task: Task): void {
     }
     return;
   }
+  task.flags &= ~flag.earmarked;
   const queue = task.constraint.queue;
   dropQueued(queue);
   if (queue.size === 0) turn.state.queued.delete(task.constraint);

@@ -66,10 +66,12 @@ export const flag = Object.freeze({
   postponed: 1024,
   /** A running task has submitted it, and probably waits for it. */
   nested: 2048,
+  /** Queued, and meant for the worker that got one of its siblings. */
+  earmarked: 4096,
 });
 
 /** Four bits above the flags hold the recommended state while a step works through its list. */
-export const recommendationShift = 12;
+export const recommendationShift = 13;
 
 /** Where a task runs, from dispatch until it leaves `processing`. */
 export interface Processing {
@@ -239,6 +241,8 @@ export class WorkerState {
   overdueAtMs = Number.POSITIVE_INFINITY;
   /** Steal requests that would bring work to it. */
   stealsComing = 0;
+  /** Siblings of a task that it got, the next one last; some may have left the queue since. */
+  earmarked: Task[] = [];
   /** What it ran when it registered, until it accepts work. */
   broughtRuns: TaskKey[] = [];
 
@@ -345,6 +349,8 @@ export class TaskPrefix {
   durationUs = -1;
   /** Longest running time seen in heartbeats, for prefixes that never finished. */
   runningUs = 0;
+  /** Its latest result, as it counts when it is fetched. */
+  resultBytes = 0;
   /** What is assumed as long as nothing is known. */
   readonly unknownUs: number;
   /** Live tasks. */
@@ -426,6 +432,8 @@ export const sixteenths = 16;
 export interface Level {
   userPriority: number;
   heap: PriorityHeap<Task>;
+  /** Earmarked tasks that were moved aside to see what comes after them. */
+  passed: PriorityHeap<Task> | null;
 }
 
 export class ReadyQueue {

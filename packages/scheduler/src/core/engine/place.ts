@@ -22,6 +22,7 @@ import { backlogUs, bytesToFetch, fetchUs, loadUs, transferUs } from "./processi
 import { dequeue, enqueue, peek } from "./ready-queue.js";
 import { hasRoom } from "./resources.js";
 import { watchUnserved } from "./restrictions.js";
+import { mayHaveSiblings, takeQueued } from "./siblings.js";
 import { type EngineState, randomBelow } from "./state.js";
 import { enter, recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
@@ -87,7 +88,7 @@ function placeOne(turn: Turn, task: Task): void {
     noWorker(turn, task);
     return;
   }
-  if (constraint.queue.size === 0 && turn.placementsLeft > 0) {
+  if (constraint.queue.size === 0 && turn.placementsLeft > 0 && !mayHaveSiblings(state, task)) {
     const worker = openWorker(state, constraint);
     if (worker !== null) {
       turn.placementsLeft -= 1;
@@ -120,7 +121,7 @@ function placeQueued(turn: Turn): void {
     }
     const worker: WorkerState | null =
       last !== null && takesMore(turn, last, constraint) ? last : openWorker(state, constraint);
-    const task = worker === null ? null : dequeue(constraint.queue);
+    const task = worker === null ? null : takeQueued(state, constraint.queue, worker);
     if (worker === null || task === null) {
       // All in one look: tasks that each ask for something else are as many constraints.
       candidates = candidates.filter(

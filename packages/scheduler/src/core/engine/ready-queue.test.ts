@@ -2,19 +2,35 @@
 import type { TaskKey } from "@acme/protocol";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { Buckets, byPriority, Constraint, Task, TaskGroup, TaskPrefix } from "./model.js";
-import { dequeue, dropQueued, enqueue, peek } from "./ready-queue.js";
+import {
+  Buckets,
+  byPriority,
+  Constraint,
+  flag,
+  isSet,
+  Task,
+  TaskGroup,
+  TaskPrefix,
+} from "./model.js";
+import {
+  dequeue,
+  dropQueued,
+  enqueue,
+  peek,
+  peekPastEarmarked,
+  queuedTasks,
+} from "./ready-queue.js";
 
 const group = new TaskGroup("g", new TaskPrefix("g"));
 
 describe("ReadyQueue", () => {
   it("orders by user priority, then by order, and skips what has left", () => {
     const edit = fc.record({
-      action: fc.constantFrom("add", "leave", "take"),
+      action: fc.constantFrom("add", "leave", "take", "earmark", "pass"),
       at: fc.nat(19),
     });
     fc.assert(
-      fc.property(fc.array(edit, { maxLength: 300 }), (edits) => {
+      fc.property(fc.array(edit, { maxLength: 300, size: "max" }), (edits) => {
         const constraint = new Constraint("c", {}, new Buckets());
         const { queue } = constraint;
         const tasks = Array.from({ length: 20 }, (_, i) => {
@@ -32,6 +48,11 @@ describe("ReadyQueue", () => {
           } else if (action === "leave" && task.state === "queued") {
             task.state = "released";
             dropQueued(queue);
+          } else if (action === "earmark") task.flags |= flag.earmarked;
+          else if (action === "pass" && queue.size > 0) {
+            const level = queued().filter((one) => one.userPriority === peek(queue)?.userPriority);
+            const free = level.find((one) => !isSet(one, flag.earmarked));
+            expect(peekPastEarmarked(queue)).toBe(free ?? null);
           } else if (action === "take") {
             const best = queued()[0] ?? null;
             expect(dequeue(queue)).toBe(best);
@@ -40,6 +61,7 @@ describe("ReadyQueue", () => {
               dropQueued(queue);
             }
           }
+          expect([...queuedTasks(queue)].length).toBe(queue.size);
           expect(queue.size).toBe(queued().length);
           expect(peek(queue)).toBe(queued()[0] ?? null);
         }

@@ -39,10 +39,23 @@ export function dropQueued(queue: ReadyQueue): void {
 export function peek(queue: ReadyQueue): Task | null {
   while (queue.levels.items.length > 0) {
     const level = queue.levels.items[0] as Level;
-    const task = level.heap.items[0];
+    const task = leadingHeap(level).items[0];
     if (task === undefined) queue.levelOf.delete(heapPop(queue.levels).userPriority);
     else if (isLive(queue, level, task)) return task;
     else dropTop(queue, level);
+  }
+  return null;
+}
+
+/** After {@link peek} has found a task: the best one of that user priority which is not earmarked. */
+export function peekPastEarmarked(queue: ReadyQueue): Task | null {
+  const level = queue.levels.items[0] as Level;
+  const { heap } = level;
+  level.passed ??= new PriorityHeap();
+  for (let task = heap.items[0]; task !== undefined; task = heap.items[0]) {
+    if (!isLive(queue, level, task)) dropTop(queue, level, heap);
+    else if ((task.flags & flag.earmarked) === 0) return task;
+    else heapPush(level.passed, task.order, heapPop(heap));
   }
   return null;
 }
@@ -57,11 +70,24 @@ export function dequeue(queue: ReadyQueue): Task | null {
 /** All queued tasks, in no order. */
 export function* queuedTasks(queue: ReadyQueue): IterableIterator<Task> {
   for (const level of queue.levels.items)
-    for (const task of level.heap.items) if (isLive(queue, level, task)) yield task;
+    for (const task of entriesOf(level)) if (isLive(queue, level, task)) yield task;
 }
 
-function dropTop(queue: ReadyQueue, level: Level): void {
-  const task = heapPop(level.heap);
+function* entriesOf({ heap, passed }: Level): IterableIterator<Task> {
+  yield* heap.items;
+  if (passed !== null) yield* passed.items;
+}
+
+/** The heap with the best entry of a level. */
+function leadingHeap({ heap, passed }: Level): PriorityHeap<Task> {
+  if (passed === null || passed.items.length === 0) return heap;
+  const isBetter =
+    heap.items.length > 0 && (heap.orders[0] as number) < (passed.orders[0] as number);
+  return isBetter ? heap : passed;
+}
+
+function dropTop(queue: ReadyQueue, level: Level, heap = leadingHeap(level)): void {
+  const task = heapPop(heap);
   // One that was moved has another entry.
   const isItsOwn = task.constraint.queue === queue && task.userPriority === level.userPriority;
   if (isItsOwn) task.flags &= ~flag.inQueue;
@@ -71,7 +97,7 @@ function dropTop(queue: ReadyQueue, level: Level): void {
 function levelFor(queue: ReadyQueue, userPriority: number): Level {
   const found = queue.levelOf.get(userPriority);
   if (found !== undefined) return found;
-  const level = { userPriority, heap: new PriorityHeap<Task>() };
+  const level = { userPriority, heap: new PriorityHeap<Task>(), passed: null };
   queue.levelOf.set(userPriority, level);
   heapPush(queue.levels, -userPriority, level);
   return level;
@@ -80,7 +106,7 @@ function levelFor(queue: ReadyQueue, userPriority: number): Level {
 function rebuild(queue: ReadyQueue): void {
   const live = [...new Set(queuedTasks(queue))].sort((a, b) => a.order - b.order);
   for (const level of queue.levels.items) {
-    for (const task of level.heap.items) {
+    for (const task of entriesOf(level)) {
       if (task.constraint.queue === queue) task.flags &= ~flag.inQueue;
     }
   }

@@ -25,7 +25,7 @@ import {
   type WorkerState,
 } from "./model.js";
 import { prefer } from "./open-workers.js";
-import { endProcessing, measure, noteType } from "./processing.js";
+import { bytesToFetch, endProcessing, measure, noteType } from "./processing.js";
 import { addReplica, removeAllReplicas, setBytes } from "./replicas.js";
 import {
   edge,
@@ -152,6 +152,7 @@ export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: T
   enter(turn, task, "memory");
   setBytes(task, message.nbytes);
   noteType(task, worker, message.typename);
+  task.group.prefix.resultBytes = bytesToFetch(task);
   addReplica(turn, task, worker);
   if (isSet(task, flag.actor)) turn.state.actors.set(task, worker);
   stopWaiting(turn, task);

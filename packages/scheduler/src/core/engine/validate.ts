@@ -123,7 +123,7 @@ function validateState(state: EngineState, task: Task, name: string): void {
   if (task.state === "queued" && !isSet(task, flag.alone)) {
     assert(isSet(task, flag.inQueue), `${name} is in no queue`);
     assert(state.queued.has(constraint), `${name}: its constraint is not listed as queued`);
-  }
+  } else assert(!isSet(task, flag.earmarked), `${name} is earmarked outside of a queue`);
   if (task.state === "erred") {
     assert(task.rare?.blame != null, `${name} has nobody to blame`);
     assert(task.rare.blame.rare?.exception != null, `${name} blames a task without an error`);
