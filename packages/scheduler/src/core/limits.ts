@@ -82,6 +82,9 @@ export const coreLimits = Object.freeze({
   fetchPlaces: 4,
   /** Holders compared for one task; more are sampled. */
   placeCandidates: 20,
+  /** Beside an input that is so large, holders of inputs below this share of it are not compared. */
+  largeInputBytes: 1e6,
+  minorInputShare: 0.1,
   /** An idle worker that was busy last is preferred until it holds so much more than another. */
   warmWorkerBytes: 16 * MiB,
   /** Cost of fetching anything at all from another worker. */

@@ -313,7 +313,9 @@ function holdersAmong(
   valid: ReadonlySet<WorkerState>,
 ): Set<WorkerState> {
   const found = new Set<WorkerState>();
+  const minorBytes = minorInputBytes(task);
   for (const dependency of each(task.dependencies)) {
+    if (bytesToFetch(dependency) < minorBytes) continue;
     const copies = sizeOf(dependency.whoHas);
     if (copies > coreLimits.placeCandidates) {
       // Everybody has it: it says nothing about where to go, but somebody must be compared.
@@ -326,6 +328,20 @@ function holdersAmong(
     if (found.size > coreLimits.placeCandidates * 4) break;
   }
   return found;
+}
+
+/**
+ * Below which size an input is no reason to go where it is. Else large blocks would go to and fro between
+ * busy workers that hold some small factor, whenever one has a little less to do. What many tasks
+ * need is fetched once for all of them, and counts as so much smaller.
+ */
+function minorInputBytes(task: Task): number {
+  if (sizeOf(task.dependencies) < 2) return 0;
+  let largest = 0;
+  for (const input of each(task.dependencies)) {
+    largest = Math.max(largest, bytesToFetch(input) / input.waiters);
+  }
+  return largest < coreLimits.largeInputBytes ? 0 : largest * coreLimits.minorInputShare;
 }
 
 function sample(state: EngineState, constraint: Constraint): ReadonlySet<WorkerState> {
