@@ -386,7 +386,8 @@ describe("RpcPool", () => {
   });
 
   it("aborts by signal: before, while waiting for a place, while waiting for a reply", async () => {
-    const { address } = await served({ never: () => new Promise<null>(() => {}) });
+    let arrived = 0;
+    const { address } = await served({ never: () => new Promise<null>(() => arrived++) });
     const pool = pooled({ limits: { poolConnections: 1 } });
     const before = AbortSignal.abort();
     await expect(pool.call(address, { op: "never" }, { signal: before })).rejects.toMatchObject({
@@ -395,7 +396,8 @@ describe("RpcPool", () => {
     const [one, two] = [new AbortController(), new AbortController()];
     const replying = pool.call(address, { op: "never" }, { signal: one.signal });
     const waiting = pool.call(address, { op: "never" }, { signal: two.signal });
-    await sleep(30);
+    // A connection that is still being made would be kept for the next call.
+    await expect.poll(() => arrived).toBe(1);
     two.abort();
     await expect(waiting).rejects.toMatchObject({ code: "RPC_ABORTED" });
     one.abort();
