@@ -2,7 +2,7 @@
 // user priority. Removal is lazy: whoever pops skips tasks that are no longer queued, and a queue
 // that is mostly stale is rebuilt.
 import { heapPop, heapPush, PriorityHeap } from "./collections.js";
-import { flag, type Level, type ReadyQueue, type Task } from "./model.js";
+import { flag, isSet, type Level, type ReadyQueue, type Task } from "./model.js";
 
 // A task that was given another constraint or priority leaves its old entry behind.
 const isLive = (queue: ReadyQueue, level: Level, task: Task): boolean =>
@@ -54,7 +54,7 @@ export function peekPastEarmarked(queue: ReadyQueue): Task | null {
   level.passed ??= new PriorityHeap();
   for (let task = heap.items[0]; task !== undefined; task = heap.items[0]) {
     if (!isLive(queue, level, task)) dropTop(queue, level, heap);
-    else if ((task.flags & flag.earmarked) === 0) return task;
+    else if (!isSet(task, flag.earmarked)) return task;
     else heapPush(level.passed, task.order, heapPop(heap));
   }
   return null;

@@ -62,11 +62,11 @@ it.each([
 });
 
 it("finds siblings through the steps between them and their join", () => {
-  const { say, finish, split } = cluster(2);
+  const { say, finish, split, ranOn } = cluster(2);
   const steps = range(16).map((i) => `clean-${i}(load-${i}) count-${i}(clean-${i})`);
   say(`graph c load[16] ${steps.join(" ")} ${sums(4, 4, "count")}`);
   finish();
-  expect(split(4, 4)).toBe(0);
+  expect([ranOn.size, split(4, 4)]).toEqual([52, 0]);
 });
 
 it("pairs the calls of two maps that a third one joins", () => {
@@ -77,7 +77,7 @@ it("pairs the calls of two maps that a third one joins", () => {
   finish();
   // Three had begun before anybody knew, and the last ones are shared out.
   const apart = range(12, 3).filter((i) => ranOn.get(`load-${i}`) !== ranOn.get(`load-${i + 20}`));
-  expect(apart).toEqual([]);
+  expect([ranOn.size, apart]).toEqual([60, []]);
 });
 
 it("leaves no worker idle for the sake of siblings", () => {
