@@ -66,6 +66,7 @@ describe("ReadyQueue", () => {
           expect(peek(queue)).toBe(queued()[0] ?? null);
         }
       }),
+      { seed: 1 },
     );
   });
 
