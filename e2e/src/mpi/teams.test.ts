@@ -67,6 +67,24 @@ it.for(families)("maps on teams of $name", async (family, context) => {
   expect(values).toEqual([1, 2, 3, 4, 5].map((x) => [2, 1, x * 20 + 1]));
 });
 
+it("leaves a function the array that it has returned", async (context) => {
+  needLauncher(context, openMpi);
+  await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: openMpi.launcher });
+  await using client = await Client.connect(cluster);
+  const count = (length: number) => {
+    const kept = globalThis as unknown as Record<number, Float64Array>;
+    kept[length] ??= new Float64Array(length);
+    kept[length][0]! += 1;
+    return kept[length];
+  };
+  for (const length of [100_000, 9_000_000]) {
+    for (const calls of [1, 2]) {
+      const array = await client.submit(count, [length], { ranks: 2, pure: false }).result();
+      expect([array.length, array[0]]).toEqual([length, calls]);
+    }
+  }
+});
+
 it("tells who asks for ranks where there is no team", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
   const told: string[] = [];

@@ -8,6 +8,8 @@ export const mpiLimits = Object.freeze({
   pieceBytes: 256 * MiB,
   /** Pieces of a call up to this size go to all members in one. */
   togetherBytes: 64 * KiB,
+  /** A result's frame leaves the thread that computes by two copies up to this size, else by one. */
+  clonedBytes: 64 * MiB,
   /** Of the slowest network that members wait for, per millisecond. */
   slowBytesPerMs: 10_000,
   /** Between two signs of life of a member. */

@@ -13,8 +13,8 @@ import { mpiLimits } from "../limits.js";
 import { MpiCommunicator } from "../mpi-communicator.js";
 import {
   type CallContext,
+  copiedOut,
   type FromThread,
-  givenAway,
   type RunOrder,
   type ThreadData,
   type ToThread,
@@ -116,7 +116,7 @@ function end(current: Running, failed: boolean, frames: readonly Uint8Array[] | 
   const { call } = current.order;
   if (frames === null) post({ type: "ended", call, failed, frames });
   else {
-    const [alone, given] = givenAway(frames);
+    const [alone, given] = copiedOut(frames);
     post({ type: "ended", call, failed, frames: alone }, given);
   }
 }

@@ -99,3 +99,15 @@ export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBu
   const buffers = new Set(alone.map(({ buffer }) => buffer));
   return [alone, [...buffers].filter((buffer) => buffer instanceof ArrayBuffer)];
 }
+
+/**
+ * The same for frames that are the very arrays of a user, who may go on with them. Only copies of very
+ * large ones are given away: from then on, loops over any typed array are slower under node 20 and 22.
+ */
+export function copiedOut(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
+  const isLarge = ({ byteLength }: Uint8Array) => byteLength > mpiLimits.clonedBytes;
+  const alone = frames.map((frame) =>
+    isLarge(frame) || frame.byteLength < frame.buffer.byteLength ? new Uint8Array(frame) : frame,
+  );
+  return [alone, alone.filter(isLarge).map(({ buffer }) => buffer as ArrayBuffer)];
+}
