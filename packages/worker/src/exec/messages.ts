@@ -158,7 +158,7 @@ export function isBatch(message: unknown): message is Batch {
   return typeof text === "string" && bytes instanceof Uint8Array && Array.isArray(large);
 }
 
-/** Memory of a batch that moves to the other thread; so little is copied sooner than it is moved. */
+/** Memory of a batch that moves to an executor; so little is copied sooner than it is moved. */
 export function movedWith({ bytes, large }: Batch): ArrayBuffer[] | undefined {
   if (large.length === 0 && bytes.length <= execLimits.copiedBatchBytes) return undefined;
   return [bytes, ...large].flatMap(({ buffer }) => (buffer instanceof ArrayBuffer ? [buffer] : []));
@@ -223,7 +223,7 @@ export class BatchWriter {
     return frame.byteLength;
   }
 
-  /** The batch; the writer is empty afterwards. Its `bytes` own their memory: transfer it. */
+  /** The batch; the writer is empty afterwards. Its `bytes` own their memory. */
   take(): Batch {
     const bytes = new Uint8Array(this.#smallBytes);
     let at = 0;

@@ -6,7 +6,7 @@ import { getReadyToCall } from "@acme/serialize";
 import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
-import { type Batch, BatchWriter, isBatch, movedWith, type Report, shareCopy } from "./messages.js";
+import { type Batch, BatchWriter, isBatch, type Report, shareCopy } from "./messages.js";
 
 const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
@@ -22,7 +22,9 @@ let unrung = false;
 function tell(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
   const batch = writer.take();
-  port?.postMessage(batch, movedWith(batch));
+  // Copied, never transferred: once a thread has given a buffer away, V8 checks for that at each use of any
+  // typed array in it. Under node 20 and 22 the loops of users then take half as long again.
+  port?.postMessage(batch);
   garbage.moved(largeBytes(batch));
 }
 
