@@ -576,6 +576,10 @@ importers:
       pino:
         specifier: 'catalog:'
         version: 10.4.0
+    optionalDependencies:
+      koffi:
+        specifier: 'catalog:'
+        version: 3.3.6
 
 packages:
 

@@ -94,11 +94,33 @@ export type WorkerLimits = Numbers<typeof workerLimits>;
  */
 export const exitCodes = Object.freeze({ asked: 0, mistake: 70, schedulerLost: 75, refused: 78 });
 
+/** Of the freed memory that glibc's malloc keeps for its next use. */
+export const mallocLimits = Object.freeze({
+  /** What it keeps at first and while memory is short, as in dask's workers. */
+  leastKeptBytes: 64 * KiB,
+  /** Then blocks of this size get pages of their own: glibc's default. */
+  leastMappedBytes: 128 * KiB,
+  /** It may keep more once the process has taken so many new pages: telling it costs 25 ms and 4 MB. */
+  pageFaults: 50_000,
+  /** Then a thread keeps this for good, which is the most that glibc would choose by itself, … */
+  keptBytes: 64 * MiB,
+  /** … and all slots together no more than this part of the memory limit. */
+  keptFraction: 0.1,
+  /** The rest is given back this often, … */
+  trimMs: 1_000,
+  /** … in at most this part of the time. */
+  trimShare: 0.02,
+  /** Above this part of its limit memory is short, and given back whenever it is measured, … */
+  shortFraction: 0.5,
+  /** … in at most this part of the time. */
+  shortTrimShare: 0.25,
+});
+
 /** Of executors: sizes, counts, and how long code that hangs is waited for. */
 export const execLimits = Object.freeze({
   /** Frames of at least this many bytes live in memory of their own, shared between threads. */
   sharedFrameBytes: 64 * KiB,
-  /** Small frames of a batch are copied to the other thread up to so many bytes, else moved. */
+  /** Small frames of a batch are copied to an executor up to so many bytes, else moved. */
   copiedBatchBytes: 4 * KiB,
   /** So much of the next tasks' inputs is copied at a time while others run. */
   copyAheadBytes: 16 * MiB,

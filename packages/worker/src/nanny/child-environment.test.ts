@@ -6,6 +6,7 @@ it("returns freed memory and uses one thread per task, as dask's workers do", ()
   expect(childEnvironment({ PATH: "/bin" })).toEqual({
     PATH: "/bin",
     MALLOC_TRIM_THRESHOLD_: "65536",
+    ACME_MALLOC_DEFAULT: "1",
     OMP_NUM_THREADS: "1",
     MKL_NUM_THREADS: "1",
     OPENBLAS_NUM_THREADS: "1",

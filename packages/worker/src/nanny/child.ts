@@ -4,6 +4,7 @@ import { type ChildProcess, fork } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
 import { tsxIn } from "@acme/protocol";
 import { inheritedExecArgv } from "../exec/start.js";
+import { mallocVariables } from "../shell/freed-memory.js";
 import type {
   FromWorkerProcess,
   ToWorkerProcess,
@@ -134,9 +135,6 @@ export function spawnWorker(entry: string): ChildProcess {
 }
 
 const defaults: Readonly<Record<string, string>> = Object.freeze({
-  // Without it glibc keeps the memory of large values for itself once they are freed, and a worker
-  // that has spilled looks as full as before.
-  MALLOC_TRIM_THRESHOLD_: "65536",
   // One thread per task for the usual numeric libraries.
   OMP_NUM_THREADS: "1",
   MKL_NUM_THREADS: "1",
@@ -149,7 +147,7 @@ const defaults: Readonly<Record<string, string>> = Object.freeze({
  * @param own - the nanny's own; what the user has set wins
  */
 export function childEnvironment(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { ...defaults, ...own };
+  return { ...defaults, ...own, ...mallocVariables(own) };
 }
 
 // Real memory of a process and all its descendants, from /proc. Typed arrays are outside V8's

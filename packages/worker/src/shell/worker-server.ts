@@ -22,6 +22,7 @@ import { GarbageWatch } from "../exec/garbage.js";
 import { Translator } from "../exec/translator.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { ValueStore } from "../store/value-store.js";
+import { FreedMemory } from "./freed-memory.js";
 import * as identity from "./identity.js";
 import { LatestLines, makeLogger } from "./log.js";
 import { claimWorkFolder } from "./machine.js";
@@ -91,6 +92,7 @@ class RunningWorker implements WorkerServer {
   readonly #latestLines = new LatestLines();
   readonly #pool: RpcPool;
   readonly #garbage: GarbageWatch;
+  readonly #freed: FreedMemory;
   readonly #translator: Translator;
   readonly #replies = new ParkedReplies();
   readonly #connections = new Set<Connection>();
@@ -117,6 +119,7 @@ class RunningWorker implements WorkerServer {
     this.#logger = this.#latestLines.of(makeLogger(options.name, options.logLevel, hooks.onLog));
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
     this.#garbage = new GarbageWatch(options.memoryLimitBytes ?? undefined);
+    this.#freed = new FreedMemory(options.memoryLimitBytes, options.nthreads);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -165,7 +168,7 @@ class RunningWorker implements WorkerServer {
 
   #measureMemory(): void {
     const cpuPercent = this.#processor.percent();
-    this.#post({ type: "memory", processBytes: process.memoryUsage.rss(), cpuPercent });
+    this.#post({ type: "memory", processBytes: this.#freed.measure(), cpuPercent });
   }
 
   async #listen(): Promise<string> {

@@ -1,0 +1,99 @@
+// What glibc's malloc does with the memory that a worker has freed. Left to itself it keeps it, and a
+// worker that has spilled looks as full as before. Told to keep none, it takes new pages for every block
+// of 128 KiB or more, which costs several times what it takes to fill them. So a worker starts with the
+// second; where that turns out to cost, it lets malloc keep memory, and has it given back now and then.
+import { createRequire } from "node:module";
+import { totalmem } from "node:os";
+import { mallocLimits } from "../limits.js";
+
+/** Says that the threshold is ours, not the user's. */
+const ourMark = "ACME_MALLOC_DEFAULT";
+
+/** What a worker process gets in addition to this environment: nothing if the user has tuned malloc. */
+export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  if (own.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
+  return { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}`, [ourMark]: "1" };
+}
+
+/** Has malloc use freed memory again, and give back what stays unused. */
+export class FreedMemory {
+  readonly #limitBytes: number;
+  readonly #keptBytes: number;
+  /** The thresholds of this process are not the user's. */
+  readonly #mayTune: boolean;
+  /** Undefined: not needed so far; null: not to be had here. */
+  #malloc: Malloc | null | undefined;
+  #trimmedAtMs = Number.NEGATIVE_INFINITY;
+  #trimTookMs = 0;
+
+  /**
+   * To be made before any executor: malloc has read its variables by now, and the programs that tasks
+   * start must not inherit them.
+   *
+   * @param limitBytes - memory limit of the process; null: that of the machine
+   */
+  constructor(limitBytes: number | null, nthreads: number) {
+    const { env } = process;
+    this.#limitBytes = limitBytes ?? totalmem();
+    const shareBytes = (this.#limitBytes * mallocLimits.keptFraction) / (nthreads + 1);
+    this.#keptBytes = Math.min(mallocLimits.keptBytes, shareBytes);
+    this.#mayTune =
+      env[ourMark] !== undefined &&
+      env.MALLOC_MMAP_THRESHOLD_ === undefined &&
+      !/malloc\.(trim|mmap)_threshold/.test(env.GLIBC_TUNABLES ?? "");
+    if (env[ourMark] !== undefined) delete env.MALLOC_TRIM_THRESHOLD_;
+    delete env[ourMark];
+  }
+
+  /** Real memory of this process, after what is free was given back if it is time for that. */
+  measure(): number {
+    const bytes = process.memoryUsage.rss();
+    const isShort = bytes > this.#limitBytes * mallocLimits.shortFraction;
+    if (this.#malloc === undefined) {
+      if (!isShort && process.resourceUsage().minorPageFault < mallocLimits.pageFaults)
+        return bytes;
+      this.#malloc = loadMalloc();
+    }
+    const malloc = this.#malloc;
+    const nowMs = performance.now();
+    const pauseMs = isShort
+      ? this.#trimTookMs / mallocLimits.shortTrimShare
+      : Math.max(mallocLimits.trimMs, this.#trimTookMs / mallocLimits.trimShare);
+    if (malloc === null || nowMs < this.#trimmedAtMs + pauseMs) return bytes;
+    if (this.#mayTune) malloc.letKeep(isShort ? mallocLimits.leastKeptBytes : this.#keptBytes);
+    malloc.trim();
+    this.#trimmedAtMs = nowMs;
+    this.#trimTookMs = performance.now() - nowMs;
+    return process.memoryUsage.rss();
+  }
+}
+
+interface Malloc {
+  /** So much may stay at the end of each thread's heap, and blocks of up to half of it come from there. */
+  letKeep(bytes: number): void;
+  /** Gives back all free pages but those ends. */
+  trim(): void;
+}
+
+const M_TRIM_THRESHOLD = -1;
+const M_MMAP_THRESHOLD = -3;
+
+/** Null with another C library, and without the optional package. */
+function loadMalloc(): Malloc | null {
+  if (process.platform !== "linux") return null;
+  try {
+    const koffi: typeof import("koffi") = createRequire(import.meta.url)("koffi");
+    const library = koffi.load(null);
+    const mallopt = library.func("int mallopt(int name, int value)");
+    const trim = library.func("int malloc_trim(size_t pad)");
+    return {
+      letKeep(bytes) {
+        mallopt(M_TRIM_THRESHOLD, Math.floor(bytes));
+        mallopt(M_MMAP_THRESHOLD, Math.max(Math.floor(bytes / 2), mallocLimits.leastMappedBytes));
+      },
+      trim: () => trim(0),
+    };
+  } catch {
+    return null;
+  }
+}
