@@ -227,6 +227,19 @@ let commonScratch: Buffer | undefined;
 /** Windows fills buffers that node has handed over while it does other things. */
 const readsInBackground = process.platform === "win32";
 
+const standInBuffer = { value: new ArrayBuffer(0) };
+
+/**
+ * What node is given to fill. Node 26.15 asks after each read whether its `buffer` is detached, in a way
+ * that throws for shared memory. So that question gets another buffer; the bytes go where the view is.
+ */
+function roomIn(frame: Uint8Array): Uint8Array {
+  const room = frame.subarray(0, roomBytesMax);
+  if (room.buffer instanceof SharedArrayBuffer)
+    Object.defineProperty(room, "buffer", standInBuffer);
+  return room;
+}
+
 export class SocketReader {
   /** For the options of an outgoing socket. */
   readonly onread: {
@@ -291,7 +304,7 @@ export class SocketReader {
     this.#usesOnread = true;
     const frame = this.#parser.want();
     this.#readsToFrame = frame !== undefined;
-    return frame?.subarray(0, roomBytesMax) ?? this.#scratch();
+    return frame === undefined ? this.#scratch() : roomIn(frame);
   }
 
   /** Where bytes are read while no large frame is under way. */

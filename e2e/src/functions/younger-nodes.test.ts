@@ -1,6 +1,6 @@
 // The table of functions once more with a younger node: plain modules, and TypeScript whose types
-// node strips by itself; also from this node to that one, and back. That node comes from the
-// package registry.
+// node strips by itself; also from this node to that one, and back. And a cluster of the newest, since
+// sockets are used in ways that node changes. Both come from the package registry.
 import { execFile } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,23 +9,30 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
 import { runNpm } from "../npm.js";
-import { skipWithReason } from "../skip-with-reason.js";
+import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
-const major = 24;
 const runs = 5;
 const run = promisify(execFile);
 const repository = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-node-")));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-async function installedNode(): Promise<string> {
+/** The test ends as skipped where it cannot be had. */
+async function installedNode(context: SkippableContext, major: number): Promise<string> {
+  const prefix = join(folder, `${major}`);
   const options = ["--no-audit", "--no-fund", "--no-save", "--fetch-retries=1"];
-  await runNpm(["npm", "install", `node@${major}`, "--prefix", folder, ...options], {
-    cwd: folder,
-    timeout: 100_000,
-  });
-  const path = join(folder, "node_modules/node/bin/node");
-  if (!existsSync(path)) throw new Error(`the package node@${major} did not bring ${path}`);
+  const path = join(prefix, "node_modules/node/bin/node");
+  try {
+    await runNpm(["npm", "install", `node@${major}`, "--prefix", prefix, ...options], {
+      cwd: folder,
+      timeout: 100_000,
+    });
+    if (!existsSync(path)) throw new Error(`the package node@${major} did not bring ${path}`);
+  } catch (error) {
+    skipWithReason(context, `node ${major} cannot be had from the registry`, error);
+  }
+  const { stdout } = await run(path, ["--version"]);
+  expect(stdout).toMatch(new RegExp(`^v${major}\\.`));
   return path;
 }
 
@@ -37,17 +44,8 @@ interface Report {
   }[];
 }
 
-test(`the table of functions with node ${major}`, { timeout: 240_000 }, async (context) => {
-  let node: string;
-  try {
-    node = await installedNode();
-  } catch (error) {
-    skipWithReason(context, `node ${major} cannot be had from the registry`, error);
-    return;
-  }
-  const { stdout } = await run(node, ["--version"]);
-  expect(stdout).toMatch(new RegExp(`^v${major}\\.`));
-
+test("the table of functions with node 24", { timeout: 240_000 }, async (context) => {
+  const node = await installedNode(context, 24);
   const file = join(folder, "report.json");
   const table = "packages/serialize/src/acceptance/table.test.ts";
   const vitest = join(repository, "node_modules/vitest/vitest.mjs");
@@ -68,4 +66,11 @@ test(`the table of functions with node ${major}`, { timeout: 240_000 }, async (c
   expect(failed).toEqual([]);
   expect(report.numPassedTests).toBe(report.numTotalTests);
   expect(report.numTotalTests).toBeGreaterThan(100 * runs);
+});
+
+test("large values in a cluster of node 26", { timeout: 240_000 }, async (context) => {
+  const node = await installedNode(context, 26);
+  const program = fileURLToPath(new URL("fixtures/large-values.mjs", import.meta.url));
+  const { stdout } = await run(node, [program], { timeout: 60_000 });
+  expect(JSON.parse(stdout)).toEqual(Array(4).fill(5_000_000));
 });
