@@ -233,7 +233,7 @@ const standInBuffer = { value: new ArrayBuffer(0) };
  * What node is given to fill. Node 26.15 asks after each read whether its `buffer` is detached, in a way
  * that throws for shared memory. So that question gets another buffer; the bytes go where the view is.
  */
-function roomIn(frame: Uint8Array): Uint8Array {
+export function roomIn(frame: Uint8Array): Uint8Array {
   const room = frame.subarray(0, roomBytesMax);
   if (room.buffer instanceof SharedArrayBuffer)
     Object.defineProperty(room, "buffer", standInBuffer);
