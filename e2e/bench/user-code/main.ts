@@ -7,7 +7,15 @@ import { spreadOf } from "../statistics.js";
 
 const calls = 10;
 
+const model = Object.fromEntries(Array.from({ length: 40 }, (_, i) => [`rate${i}`, i + 0.5]));
+
 const work = {
+  "a loop that reads from 40 parameters": () => {
+    const rates = model;
+    let sum = 0;
+    for (let i = 0; i < 30_000_000; i++) sum += rates.rate3! * rates.rate30! + rates.rate7!;
+    return sum;
+  },
   "a product of matrices": () => {
     const n = 300;
     const a = new Float64Array(n * n).fill(1.5);

@@ -9,6 +9,12 @@ export const serializeLimits = {
   nativeReaderBytes: 16 * 1024,
   /** Containers nested deeper than this are written to the shared table, so no walk overflows. */
   inlineDepth: 200,
+  /** Objects get a fast layout when they are read: in values up to this size besides their buffers, … */
+  laidOutBytes: 256 * 1024,
+  /** … among the first so many items, … */
+  laidOutItems: 1_000,
+  /** … and no more than this in one list. An object with more fields is taken for a dictionary. */
+  laidOutFields: 128,
   /** Arrays up to this length are checked for named properties key by key. */
   inspectedArrayLength: 1000,
   /** Captured data beyond this draws a warning: it belongs in an argument or a scatter. */

@@ -8,6 +8,7 @@ import { Packr } from "msgpackr/pack";
 import { clearSource } from "msgpackr/unpack";
 import { serializeLimits } from "../limits.js";
 import { FunctionShipError } from "../ship-error.js";
+import { withFastLayout } from "./fast-layout.js";
 
 /** First element of every special node; ordinary arrays that start with it are escaped. */
 export const mark = "\u0000";
@@ -201,7 +202,7 @@ export function packGraph(graph: GraphDocument): Uint8Array {
 
 export function unpackDocument(frame: Uint8Array | undefined): ValueDocument {
   if (frame === undefined) throw badDocument("it has no frames");
-  const parts = unpack(frame, "its first frame");
+  const parts = withFastLayout(unpack(frame, "its first frame"), frame.length);
   if (Array.isArray(parts)) {
     if (parts[0] === shape.plain && parts.length === 2) return { plain: true, value: parts[1] };
     if (parts[0] === shape.graph && parts.length === 5) {
