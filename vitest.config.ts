@@ -30,6 +30,7 @@ const inFreshProcess = [
 const unit = {
   ...fromSource,
   test: {
+    setupFiles: ["packages/protocol/src/fixtures/seed-properties.ts"],
     // Ends what hangs; a slow machine takes ten times as long as a fast one that has nothing else to do.
     testTimeout: 60_000,
     maxWorkers: Math.max(2, availableParallelism() - 1),

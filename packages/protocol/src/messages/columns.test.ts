@@ -130,7 +130,7 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
       const messages = all.map((change, n) => ({ ...plain(n), ...change }));
       expect(received(columns.fold(messages))).toBe(received(messages));
     });
-    fc.assert(isSame, { seed: 1, numRuns: 500 });
+    fc.assert(isSame, { numRuns: 500 });
   });
 
   it.each([

@@ -66,7 +66,6 @@ describe("ReadyQueue", () => {
           expect(peek(queue)).toBe(queued()[0] ?? null);
         }
       }),
-      { seed: 1 },
     );
   });
 

@@ -145,6 +145,6 @@ it("computes all that is wanted while workers leave, and sums are dropped or put
       );
       expect(undone).toEqual([]);
     }),
-    { seed: 30, numRuns: 50 },
+    { numRuns: 50 },
   );
 });
