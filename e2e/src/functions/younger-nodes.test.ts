@@ -2,13 +2,13 @@
 // node strips by itself; also from this node to that one, and back. And a cluster of the newest, since
 // sockets are used in ways that node changes. Both come from the package registry.
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { runNpm } from "../npm.js";
+import { installNode } from "../outside/other-node.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
 const runs = 5;
@@ -18,22 +18,13 @@ const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-node-")));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** The test ends as skipped where it cannot be had. */
-async function installedNode(context: SkippableContext, major: number): Promise<string> {
-  const prefix = join(folder, `${major}`);
-  const options = ["--no-audit", "--no-fund", "--no-save", "--fetch-retries=1"];
-  const path = join(prefix, "node_modules/node/bin/node");
+async function needNode(context: SkippableContext, major: number): Promise<string> {
   try {
-    await runNpm(["npm", "install", `node@${major}`, "--prefix", prefix, ...options], {
-      cwd: folder,
-      timeout: 100_000,
-    });
-    if (!existsSync(path)) throw new Error(`the package node@${major} did not bring ${path}`);
+    return await installNode(join(folder, `${major}`), major);
   } catch (error) {
     skipWithReason(context, `node ${major} cannot be had from the registry`, error);
+    throw error;
   }
-  const { stdout } = await run(path, ["--version"]);
-  expect(stdout).toMatch(new RegExp(`^v${major}\\.`));
-  return path;
 }
 
 interface Report {
@@ -45,7 +36,7 @@ interface Report {
 }
 
 test("the table of functions with node 24", { timeout: 240_000 }, async (context) => {
-  const node = await installedNode(context, 24);
+  const node = await needNode(context, 24);
   const file = join(folder, "report.json");
   const table = "packages/serialize/src/acceptance/table.test.ts";
   const vitest = join(repository, "node_modules/vitest/vitest.mjs");
@@ -69,7 +60,7 @@ test("the table of functions with node 24", { timeout: 240_000 }, async (context
 });
 
 test("large values in a cluster of node 26", { timeout: 240_000 }, async (context) => {
-  const node = await installedNode(context, 26);
+  const node = await needNode(context, 26);
   const program = fileURLToPath(new URL("fixtures/large-values.mjs", import.meta.url));
   const { stdout } = await run(node, [program], { timeout: 60_000 });
   expect(JSON.parse(stdout)).toEqual(Array(4).fill(5_000_000));

@@ -2,8 +2,8 @@
 // frees. Method: real workers; causes are counted, since times say little on a busy machine.
 import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
-import { runInNewContext } from "node:vm";
 import { Client, command, LocalCluster } from "@acme/client";
+import { garbageCollector } from "@acme/comm/garbage-collector";
 import { afterEach, expect, it, vi } from "vitest";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { residentBytes } from "./real-memory.js";
@@ -46,10 +46,7 @@ it.for([50_000, MB])(
       Object.assign(globalThis, { few: arrays.filter((_, i) => i % 50 === 49) });
       return process.memoryUsage.rss();
     };
-    const collect = () => {
-      setFlagsFromString("--expose-gc");
-      runInNewContext("gc")();
-    };
+    const collect = () => garbageCollector()();
     expect(await client.submit(keepFew, [bytes]).result()).toBeGreaterThan(500 * MB);
     await client.submit(collect, []).result();
     await expect.poll(() => residentBytes(cluster.workerPids[0]!)).toBeLessThan(250 * MB);
