@@ -33,6 +33,19 @@ it("makes arrays from the memory of those that were dropped", async (context) =>
   await expect.poll(pages).toBeLessThan(20_000);
 });
 
+it("goes on taking new pages where no native addon can be loaded", async (context) => {
+  needGlibc(context);
+  vi.stubEnv("NODE_OPTIONS", "--no-addons");
+  await using cluster = await LocalCluster.start(one);
+  await using client = await Client.connect(cluster);
+  const pages = () => client.submit(newPages, [], { pure: false }).result();
+  await pages();
+  const { workerPids } = cluster;
+  await sleep(1_000);
+  expect(await pages()).toBeGreaterThan(20_000);
+  expect(cluster.workerPids).toEqual(workerPids);
+});
+
 it.for([50_000, MB])(
   "gives back arrays of %i bytes around some that stay",
   async (bytes, context) => {

@@ -331,7 +331,7 @@ export class LocalCluster implements Cluster {
     const nannies = [...this.#nannies];
     const scheduler = await this.#starting.catch(() => undefined);
     await scheduler?.close(reason);
-    for (const nanny of nannies) nanny.leave(clusterLimits.closeGraceMs);
+    for (const nanny of nannies) nanny.leave(clusterLimits.closeGraceMs, { clusterEnds: true });
     await Promise.all([this.#python?.close(), ...nannies.map((nanny) => nanny.ended)]);
     await this.#entry?.remove();
     await rm(this.#worker.localDirectory, { recursive: true, force: true }).catch(() => {});

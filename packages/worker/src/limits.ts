@@ -52,12 +52,14 @@ export const workerLimits = Object.freeze({
   targetFraction: 0.6,
   spillFraction: 0.7,
   pauseFraction: 0.8,
-  /** Values being written to disk at once, and read back for one request for data at most. */
+  /** Values being written to disk at once. */
   spillsAtOnce: 8,
   /** After a full disk nothing is spilled for this long, … */
   spillRetryMs: 10_000,
   /** … or for this long after a file of ours was removed. */
   spillRetryFreedMs: 200,
+  /** A worker that can open no file for this long ends, since nobody can connect to it either. */
+  outOfFilesMs: 10_000,
   /** Without the scheduler the worker says so after this long, … */
   tellLossMs: 1_000,
   /** … and gives up after this long. */
@@ -93,6 +95,19 @@ export type WorkerLimits = Numbers<typeof workerLimits>;
  * scheduler, or was refused: the next one would fare no better.
  */
 export const exitCodes = Object.freeze({ asked: 0, mistake: 70, schedulerLost: 75, refused: 78 });
+
+/** Of the files of spilled values. */
+export const storeLimits = Object.freeze({
+  /** So many are written at a time, so many read, and so many removed. */
+  filesAtOnce: workerLimits.spillsAtOnce,
+  /** Read at once, unless a large frame is under way. */
+  chunkBytes: 64 * KiB,
+  /** Of one read or write: node counts them in 32 bits with a sign. */
+  callBytes: 1_024 * MiB,
+  /** While the process has no descriptor left, opening is tried this often, and for so long. */
+  openRetryMs: 50,
+  openMs: workerLimits.outOfFilesMs,
+});
 
 /** Of the freed memory that glibc's malloc keeps for its next use. */
 export const mallocLimits = Object.freeze({

@@ -4,7 +4,7 @@ import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
 import type { Left } from "./outbox.js";
-import { isHead, retract } from "./slots.js";
+import { isHead, releaseReadAhead, retract } from "./slots.js";
 import { type Core, type CoreStatus, isUnstarted, log, send } from "./state.js";
 import { dropUnwanted, freeTask, giveUp } from "./task-machine.js";
 import { heartbeat } from "./view.js";
@@ -145,7 +145,21 @@ export function reportStatus(core: Core): void {
 /** For people who wonder why nothing runs. */
 function pauseReason({ state }: Core): string | null {
   if (state.pausedFor.has("disk")) return state.spillProblem;
+  if (state.pausedFor.has("files")) return "It has too many open files.";
   return state.pausedFor.has("memory") ? "Its memory is nearly full." : null;
+}
+
+/** Tasks hold all descriptors. Others would fail of that, so they wait; what stays open needs a new process. */
+export function outOfFiles(core: Core): void {
+  const { state, nowMs } = core;
+  const { outOfFilesMs } = state.limits;
+  if (!state.pausedFor.has("files")) state.outOfFilesAtMs = nowMs;
+  if (state.pausedFor.size === 0) releaseReadAhead(core);
+  state.pausedFor.add("files");
+  if (nowMs < state.outOfFilesAtMs + outOfFilesMs) return;
+  state.outOfFilesAtMs = nowMs;
+  const advice = "close the files and sockets that tasks open, or raise `ulimit -n`";
+  core.out.stuck = `Too many open files for ${outOfFilesMs / 1_000} s (${advice})`;
 }
 
 // Leaving: asked by the scheduler, by a signal, or because the scheduler is lost. A worker that

@@ -126,6 +126,8 @@ export type WorkerEvent =
   | { type: "served"; requestId: RequestId }
   /** Real memory of this process, measured now and then; and how busy it was, 100 for one processor. */
   | { type: "memory"; processBytes: number; cpuPercent?: number }
+  /** In place of that, while the process can open no file. */
+  | { type: "out-of-files" }
   /** `get_data`, `update_data`, `gather`, `free_keys` and `terminate`; reads use the view. */
   | { type: "request"; requestId: RequestId; request: WorkerRequest }
   /** The peer went away before it was answered. */

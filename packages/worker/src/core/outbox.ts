@@ -102,6 +102,8 @@ export class Outbox {
   reconnect = false;
   /** Free memory that nobody uses: real memory is above what may be stored. */
   collectGarbage = false;
+  /** Why only a new process helps. It ends without a goodbye, so that the tasks that run are suspected. */
+  stuck: string | null = null;
   log: LogEntry[] = [];
   /** Call `step` again no later than this, milliseconds of the same clock; null: no need. */
   wakeAtMs: number | null = null;

@@ -67,7 +67,9 @@ export class WorkerState {
   /** Leaving: by order of the scheduler, or by itself and then until `leaveAtMs`. */
   closing = false;
   /** Why it is paused; empty: it is not. */
-  readonly pausedFor = new Set<"memory" | "disk" | "scheduler">();
+  readonly pausedFor = new Set<"memory" | "disk" | "files" | "scheduler">();
+  /** When the pause for files began, or was last found too long. */
+  outOfFilesAtMs = 0;
   /** As the scheduler was told. */
   pauseReason: string | null = null;
   link: Link | null = null;

@@ -92,8 +92,10 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
   spilled: spill.spillEnded,
   memory(core, { processBytes, cpuPercent = null }) {
     core.state.cpuPercent = cpuPercent;
+    core.state.pausedFor.delete("files");
     spill.memoryMeasured(core, processBytes);
   },
+  "out-of-files": connection.outOfFiles,
   claimed: (core, { orderId }) => slots.orderClaimed(core, orderId),
   seceded: (core, { orderId }) => orderSeceded(core, orderId),
   "executor-ready": (core, { slot }) => slots.setReady(core, slot, true),

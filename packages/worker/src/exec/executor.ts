@@ -5,7 +5,7 @@ import type { Logger } from "@acme/comm";
 import { assert, keySplit } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber, WorkerEvent } from "../core/events.js";
 import type { ExecLimits } from "../limits.js";
-import type { StoredValue } from "../store/value-store.js";
+import type { StoredValue } from "../store/spill-files.js";
 import { type Cells, cellState } from "./cells.js";
 import {
   type Batch,

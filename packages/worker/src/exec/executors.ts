@@ -10,7 +10,7 @@ import { assert, assertNever, Pickled, type Serialized, type TaskKey } from "@ac
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
 import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";
 import { type ExecLimits, execLimits } from "../limits.js";
-import type { StoredValue } from "../store/value-store.js";
+import type { StoredValue } from "../store/spill-files.js";
 import { CopiesAhead, type ExecContext, type ExecEvent } from "./executor.js";
 import { type ClusterContact, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";

@@ -5,6 +5,22 @@ import { totalmem } from "node:os";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { execLimits } from "../limits.js";
 
+/** The process or the machine may open nothing more. Tasks in threads share the worker's descriptors. */
+export function isOutOfFiles(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === "EMFILE" || code === "ENFILE";
+}
+
+/** Real memory of this process; null while it can open no file, since Linux tells it in one. */
+export function residentBytes(): number | null {
+  try {
+    return process.memoryUsage.rss();
+  } catch (error) {
+    if (isOutOfFiles(error)) return null;
+    throw error;
+  }
+}
+
 /** Watches how many bytes come and go, and collects when the process has grown meanwhile. */
 export class GarbageWatch {
   readonly #limits = execLimits;
@@ -15,7 +31,7 @@ export class GarbageWatch {
   #movedBytes = 0;
   #uncollectedBytes = 0;
   /** The least that the process took since garbage was collected. */
-  #lowBytes = process.memoryUsage.rss();
+  #lowBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
   #notBeforeMs = 0;
 
   /** @param limitBytes - memory limit of the process; undefined: that of the machine */
@@ -36,7 +52,8 @@ export class GarbageWatch {
       return false;
     this.#uncollectedBytes += this.#movedBytes;
     this.#movedBytes = 0;
-    const bytesNow = process.memoryUsage.rss();
+    const bytesNow = residentBytes();
+    if (bytesNow === null) return true;
     this.#lowBytes = Math.min(this.#lowBytes, bytesNow);
     const growthBytes = Math.max(this.#limits.garbageBytes, this.#lowBytes / 2);
     const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);

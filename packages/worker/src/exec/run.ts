@@ -3,7 +3,7 @@
 import { AcmeError, type Death, encodePlainError, keySplit, Serialized } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, SlotNumber } from "../core/events.js";
 import type { ExecuteOrder } from "../core/outbox.js";
-import type { StoredValue } from "../store/value-store.js";
+import type { StoredValue } from "../store/spill-files.js";
 import { type ErrorReport, payloadOf, type Result, type TemplateNumber } from "./messages.js";
 
 /** A function that tasks of this worker call. */

@@ -3,7 +3,7 @@
 import type { Worker } from "node:worker_threads";
 import type { Logger } from "@acme/comm";
 import { Serialized, type TaskKey } from "@acme/protocol";
-import type { StoredValue } from "../store/value-store.js";
+import type { StoredValue } from "../store/spill-files.js";
 import { type FormedValue, payloadOf, shareFrame } from "./messages.js";
 import { entryFiles, startThread } from "./start.js";
 

@@ -73,8 +73,12 @@ export interface NannyServer {
   readonly workerPid: number | undefined;
   /** The process may end although the nanny and its worker are there; the worker ends then. */
   unref(): void;
-  /** Lets the worker finish or hand over within this time, then ends. */
-  leave(graceMs: number): void;
+  /**
+   * Lets the worker finish or hand over within this time, then ends.
+   *
+   * @param options - with `clusterEnds`, a worker that takes longer is killed without a warning
+   */
+  leave(graceMs: number, options?: { readonly clusterEnds?: boolean }): void;
 }
 
 /**
@@ -145,8 +149,8 @@ class Nanny implements NannyServer {
     this.#child.unref();
   }
 
-  leave(graceMs: number): void {
-    this.#loop.post({ type: "leave", graceMs });
+  leave(graceMs: number, { clusterEnds = false } = {}): void {
+    this.#loop.post({ type: "leave", graceMs, clusterEnds });
   }
 
   async start(): Promise<void> {

@@ -153,6 +153,7 @@ const events: Readonly<Record<string, (command: Command) => WorkerEvent>> = {
   }),
   served: (command) => ({ type: "served", requestId: id(command) }),
   "request-gone": (command) => ({ type: "request-gone", requestId: id(command) }),
+  "out-of-files": () => ({ type: "out-of-files" }),
   memory: (command) => ({ type: "memory", processBytes: id(command) }),
   get_data: (command) => request(command, { op: "get_data", keys: command.words.slice(1) }),
   free_keys: (command) => request(command, { op: "free_keys", keys: command.words.slice(1) }),

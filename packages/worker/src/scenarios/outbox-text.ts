@@ -14,6 +14,7 @@ export function outboxLines(out: Outbox): string[] {
     ...out.calls.map((call) => `call ${call.op} executing=${text(call.executing)}`),
     ...out.replies.map(({ requestId, reply }) => `reply ${requestId} ${text(reply)}`),
     ...(out.reconnect ? ["reconnect"] : []),
+    ...(out.stuck === null ? [] : [`stuck: ${out.stuck}`]),
     ...(out.collectGarbage ? ["collect garbage"] : []),
     ...out.log.map(({ level, message }) => `log ${level}: ${message}`),
     ...(out.left === null ? [] : [`left: ${out.left.reason}, exit code ${out.left.exitCode}`]),

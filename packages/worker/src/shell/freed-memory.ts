@@ -4,6 +4,7 @@
 // second; where that turns out to cost, it lets malloc keep memory, and has it given back now and then.
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
+import { residentBytes } from "../exec/garbage.js";
 import { mallocLimits } from "../limits.js";
 
 /** Says that the threshold is ours, not the user's. */
@@ -45,9 +46,10 @@ export class FreedMemory {
     delete env[ourMark];
   }
 
-  /** Real memory of this process, after what is free was given back if it is time for that. */
-  measure(): number {
-    const bytes = process.memoryUsage.rss();
+  /** What {@link residentBytes} says after what is free was given back, if it is time for that. */
+  measure(): number | null {
+    const bytes = residentBytes();
+    if (bytes === null) return null;
     const isShort = bytes > this.#limitBytes * mallocLimits.shortFraction;
     if (this.#malloc === undefined) {
       if (!isShort && process.resourceUsage().minorPageFault < mallocLimits.pageFaults)
@@ -64,7 +66,7 @@ export class FreedMemory {
     malloc.trim();
     this.#trimmedAtMs = nowMs;
     this.#trimTookMs = performance.now() - nowMs;
-    return process.memoryUsage.rss();
+    return residentBytes();
   }
 }
 

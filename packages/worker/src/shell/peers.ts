@@ -17,7 +17,7 @@ import {
 import type { WorkerEvent } from "../core/events.js";
 import type { FetchOrder } from "../core/outbox.js";
 import { shellLimits } from "../limits.js";
-import type { StoredValue } from "../store/value-store.js";
+import type { StoredValue } from "../store/spill-files.js";
 
 export type ProfileRequest = Extract<WorkerRequest, { op: "profile" }>;
 

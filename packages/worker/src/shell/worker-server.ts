@@ -44,7 +44,7 @@ export interface WorkerServer {
 }
 
 export interface WorkerHooks {
-  /** An executor hangs in native code: only the end of the process helps. */
+  /** An executor hangs in native code, or tasks keep too many files open: only the end of the process helps. */
   onStuck?: ((reason: string) => void) | undefined;
   /** After each registration: the first, and those after the connection was lost. */
   onRegistered?: (() => void) | undefined;
@@ -168,7 +168,9 @@ class RunningWorker implements WorkerServer {
 
   #measureMemory(): void {
     const cpuPercent = this.#processor.percent();
-    this.#post({ type: "memory", processBytes: this.#freed.measure(), cpuPercent });
+    const processBytes = this.#freed.measure();
+    if (processBytes === null) this.#post({ type: "out-of-files" });
+    else this.#post({ type: "memory", processBytes, cpuPercent });
   }
 
   async #listen(): Promise<string> {
@@ -311,8 +313,17 @@ class RunningWorker implements WorkerServer {
       this.#garbage.collect();
       this.#executors.collectGarbage();
     }
+    if (out.stuck !== null) this.#endStuck(out.stuck);
     if (out.reconnect) this.#link.reconnect();
     if (out.left !== null) void this.#shutDown(out.left);
+  }
+
+  #endStuck(message: string): void {
+    if (this.#hooks.onStuck !== undefined) this.#hooks.onStuck(message);
+    else {
+      this.#logger.error(`${message}; the worker ends`);
+      void this.#shutDown({ exitCode: exitCodes.mistake, message });
+    }
   }
 
   #forgetUnkept(events: readonly core.WorkerEvent[]): void {

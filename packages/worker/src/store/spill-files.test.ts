@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Pickled, Serialized } from "@acme/protocol";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { SpillFiles } from "./value-store.js";
+import { SpillFiles } from "./spill-files.js";
 
 let folder: string;
 beforeEach(async () => {
@@ -62,6 +62,22 @@ it("removes a value, and everything at the end", async () => {
   await files.write(Serialized.acme([bytes(10, 3)]));
   await files.remove(first);
   expect(await readdir(join(folder, "all"))).toHaveLength(1);
-  await files.removeAll();
+  await files.removeFolder();
   expect(await readdir(folder)).toEqual([]);
+});
+
+it("writes more frames than the system takes in one call", async () => {
+  const files = new SpillFiles(folder);
+  const frames = Array.from({ length: 3_000 }, (_, i) => bytes(i % 1_000 ? i % 50 : 70_000, i));
+  const back = await files.read(await files.write(Serialized.acme(frames)));
+  expect(back.frames.map(({ length }) => length)).toEqual(frames.map(({ length }) => length));
+  expect(Buffer.concat(back.frames).equals(Buffer.concat(frames))).toBe(true);
+});
+
+it("goes on after somebody has removed its folder", async () => {
+  const files = new SpillFiles(join(folder, "cleaned"));
+  const lost = await files.write(Serialized.acme([bytes(10, 3)]));
+  await rm(files.folder, { recursive: true });
+  await files.remove(lost);
+  expect((await files.read(await files.write(Serialized.acme([bytes(7, 3)])))).nbytes).toBe(7);
 });

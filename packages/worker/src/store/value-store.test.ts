@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { Serialized, type TaskKey, taskKey } from "@acme/protocol";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import type { WorkerEvent } from "../core/events.js";
-import { type StoredValue, ValueStore } from "./value-store.js";
+import type { StoredValue } from "./spill-files.js";
+import { ValueStore } from "./value-store.js";
 
 const a = taskKey("a");
 const b = taskKey("b");
@@ -109,4 +110,18 @@ it("serves what it has in memory and tells when it is over", async () => {
   store.apply([{ type: "serve", requestId: 4, keys: [a, b] }]);
   await vi.waitFor(() => expect(events).toEqual([{ type: "served", requestId: 4 }]));
   expect(served).toEqual([{ requestId: 4, keys: [a] }]);
+});
+
+it("gives a key's new value nothing of a read that waited for the old one", async () => {
+  const keys = Array.from({ length: 100 }, (_, i) => taskKey(`part-${i}`));
+  for (const key of keys) keepResult(key, "old");
+  store.apply(keys.map((key) => ({ type: "spill", key })));
+  await vi.waitFor(() => expect(events).toHaveLength(100));
+  store.apply(keys.map((key) => ({ type: "load", key })));
+  for (const key of keys) keepResult(key, "the new one");
+  await vi.waitFor(async () => expect(await readdir(spillFolder)).toEqual([]));
+  expect(keys.map((key) => store.get(key)?.nbytes)).toEqual(keys.map(() => 11));
+  await store.close();
+  expect(events).toHaveLength(100);
+  expect(problems).toEqual([]);
 });

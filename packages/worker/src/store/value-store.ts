@@ -1,24 +1,15 @@
 // The values a worker holds, as frames: in memory, or on disk. Carries out the core's ordered
 // list of orders; when to spill or drop, the core has decided. Values that just arrived wait here
 // under the number of their source until an order keeps them.
-import { mkdir, open, rm, writeFile } from "node:fs/promises";
-import { join } from "node:path";
-import {
-  AcmeError,
-  assert,
-  decodeMessage,
-  encodeMessage,
-  FrameParser,
-  frameHeader,
-  Pickled,
-  Serialized,
-  type TaskKey,
-} from "@acme/protocol";
+import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
 import type { StoreOrder, ValueSource } from "../core/outbox.js";
+import { storeLimits } from "../limits.js";
+import { type SpillFile, SpillFiles, type StoredValue } from "./spill-files.js";
 
 /** A value, in memory or in a file or, since it never changes, in both. */
 interface Entry {
+  readonly key: TaskKey;
   value: StoredValue | null;
   file: SpillFile | null;
 }
@@ -41,8 +32,12 @@ export class ValueStore {
   readonly #entries = new Map<TaskKey, Entry>();
   readonly #arrived = new Map<string, ReadonlyMap<TaskKey, StoredValue>>();
   readonly #files: SpillFiles;
-  /** Reading and writing under way. */
-  readonly #busy = new Set<Promise<void>>();
+  readonly #spills = new DiskQueue((entry: Entry) => this.#spill(entry));
+  readonly #loads = new DiskQueue((entry: Entry) => this.#load(entry));
+  /** A file that cannot be removed now goes with its folder. */
+  readonly #removals = new DiskQueue((file: SpillFile) =>
+    this.#files.remove(file).catch(this.#options.onProblem),
+  );
 
   constructor(options: ValueStoreOptions) {
     this.#options = options;
@@ -69,29 +64,31 @@ export class ValueStore {
       if (order.type === "keep") this.#keep(order.key, order.source, order.id);
       else if (order.type === "drop") this.#drop(order.key);
       else if (order.type === "serve") this.#serve(order.requestId, order.keys);
-      else if (order.type === "spill") this.#track(this.#spill(order.key));
-      else if (order.type === "load") this.#track(this.#load(order.key));
+      else if (order.type === "spill") this.#enqueue(this.#spills, order.key);
+      else if (order.type === "load") this.#enqueue(this.#loads, order.key);
       else this.#unload(order.key);
     }
   }
 
   /** Forgets everything and removes the spill folder. */
   async close(): Promise<void> {
+    // One by one: node would begin with all files of the folder at once.
+    for (const { file } of this.#entries.values()) if (file !== null) this.#removals.add(file);
     this.#entries.clear();
     this.#arrived.clear();
     // A file that is still being written would keep its folder from being removed.
-    while (this.#busy.size > 0) await Promise.all(this.#busy);
-    await this.#files.removeAll().catch((error) => this.#options.onProblem(error));
+    for (const queue of [this.#spills, this.#loads, this.#removals]) await queue.done();
+    await this.#files.removeFolder().catch(this.#options.onProblem);
   }
 
-  #track(work: Promise<void>): void {
-    this.#busy.add(work);
-    void work.finally(() => this.#busy.delete(work));
+  #enqueue(queue: DiskQueue<Entry>, key: TaskKey): void {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined) queue.add(entry);
   }
 
-  /** A file that cannot be removed now goes with its folder. */
-  #remove(file: SpillFile): void {
-    this.#track(this.#files.remove(file).catch((error) => this.#options.onProblem(error)));
+  /** Its key may have another value by now, which must hear nothing of this one. */
+  #isDropped(entry: Entry): boolean {
+    return this.#entries.get(entry.key) !== entry;
   }
 
   #keep(key: TaskKey, source: ValueSource, id: number): void {
@@ -101,7 +98,7 @@ export class ValueStore {
         : this.#arrived.get(`${source}:${id}`)?.get(key);
     if (value === undefined) throw new Error(`no value of ${key} waits under ${source} ${id}`);
     this.#drop(key);
-    this.#entries.set(key, { value, file: null });
+    this.#entries.set(key, { key, value, file: null });
     this.#options.onMoved?.(value.nbytes);
   }
 
@@ -110,7 +107,7 @@ export class ValueStore {
     if (entry === undefined) return;
     this.#entries.delete(key);
     if (entry.value !== null) this.#options.onMoved?.(entry.value.nbytes);
-    if (entry.file !== null) this.#remove(entry.file);
+    if (entry.file !== null) this.#removals.add(entry.file);
   }
 
   #serve(requestId: number, keys: readonly TaskKey[]): void {
@@ -123,13 +120,13 @@ export class ValueStore {
     this.#options.serve(requestId, values).then(over, over);
   }
 
-  async #spill(key: TaskKey): Promise<void> {
-    const entry = this.#entries.get(key);
-    if (entry?.value == null) return;
+  async #spill(entry: Entry): Promise<void> {
+    const { key } = entry;
+    if (entry.value === null || this.#isDropped(entry)) return;
     const startMs = Date.now();
     try {
       const file = await this.#files.write(entry.value);
-      if (this.#entries.get(key) !== entry) return this.#remove(file);
+      if (this.#isDropped(entry)) return this.#removals.add(file);
       const { nbytes } = entry.value;
       entry.file = file;
       entry.value = null;
@@ -137,7 +134,7 @@ export class ValueStore {
       const during = { startMs, stopMs: Date.now() };
       this.#options.onEvent({ type: "spilled", key, bytes: file.bytes, ok: true, during });
     } catch (error) {
-      if (this.#entries.get(key) !== entry) return;
+      if (this.#isDropped(entry)) return;
       const problem = (error as Error).message;
       this.#options.onEvent({ type: "spilled", key, bytes: 0, ok: false, problem });
     }
@@ -151,133 +148,60 @@ export class ValueStore {
     entry.value = null;
   }
 
-  async #load(key: TaskKey): Promise<void> {
-    const entry = this.#entries.get(key);
-    if (entry?.file == null) return;
-    const file = entry.file;
+  async #load(entry: Entry): Promise<void> {
+    const { key, file } = entry;
+    if (file === null || this.#isDropped(entry)) return;
     const startMs = Date.now();
     try {
       const value = await this.#files.read(file);
-      if (this.#entries.get(key) !== entry) return;
+      if (this.#isDropped(entry)) return;
       entry.value = value;
       this.#options.onMoved?.(value.nbytes);
       const during = { startMs, stopMs: Date.now() };
       this.#options.onEvent({ type: "loaded", key, ok: true, during });
     } catch (error) {
+      if (this.#isDropped(entry)) return;
       this.#options.onProblem(error as Error);
-      if (this.#entries.get(key) === entry)
-        this.#options.onEvent({ type: "loaded", key, ok: false });
+      this.#options.onEvent({ type: "loaded", key, ok: false });
     }
   }
 }
 
-// On disk: one file per spilled value, in dask's framing. The folder belongs to one worker process
-// and is removed with it.
+/**
+ * Works on a few items at a time: one task may need all files there are, and each that is begun takes
+ * memory and a descriptor. No more wait than there are values.
+ */
+class DiskQueue<Item> {
+  readonly #work: (item: Item) => Promise<void>;
+  readonly #waiting = new Set<Item>();
+  #lanes = 0;
+  #onDone: (() => void) | undefined;
 
-/** Read at once where frames are small. */
-const chunkBytes = 64 * 2 ** 10;
+  /** @param work - must not reject */
+  constructor(work: (item: Item) => Promise<void>) {
+    this.#work = work;
+  }
 
-/** A value as bytes that nobody here opens. */
-export type StoredValue = Serialized | Pickled;
+  add(item: Item): void {
+    this.#waiting.add(item);
+    if (this.#lanes < storeLimits.filesAtOnce) void this.#runLane();
+  }
 
-/** A value could not be written to or read from the spill folder. */
-class SpillError extends AcmeError {
-  readonly code = "SPILL_FAILED";
-  readonly path: string;
-
-  constructor(action: "write" | "read", path: string, cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot ${action} a spilled value at ${path}: ${why}. ${remedy(action, cause)}`, {
-      cause,
+  /** Resolves when nothing waits or is under way; for one caller. */
+  done(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#lanes === 0) resolve();
+      else this.#onDone = resolve;
     });
-    this.path = path;
-  }
-}
-
-function remedy(action: "write" | "read", cause: unknown): string {
-  if (action === "read") return "It is lost to this worker; check the disk.";
-  const { code } = (cause ?? {}) as { code?: unknown };
-  const isFull = code === "ENOSPC" || code === "EDQUOT";
-  return isFull
-    ? "Free space there, start the worker with a --local-directory on a larger disk, or add workers."
-    : "Check the rights of the folder, or start the worker with another --local-directory.";
-}
-
-/** Where a spilled value lies. */
-interface SpillFile {
-  readonly path: string;
-  readonly bytes: number;
-}
-
-export class SpillFiles {
-  readonly folder: string;
-  #last = 0;
-
-  constructor(folder: string) {
-    this.folder = folder;
   }
 
-  /** @throws SpillError; nothing is left behind then */
-  async write(value: StoredValue): Promise<SpillFile> {
-    this.#last += 1;
-    const path = join(this.folder, `${this.#last}.value`);
-    try {
-      await mkdir(this.folder, { recursive: true, mode: 0o700 });
-      const frames = encodeMessage([value]);
-      const parts = [frameHeader(frames), ...frames];
-      await writeFile(path, parts, { flag: "wx", mode: 0o600 });
-      return { path, bytes: parts.reduce((sum, { byteLength }) => sum + byteLength, 0) };
-    } catch (cause) {
-      // What matters is why it could not be written, not why nothing can be removed.
-      await rm(path, { force: true }).catch(() => {});
-      throw new SpillError("write", path, cause);
+  async #runLane(): Promise<void> {
+    this.#lanes += 1;
+    for (const item of this.#waiting) {
+      this.#waiting.delete(item);
+      await this.#work(item);
     }
+    this.#lanes -= 1;
+    if (this.#lanes === 0) this.#onDone?.();
   }
-
-  /** @throws SpillError */
-  async read({ path }: SpillFile): Promise<StoredValue> {
-    try {
-      return await readValue(path);
-    } catch (cause) {
-      throw new SpillError("read", path, cause);
-    }
-  }
-
-  async remove({ path }: SpillFile): Promise<void> {
-    await rm(path, { force: true });
-  }
-
-  async removeAll(): Promise<void> {
-    await rm(this.folder, { recursive: true, force: true });
-  }
-}
-
-/** Large frames are read to where they stay: a copy would count against the memory limit. */
-async function readValue(path: string): Promise<StoredValue> {
-  const found: StoredValue[] = [];
-  const parser = new FrameParser({
-    onMessage: (frames) => {
-      const [value] = decodeMessage(frames) as unknown[];
-      if (value instanceof Serialized || value instanceof Pickled) found.push(value);
-    },
-    allocate: (length) => new Uint8Array(new SharedArrayBuffer(length)),
-  });
-  const file = await open(path, "r");
-  try {
-    const chunk = new Uint8Array(chunkBytes);
-    for (;;) {
-      const wanted = parser.want();
-      const target = wanted ?? chunk;
-      const { bytesRead } = await file.read(target, 0, target.byteLength);
-      if (bytesRead === 0) break;
-      if (wanted === undefined) parser.push(chunk.subarray(0, bytesRead));
-      else parser.filled(bytesRead);
-    }
-  } finally {
-    await file.close();
-  }
-  parser.end();
-  const value = found[0];
-  if (value === undefined) throw new Error("the file holds no value");
-  return value;
 }

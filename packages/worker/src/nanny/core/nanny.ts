@@ -26,7 +26,7 @@ export type NannyEvent =
   /** `kill`, `instantiate`, `restart`, `terminate` and `close_gracefully`. */
   | { type: "request"; requestId: number; request: NannyRequest }
   /** SIGTERM to the nanny itself: end the child within `graceMs`, then go. */
-  | { type: "leave"; graceMs: number };
+  | { type: "leave"; graceMs: number; clusterEnds?: boolean };
 
 interface NannyLogEntry {
   level: "info" | "warn" | "error";
@@ -89,6 +89,8 @@ export class NannyState {
   afterExit: AfterExit = "restart";
   /** When a child that was asked to go gets SIGKILL; null: it was not asked. */
   killAtMs: number | null = null;
+  /** Then nothing is lost with a child that is killed, say while it removes many spilled values. */
+  clusterEnds = false;
   /** The descendant that was killed last for its memory. */
   killedDescendant: number | null = null;
   /** Requests answered when the child has exited. */
@@ -165,7 +167,7 @@ const onEvent: {
   registered: childRegistered,
   memory: (core, { treeBytes, largest }) => memoryMeasured(core, treeBytes, largest),
   request: (core, { requestId, request }) => nannyRequested(core, requestId, request),
-  leave: (core, { graceMs }) => leaveRequested(core, graceMs),
+  leave: (core, { graceMs, clusterEnds = false }) => leaveRequested(core, graceMs, clusterEnds),
 };
 
 function memoryMeasured(core: NannyCore, treeBytes: number, largest?: DescendantMemory): void {
@@ -193,11 +195,15 @@ function endDescendant(core: NannyCore, { pid, bytes }: DescendantMemory): boole
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
   core.out.killDescendants.push(pid);
-  log(core, "warn", "A task's process takes too much memory and is killed", { pid, bytes });
+  log(core, "warn", "A task's process takes too much memory and is killed", {
+    taskPid: pid,
+    bytes,
+  });
   return true;
 }
 
-function leaveRequested(core: NannyCore, graceMs: number): void {
+function leaveRequested(core: NannyCore, graceMs: number, clusterEnds: boolean): void {
+  core.state.clusterEnds ||= clusterEnds;
   core.state.afterExit = "leave";
   stopChild(core, graceMs);
   if (core.state.child === "stopped") leave(core, nannyExitCodes.asked);
@@ -337,7 +343,8 @@ function stopChild(core: NannyCore, graceMs: number): void {
 function killWhenDue(core: NannyCore): void {
   const { state } = core;
   if (state.killAtMs === null || core.nowMs < state.killAtMs) return;
-  log(core, "warn", "The worker did not end in time and is killed", { pid: state.pid });
+  const level = state.clusterEnds ? "info" : "warn";
+  log(core, level, "The worker did not end in time and is killed", { workerPid: state.pid });
   core.out.signals.push("SIGKILL");
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
 }

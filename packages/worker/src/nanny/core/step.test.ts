@@ -44,6 +44,16 @@ function running(options: Partial<NannyOptions> = {}): Bench {
 }
 
 describe("a nanny and its child", () => {
+  it.each([
+    [false, "warn"],
+    [true, "info"],
+  ])("kills one that leaves too slowly; the cluster ends: %s", (clusterEnds, level) => {
+    const bench = running();
+    bench.step({ type: "leave", graceMs: 500, clusterEnds });
+    const log = [{ level, fields: { workerPid: 7 } }];
+    expect(bench.wait(500)).toMatchObject({ signals: ["SIGKILL"], log });
+  });
+
   it("restarts at once at first, then waits longer each time", () => {
     const bench = new Bench();
     bench.step();
