@@ -17,6 +17,12 @@ export const coreLimits = Object.freeze({
   nextInFlightMs: 100,
   /** Tasks that one slot may hold under way, however short they are. */
   inFlightPerSlot: 128,
+  /** Bytes of their arguments and functions; two short tasks may have more. */
+  inFlightPerSlotBytes: 16 * MiB,
+  /** Part of a worker's memory limit for those of tasks with inputs; the same again for templates. */
+  specShare: 0.1,
+  /** The limit that this goes by where a worker has none. */
+  unlimitedWorkerBytes: 4_096 * MiB,
   /** A slot holds so many times as much of light tasks, which take no memory there: … */
   lightFactor: 4,
   /** … ours that have no inputs, and arguments of at most so many bytes. */
@@ -38,6 +44,8 @@ export const coreLimits = Object.freeze({
   /** Tasks of one chain that a worker has before their inputs, and inputs of a task that is sent so. */
   tasksAhead: 32,
   inputsAhead: 16,
+  /** Bytes of the arguments and the function of such a task. */
+  specBytesAhead: MiB / 16,
   /** What nobody waits for may leave with something else until then: receipts, and keys to drop. */
   tellReceivedMs: 100,
   tellFreedMs: 5,

@@ -1,5 +1,6 @@
 // Graphs in scenarios: `graph c1 x y(x) z(x,y) want=z`, native or, with `python`, a foreign one
 // that is unfolded at once. With `by=x` it is the running task x that submits a native one.
+// `template=g:100` names its template and gives it a size; `item=50` is that of each task's arguments.
 import { type ConstraintSpec, type NativeGraph, Serialized, type TaskKey } from "@acme/protocol";
 import type { PythonGraph } from "../core/index.js";
 import type { Command } from "./script.js";
@@ -75,13 +76,16 @@ export function nativeGraph(command: Command): NativeGraph {
   const restricted = Object.keys(constraint).length > 0;
   const want = command.options.get("want");
   const desired = want?.split(",").map((key) => keys.indexOf(key)) ?? "all";
+  const [id = "f", bytes] = command.options.get("template")?.split(":") ?? [];
+  const body = Serialized.acme(bytes === undefined ? [] : [new Uint8Array(Number(bytes))]);
+  const itemBytes = Number(command.options.get("item") ?? 1);
   return {
-    templates: [{ id: "f", name: "f", body: Serialized.acme([]), dependencies: [] }],
+    templates: [{ id, name: id, body, dependencies: [] }],
     keys,
     external,
     template_of: 0,
     slab_tasks: Math.max(1, keys.length),
-    items: Serialized.acme(keys.length === 0 ? [] : slab(keys.length)),
+    items: Serialized.acme(keys.length === 0 ? [] : slab(keys.length, itemBytes)),
     buffers: null,
     buffer_of: new Map(),
     dependencies: indices.length === 0 ? null : Serialized.acme([words(offsets), words(indices)]),
@@ -96,8 +100,9 @@ export function nativeGraph(command: Command): NativeGraph {
 const words = (numbers: readonly number[]): Uint8Array =>
   new Uint8Array(Uint32Array.from(numbers).buffer);
 
-function slab(count: number): Uint8Array[] {
-  return [words(Array.from({ length: count + 1 }, (_, i) => i)), new Uint8Array(count)];
+function slab(count: number, itemBytes: number): Uint8Array[] {
+  const offsets = Array.from({ length: count + 1 }, (_, i) => i * itemBytes);
+  return [words(offsets), new Uint8Array(count * itemBytes)];
 }
 
 export function foreignGraph(command: Command): PythonGraph {

@@ -14,7 +14,7 @@ import { each, firstOf, has, sizeOf, someFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "./model.js";
 import { isRunning, loadChanged, validWorkers } from "./open-workers.js";
-import { beginProcessing, unreserve } from "./processing.js";
+import { beginProcessing, specBytes, specBytesMax, unreserve } from "./processing.js";
 import { dropQueued } from "./ready-queue.js";
 import { Slab, type Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
@@ -121,9 +121,10 @@ function buffersOf(slab: Slab, item: number): Serialized | null {
   return slab.buffers?.get(item) ?? null;
 }
 
-/** Sends a template before its first use; the least recently used one goes when there are many. */
+/** Sends a template before its first use, after making room for it. */
 function teach(turn: Turn, worker: WorkerState, template: Template): void {
-  const { id, name, body } = template;
+  const { id, name, body, bytes } = template;
+  template.sent += 1;
   const templates = worker.templates;
   const known = templates.get(id);
   if (known !== undefined) {
@@ -135,17 +136,44 @@ function teach(turn: Turn, worker: WorkerState, template: Template): void {
     return;
   }
   if (templates.size >= coreLimits.templatesPerWorker) forgetOldest(turn, worker);
-  templates.set(id, { inFlight: 1 });
+  forgetLarge(turn, worker, bytes);
+  templates.set(id, { inFlight: 1, bytes });
   toWorker(turn, worker, { op: "task-template", id, name, body });
 }
 
 function forgetOldest(turn: Turn, worker: WorkerState): void {
   for (const [id, known] of worker.templates) {
     if (known.inFlight > 0) continue;
-    worker.templates.delete(id);
-    toWorker(turn, worker, { op: "forget-template", id });
+    forget(turn, worker, id);
     return;
   }
+}
+
+/**
+ * A template holds the data that its function closes over and the arguments that its calls share: a loop
+ * may bring new ones in each round. Those stay that more tasks will need, lest they travel with each.
+ */
+function forgetLarge(turn: Turn, worker: WorkerState, comingBytes: number): void {
+  // The worker keeps the bytes, and each of its threads what they stand for.
+  const mostBytes = specBytesMax(worker) / (worker.nthreads + 1);
+  // For smaller ones their number is limit enough.
+  const largeBytes = mostBytes / coreLimits.templatesPerWorker;
+  if (comingBytes < largeBytes) return;
+  let allBytes = comingBytes;
+  for (const { bytes } of worker.templates.values()) allBytes += bytes;
+  for (const [id, { inFlight, bytes }] of worker.templates) {
+    if (allBytes <= mostBytes) return;
+    const live = turn.state.templates.get(id);
+    const isNeeded = inFlight > 0 || (live !== undefined && live.sent < live.tasks);
+    if (isNeeded || bytes < largeBytes) continue;
+    forget(turn, worker, id);
+    allBytes -= bytes;
+  }
+}
+
+function forget(turn: Turn, worker: WorkerState, id: string): void {
+  worker.templates.delete(id);
+  toWorker(turn, worker, { op: "forget-template", id });
 }
 
 /** The pickle of one task. Knows no opcode: the client has cut it so that its parts fit together. */
@@ -211,6 +239,7 @@ const nextOf = (task: Task): Task | null =>
 
 function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
   if (task.state !== "waiting" || isSet(task, neverAhead) || !isNative(task)) return false;
+  if (specBytes(task) > coreLimits.specBytesAhead) return false;
   if (state.ahead.has(task) || sizeOf(task.dependencies) > coreLimits.inputsAhead) return false;
   for (const input of each(task.dependencies)) {
     const comes = input.processing?.worker === worker || state.ahead.get(input) === worker;

@@ -47,6 +47,7 @@ export function planNative(state: EngineState, graph: NativeGraph): GraphPlan {
       task.spec = slab;
       task.item = index % graph.slab_tasks;
       slab.live += 1;
+      slab.templateAt(task.item).tasks += 1;
       if (slab.live === 1) keepTemplates(state, slab);
       task.retries = typeof retries === "number" ? retries : (retries.get(index) ?? 0);
       task.userPriority = typeof priority === "number" ? priority : (priority.get(index) ?? 0);

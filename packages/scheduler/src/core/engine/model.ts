@@ -18,7 +18,7 @@ import {
 import type { Link, Rows } from "../events.js";
 import { coreLimits, type PeerVersions } from "../limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
-import { type RunSpecs, Slab, Template } from "./run-specs.js";
+import { type RunSpecs, Slab, type Template } from "./run-specs.js";
 
 export const stateNames = [
   "released",
@@ -81,6 +81,7 @@ export interface Processing {
   durationUs: number;
   loadUs: number;
   costUs: number;
+  readonly specBytes: number;
   /** Threads that it takes; none once it has left its slot. */
   slots: number;
   /** The resources that it needs, also after it left its slot, and its load for each unit of them. */
@@ -182,6 +183,7 @@ export function byPriority(a: Task, b: Task): number {
 interface KnownTemplate {
   /** Tasks under way on this worker that use it. */
   inFlight: number;
+  readonly bytes: number;
 }
 
 export class WorkerState {
@@ -213,6 +215,8 @@ export class WorkerState {
   unmanaged: UnmanagedMemory[] = [];
   hasWhat: Set<Task> = new Set();
   heldBytes = 0;
+  /** Of the arguments and functions of its tasks, which it cannot spill. */
+  specBytes = 0;
   /** In order of dispatch. */
   processing: Set<Task> = new Set();
   longRunning = 0;
@@ -456,8 +460,7 @@ export interface UnmanagedMemory {
 export function templateOf(task: Task): Template | null {
   const slab = task.spec;
   if (!(slab instanceof Slab)) return null;
-  const templates = slab.templates;
-  return templates instanceof Template ? templates : (templates[task.item] ?? null);
+  return slab.templateAt(task.item);
 }
 
 /** True for tasks of ours on our workers, which can run them alone. */

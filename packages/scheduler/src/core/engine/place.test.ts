@@ -25,7 +25,7 @@ it("sends a worker fewer short tasks in advance if their arguments are large", (
   expect(firstShares({ ...crowd, graph: { items } })).toEqual([127]);
   const buffers = Serialized.acme([new Uint8Array(1e6)]);
   const buffer_of = new Map(keys.map((_, i) => [i, [0]]));
-  expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([127]);
+  expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([17]);
 });
 
 it("sends a worker 40 ms of tasks that take no memory, and 10 ms of others", () => {

@@ -18,7 +18,15 @@ import {
   type WorkerState,
 } from "./model.js";
 import { capacityUs, isRunning, loadChanged, openWorker, validWorkers } from "./open-workers.js";
-import { backlogUs, bytesToFetch, fetchUs, loadUs, transferUs } from "./processing.js";
+import {
+  backlogUs,
+  bytesToFetch,
+  fetchUs,
+  loadUs,
+  specBytes,
+  specBytesMax,
+  transferUs,
+} from "./processing.js";
 import { dequeue, enqueue, peek } from "./ready-queue.js";
 import { hasRoom } from "./resources.js";
 import { watchUnserved } from "./restrictions.js";
@@ -37,11 +45,19 @@ export function place(turn: Turn): void {
   placeAlone(turn);
 }
 
+const neverQueued = flag.actor | flag.unqueueable;
+
 /** Whether a task may wait on the scheduler: holding it back costs nothing. */
 function isQueueable(turn: Turn, task: Task): boolean {
-  if (isSet(task, flag.actor | flag.unqueueable)) return false;
+  if (isSet(task, neverQueued)) return false;
   if (task.dependencies === null || isSet(task, flag.dataProducer)) return true;
   return isRootish(turn.state, task.group);
+}
+
+/** Whether a task has to wait here after all, for any worker: this one has no memory for its arguments. */
+function overfills(task: Task, worker: WorkerState): boolean {
+  if (worker.specBytes < specBytesMax(worker) || isSet(task, neverQueued)) return false;
+  return specBytes(task) > coreLimits.lightBytes;
 }
 
 function placeReady(turn: Turn): void {
@@ -80,8 +96,10 @@ function placeOne(turn: Turn, task: Task): void {
   }
   if (!isQueueable(turn, task)) {
     const worker = chooseWorker(state, task);
-    worker === null ? noWorker(turn, task) : dispatch(turn, task, worker);
-    return;
+    if (worker === null || !overfills(task, worker)) {
+      worker === null ? noWorker(turn, task) : dispatch(turn, task, worker);
+      return;
+    }
   }
   const { constraint } = task;
   if (constraint.restricted && validWorkers(state, constraint).size === 0) {
@@ -222,7 +240,8 @@ function reviveUnrunnable(turn: Turn): void {
         else recommend(turn, task, "released");
       } else {
         const worker = chooseWorker(state, task);
-        if (worker !== null) dispatch(turn, task, worker);
+        if (worker === null) continue;
+        overfills(task, worker) ? recommend(turn, task, "released") : dispatch(turn, task, worker);
       }
     }
   }

@@ -16,7 +16,7 @@ import {
 } from "./model.js";
 import { avoid, capacityUs, loadChanged } from "./open-workers.js";
 import { claim, claimedShare, isOverbooked } from "./resources.js";
-import type { Slab } from "./run-specs.js";
+import { Slab } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 import type { Turn } from "./turn.js";
 
@@ -35,6 +35,7 @@ export function beginProcessing(
     durationUs: duration,
     loadUs: loadUs(task),
     costUs: duration + transferUs(turn.state, task, worker),
+    specBytes: specBytes(task),
     slots: slotsOf(task),
     claims: resources === undefined ? null : { resources, loadUs: slotLoadUs(task) },
     stalled: false,
@@ -49,6 +50,7 @@ export function beginProcessing(
   worker.busySlots += processing.slots;
   worker.loadUs += processing.loadUs;
   worker.occupancyUs += processing.costUs;
+  worker.specBytes += processing.specBytes;
   claim(processing, 1);
   loadChanged(worker);
   noteCrowd(turn, worker);
@@ -65,6 +67,7 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
   if (processing.longRunning) worker.longRunning -= 1;
   setStalled(processing, false);
   claim(processing, -1);
+  worker.specBytes -= processing.specBytes;
   worker.busySlots -= processing.slots;
   worker.loadUs -= processing.loadUs;
   worker.occupancyUs -= processing.costUs;
@@ -219,14 +222,24 @@ function slotLoadUs(task: Task): number {
   const share = isLight(task) ? 1 / coreLimits.lightFactor : 1;
   // What follows from a task is to go before others of its kind, and so must not find many ahead.
   const countedUs = task.dependents === null ? share * known : known;
-  return Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs)));
+  const forSizeUs = (slotUs * specBytes(task)) / coreLimits.inFlightPerSlotBytes;
+  return Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs, forSizeUs)));
 }
+
+/** What a task of our clients takes along to a worker: its arguments, and its share of its template. */
+export function specBytes({ spec, item }: Task): number {
+  if (!(spec instanceof Slab)) return 0;
+  const { bytes, tasks } = spec.templateAt(item);
+  return spec.argumentBytes(item) + Math.floor(bytes / tasks);
+}
+
+/** How much a worker may hold of what tasks take along, and as much again of templates. */
+export const specBytesMax = ({ memoryLimitBytes }: WorkerState): number =>
+  coreLimits.specShare * (memoryLimitBytes || coreLimits.unlimitedWorkerBytes);
 
 function isLight(task: Task): boolean {
   if (task.dependencies !== null || !isNative(task)) return false;
-  const { offsets, buffers } = task.spec as Slab;
-  const bytes = (offsets[task.item + 1] as number) - (offsets[task.item] as number);
-  return buffers === null && bytes <= coreLimits.lightBytes;
+  return (task.spec as Slab).argumentBytes(task.item) <= coreLimits.lightBytes;
 }
 
 export const bytesOf = (task: Task): number =>

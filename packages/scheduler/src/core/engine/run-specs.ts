@@ -6,13 +6,18 @@ export class Template {
   readonly id: string;
   readonly name: string;
   readonly body: Serialized;
+  readonly bytes: number;
   /** Live slabs that use it. */
   slabs = 0;
+  /** Tasks that were made with it, and how often one went to a worker. */
+  tasks = 0;
+  sent = 0;
 
   constructor(id: string, name: string, body: Serialized) {
     this.id = id;
     this.name = name;
     this.body = body;
+    this.bytes = body.nbytes;
   }
 
   /**
@@ -45,6 +50,16 @@ export class Slab {
     this.bytes = init.bytes;
     this.templates = init.templates;
     this.buffers = init.buffers;
+  }
+
+  templateAt(item: number): Template {
+    const { templates } = this;
+    return templates instanceof Template ? templates : (templates[item] as Template);
+  }
+
+  argumentBytes(item: number): number {
+    const small = (this.offsets[item + 1] as number) - (this.offsets[item] as number);
+    return small + (this.buffers?.get(item)?.nbytes ?? 0);
   }
 }
 

@@ -134,6 +134,7 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   const name = worker.address;
   let load = 0;
   let cost = 0;
+  let specBytes = 0;
   let long = 0;
   let held = 0;
   let slots = 0;
@@ -143,6 +144,7 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
     assert(task.processing?.worker === worker, `${name} processes ${task.key}, which is elsewhere`);
     load += task.processing.loadUs;
     cost += task.processing.costUs;
+    specBytes += task.processing.specBytes;
     if (task.processing.longRunning) long += 1;
     slots += task.processing.slots;
     if (task.processing.stalled) stalled += task.processing.loadUs;
@@ -157,6 +159,7 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   assert(load === worker.loadUs, `${name}: load is ${worker.loadUs}, not ${load}`);
   assert(cost === worker.occupancyUs, `${name}: occupancy is ${worker.occupancyUs}, not ${cost}`);
   assert(slots === worker.busySlots, `${name} has ${worker.busySlots} busy slots, not ${slots}`);
+  assert(specBytes === worker.specBytes, `${name}: the bytes of its tasks are off`);
   assert(stalled === worker.stalledUs, `${name}: the load of stalled tasks is off`);
   assert(claims.size === worker.claimed.size, `${name}: other resources are claimed than needed`);
   for (const [resource, { tasks }] of worker.claimed) {
