@@ -32,6 +32,10 @@ export const serializeLimits = {
   examinedMs: 1000,
   /** Functions kept loaded per process, least recently used dropped first. */
   loadedFunctions: 1000,
+  /** Packed size of all those that hold much data, and of such classes; the latest may have more. */
+  loadedBytes: 16 * 1024 * 1024,
+  /** One that has captured futures holds values of unknown size: it counts as this much more. */
+  capturedFuturesBytes: 6 * 1024 * 1024,
   /** Compiled by-value sources kept per process. */
   compiledSources: 2000,
   /** Call templates kept decoded per process. */

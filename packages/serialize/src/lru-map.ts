@@ -1,15 +1,19 @@
-// A Map that forgets what was used longest ago once it holds more than its limit.
+// A Map that forgets what was used longest ago once it holds more than its limits.
 // Must not know what it holds: nothing is closed or told when an entry goes.
 
 /** Bounded map; reading an entry makes it the newest. */
 export class LruMap<K, V> {
   readonly #limit: number;
+  readonly #limitBytes: number;
   readonly #entries = new Map<K, V>();
+  readonly #weights = new Map<K, number>();
   /** Mostly the one that is asked for, and need not be moved then. */
   #newest: K | undefined;
 
-  constructor(limit: number) {
+  /** @param limitBytes - of the entries that were weighed */
+  constructor(limit: number, limitBytes = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
+    this.#limitBytes = limitBytes;
   }
 
   get size(): number {
@@ -32,10 +36,26 @@ export class LruMap<K, V> {
     this.#entries.set(key, value);
     if (this.#entries.size <= this.#limit) return;
     const [oldest] = this.#entries.keys();
-    this.#entries.delete(oldest as K);
+    this.delete(oldest as K);
+  }
+
+  /** Other heavy entries make room for this one. For light ones their number is limit enough. */
+  weigh(key: K, bytes: number): void {
+    if (bytes <= this.#limitBytes / this.#limit || !this.has(key)) return;
+    this.#weights.set(key, bytes);
+    let allBytes = 0;
+    for (const weight of this.#weights.values()) allBytes += weight;
+    for (const other of this.#entries.keys()) {
+      if (allBytes <= this.#limitBytes) return;
+      const weight = this.#weights.get(other);
+      if (weight === undefined || other === key) continue;
+      this.delete(other);
+      allBytes -= weight;
+    }
   }
 
   delete(key: K): boolean {
+    this.#weights.delete(key);
     return this.#entries.delete(key);
   }
 }

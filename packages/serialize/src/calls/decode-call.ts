@@ -1,7 +1,7 @@
 // Puts a task's call together: the function, kept from earlier tasks of the same call, shared
 // arguments, fresh for every task because inputs are private, and the task's own values.
 import { serializeLimits } from "../limits.js";
-import { decodeValue, loadFunction } from "../load/decode-value.js";
+import { decodeValue, keptBytes, loadFunction, withFutures } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
 import { noteTsxSender } from "../load/typescript.js";
 import { LruMap } from "../lru-map.js";
@@ -36,12 +36,17 @@ interface Layout {
   readonly classes: SentClasses;
   /** For arguments that are only items and plain constants: how to put them together. */
   readonly recipe: readonly Ingredient[] | undefined;
+  /** A function that holds no more than its frames say stays as long as somebody keeps these. */
+  fn: LoadedFunction | undefined;
 }
 
 type Ingredient = { readonly item: number } | { readonly value: unknown };
 
 const layouts = new WeakMap<Uint8Array, Layout>();
-const functions = new LruMap<string, LoadedFunction>(serializeLimits.loadedTemplates);
+const functions = new LruMap<string, LoadedFunction>(
+  serializeLimits.loadedTemplates,
+  serializeLimits.loadedBytes,
+);
 
 /**
  * Decodes one task's call from its template and its row. Comes at once, without a promise, when
@@ -65,7 +70,7 @@ export function decodeCall(
   const layout = layoutOf(templateFrames);
   // Arguments first: should they be unreadable, no load of the function is left behind unwatched.
   const args = decodeArguments(layout, itemFrames, options);
-  const fn = functions.get(layout.kept) ?? loadAndKeep(layout, options);
+  const fn = functions.get(layout.kept) ?? layout.fn ?? loadAndKeep(layout, options);
   if (!isPromise(fn) && !isPromise(args)) return { fn, args };
   return Promise.all([fn, args]).then(([loaded, decoded]) => ({ fn: loaded, args: decoded }));
 }
@@ -95,6 +100,7 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
       argumentFrames,
       classes,
       recipe: recipeOf(argumentFrames),
+      fn: undefined,
     };
     layouts.set(header, layout);
   }
@@ -120,6 +126,8 @@ async function loadAndKeep(layout: Layout, options: DecodeOptions): Promise<Load
   const fn = await loadFunction(functionFrames, { resolveRef: options.resolveRef, hash });
   if (classes.length > 0) await openClasses(classes);
   functions.set(kept, fn);
+  functions.weigh(kept, keptBytes(fn, functionFrames));
+  if (!withFutures.has(fn)) layout.fn = fn;
   return fn;
 }
 

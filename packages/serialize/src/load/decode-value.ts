@@ -9,6 +9,7 @@ import { type DecodeOptions, GraphDecoder, type ReadOptions } from "../values/de
 import {
   asBadDocument,
   badDocument,
+  bytesOfFrames,
   type GraphDocument,
   hashFrames,
   type ReferenceRecord,
@@ -78,10 +79,22 @@ export interface LoadOptions extends Pick<DecodeOptions, "resolveRef"> {
   readonly hash?: string | undefined;
 }
 
-const loaded = new LruMap<string, Promise<LoadedFunction>>(serializeLimits.loadedFunctions);
+const loaded = new LruMap<string, Promise<LoadedFunction>>(
+  serializeLimits.loadedFunctions,
+  serializeLimits.loadedBytes,
+);
+
+/** Loaded functions that hold the values of futures. */
+export const withFutures = new WeakSet<LoadedFunction>();
+
+/** What it costs to keep a function that was loaded from these frames. */
+export function keptBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
+  const ofFutures = withFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
+  return bytesOfFrames(frames) + ofFutures;
+}
 
 /**
- * Loads a function packed by `packFunction`; the same hash gives the same function again.
+ * Loads a function packed by `packFunction`; the same hash gives the same function again while it is kept.
  *
  * @param frames - the frames of the packed function
  * @param options - its hash, if known, and how captured futures are resolved
@@ -97,12 +110,27 @@ export function loadFunction(
   options: LoadOptions = {},
 ): Promise<LoadedFunction> {
   const hash = options.hash ?? hashFrames(frames);
-  return loadOnce(loaded, hash, () => load(frames, options));
+  return loadOnce(loaded, hash, async () => {
+    const fn = await load(frames, options);
+    loaded.weigh(hash, keptBytes(fn, frames));
+    return fn;
+  });
 }
 
-async function load(frames: readonly Uint8Array[], options: LoadOptions): Promise<LoadedFunction> {
-  const made = await decodeValue(frames, { resolveRef: options.resolveRef });
-  if (typeof made === "function") return made as LoadedFunction;
+async function load(
+  frames: readonly Uint8Array[],
+  { resolveRef }: LoadOptions,
+): Promise<LoadedFunction> {
+  let hasFutures = false;
+  const noting: typeof resolveRef = (key) => {
+    hasFutures = true;
+    return resolveRef?.(key);
+  };
+  const made = await decodeValue(frames, { resolveRef: resolveRef && noting });
+  if (typeof made === "function") {
+    if (hasFutures) withFutures.add(made as LoadedFunction);
+    return made as LoadedFunction;
+  }
   throw new FunctionShipError("NOT_CALLABLE", {
     what: "the received task function is not a function",
     hint: "send frames made by packFunction",

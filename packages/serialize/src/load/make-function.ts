@@ -11,6 +11,7 @@ import { knownClass, rememberReceived } from "../values/classes.js";
 import { fillBag, follow, type GraphDecoder, openSpecial } from "../values/decode.js";
 import {
   badDocument,
+  bytesOfFrames,
   type Inheritance,
   type ReferenceRecord,
   type SourceRecord,
@@ -88,7 +89,8 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
     setAll((name) => eager.has(name));
     decoder.drain();
     const made = named(instance.make(), record.name);
-    if (record.classId !== null) rememberReceived(made as object, record.classId);
+    if (record.classId !== null)
+      rememberReceived(made as object, record.classId, bytesOfFrames(decoder.frames));
     decoder.later(() => {
       setAll((name) => !eager.has(name));
       complete(decoder, made as object, node);

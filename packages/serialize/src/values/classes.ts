@@ -92,7 +92,9 @@ export function customEncoding(value: object): StoredEncoding | undefined {
 }
 
 const received = new WeakMap<object, string>();
-const made = new LruMap<string, object>(serializeLimits.loadedClasses);
+const made = new LruMap<string, object>(serializeLimits.loadedClasses, serializeLimits.loadedBytes);
+/** One that had to make room for its data stays the same class for whoever still has it. */
+const stillUsed = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 const own = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 const firstVersions = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 
@@ -103,7 +105,7 @@ export function receivedIdentity(target: object): string | undefined {
 
 /** The class of an identity: what comes back to where it was sent from is the very same class. */
 export function knownClass(identity: string): object | undefined {
-  return own.get(identity)?.deref() ?? made.get(identity);
+  return own.get(identity)?.deref() ?? made.get(identity) ?? stillUsed.get(identity)?.deref();
 }
 
 /**
@@ -116,14 +118,20 @@ export function ownIdentity(target: object, place: string, version: string): str
   return identity;
 }
 
-/** Notes a class that was made here from the text of another process. */
-export function rememberReceived(target: object, identity: string): void {
+/**
+ * Notes a class that was made here from the text of another process.
+ *
+ * @param bytes - of the value that it came with, all of which it may hold
+ */
+export function rememberReceived(target: object, identity: string, bytes: number): void {
   made.set(identity, target);
+  made.weigh(identity, bytes);
+  stillUsed.set(identity, new WeakRef(target));
   received.set(target, identity);
   const origin = originIn(identity);
-  const first = firstVersions.get(origin)?.deref();
+  const first = firstVersions.get(origin);
   if (first === undefined) firstVersions.set(origin, new WeakRef(target));
-  else for (const version of [first, target]) recogniseVersions(version);
+  else for (const version of [first.deref() ?? target, target]) recogniseVersions(version);
 }
 
 const originIn = (identity: string): string => identity.slice(0, identity.lastIndexOf(" "));

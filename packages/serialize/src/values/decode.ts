@@ -43,6 +43,7 @@ const unmade = Symbol("unmade");
 
 /** Reads one document. */
 export class GraphDecoder {
+  readonly frames: readonly Uint8Array[];
   readonly options: ReadOptions;
   readonly segments: SegmentReader;
   readonly #document: GraphDocument;
@@ -60,6 +61,7 @@ export class GraphDecoder {
   ) {
     this.#document = document;
     this.options = options;
+    this.frames = frames;
     this.segments = new SegmentReader(document.segments, frames, options.copyBuffers ?? true);
     this.#makeFunction = makeFunction;
     this.#functions = new Set(document.functions);
