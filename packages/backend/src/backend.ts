@@ -214,7 +214,7 @@ async function collected<R>(run: Outcomes): Promise<R[]> {
       failures.set(failure.index, await asThrown(failure.error));
     }
   }
-  if (failures.size > 0) throw failures.get(Math.min(...failures.keys()));
+  if (failures.size > 0) throw failures.get([...failures.keys()].reduce((a, b) => Math.min(a, b)));
   return values;
 }
 

@@ -189,7 +189,7 @@ function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
     tellCancelled(turn, known, force);
   } else if (force && !state.closed) {
     // Without force the missing desire says it all after the next connection.
-    state.owedCancels.push(...known);
+    for (const key of known) state.owedCancels.push(key);
   }
 }
 

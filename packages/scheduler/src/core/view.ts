@@ -200,7 +200,7 @@ export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
     if (seen.has(task)) continue;
     seen.add(task);
-    if (task.state === "waiting") stack.push(...each(task.dependencies));
+    if (task.state === "waiting") for (const input of each(task.dependencies)) stack.push(input);
     if (task.processing === null) continue;
     const { address } = task.processing.worker;
     addTo(running, address, task.wire);

@@ -75,7 +75,7 @@ class Gathering {
     let wanted = [...new Set(keys)];
     while (wanted.length > 0 && !this.#options.signal?.aborted) {
       const { batches, holderless } = this.#plan(wanted, busy);
-      missing.push(...holderless);
+      for (const key of holderless) missing.push(key);
       const round = new Set<WorkerAddress>();
       let answered = false;
       const byPeer = groupByPeer(batches);
