@@ -67,8 +67,14 @@ export const clientLimits = Object.freeze({
   closeMs: 1_000,
   /** How long the connection of a task's client stays open for that of the next task in its thread. */
   keptConnectionMs: 5_000,
-  /** Bytes of values in one scatter request. */
-  scatterBytes: 256 * MiB,
+  /** Bytes of values in one scatter request: a worker can spill none of them before it has all. */
+  scatterBytes: 16 * MiB,
+  /** Requests of one scatter that are under way: with one, large values take a fifth longer. */
+  scatterParts: 2,
+  /** With so much under way to one worker, or through the scheduler, more has to wait, … */
+  scatteringBytes: 24 * MiB,
+  /** … unless it is this small. */
+  smallScatterBytes: 64 * KiB,
   /** After a scatter has failed, until its keys are released. */
   scatterReleaseMs: 500,
   /** How often `waitForWorkers` asks. */

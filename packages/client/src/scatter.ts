@@ -12,6 +12,7 @@ import {
 } from "@acme/protocol";
 import { writePython } from "@acme/python";
 import { encodeValues } from "@acme/serialize";
+import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
 import { packedBytes } from "./graph/call-batch.js";
 import { contentKeys } from "./graph/call-keys.js";
@@ -22,7 +23,7 @@ import { isPlainObject } from "./plain-object.js";
 import { limited, ofWaiting, timeoutSeconds } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
-import type { WorkerPeers } from "./shell/worker-peers.js";
+import { bytesOf, type WorkerPeers } from "./shell/worker-peers.js";
 
 export interface ScatterOptions extends CallOptions {
   /** Addresses or names of the workers to use; default: all, in turn. */
@@ -73,18 +74,47 @@ async function scatterValues(
   const keys = options.hash
     ? contentKeys({ id: "", name: "data", frames: [], refs: [] }, encoded)
     : encoded.map(() => taskKey(`data-${randomUUID()}`));
-  const futures: Future[] = [];
-  let data = new Map<TaskKey, Serialized>();
+  const parts: Part[] = [];
   let bytes = 0;
-  for (let i = 0; i < encoded.length; i++) {
-    data.set(keys[i] as TaskKey, Serialized.acme(encoded[i]!.frames));
+  for (const [i, key] of keys.entries()) {
+    if (i === 0 || bytes >= clientLimits.scatterBytes) {
+      parts.push({ data: new Map(), keys: [] });
+      bytes = 0;
+    }
+    const part = parts.at(-1) as Part;
+    part.keys.push(key);
+    part.data.set(key, Serialized.acme(encoded[i]!.frames));
     bytes += packedBytes(encoded[i]!);
-    if (bytes < clientLimits.scatterBytes && i < encoded.length - 1) continue;
-    futures.push(...(await send(session, data, keys.slice(futures.length, i + 1), options)));
-    data = new Map();
-    bytes = 0;
   }
-  return futures;
+  return sendParts(session, parts, options);
+}
+
+/** The values of one request. With hashes a key may be there more than once. */
+interface Part {
+  readonly data: Map<TaskKey, Serialized>;
+  readonly keys: TaskKey[];
+}
+
+/** Either all are kept, or none. */
+async function sendParts(
+  session: Session,
+  parts: readonly Part[],
+  options: ScatterOptions,
+): Promise<Future[]> {
+  const sent: Future[][] = [];
+  const errors: unknown[] = [];
+  const unsent = parts.entries();
+  const lane = async () => {
+    for (const [at, part] of unsent) {
+      if (errors.length > 0) return;
+      sent[at] = await send(session, part, options);
+    }
+  };
+  const { scatterParts: length } = clientLimits;
+  await Promise.all(Array.from({ length }, () => lane().catch((error) => errors.push(error))));
+  if (errors.length === 0) return sent.flat();
+  for (const future of sent.flat()) future.release();
+  throw errors[0];
 }
 
 /** As every worker reads it there. */
@@ -102,14 +132,19 @@ async function scatterToDask(
 
 async function send(
   session: Session,
-  data: Map<TaskKey, Serialized>,
-  keys: readonly TaskKey[],
+  { data, keys }: Part,
   options: ScatterOptions,
 ): Promise<Future[]> {
   const { workers: peers } = session;
   try {
     const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
-    if (left.size > 0) await throughScheduler(session, left, options);
+    if (left.size > 0) {
+      // Those that wait for certain workers hold up no others.
+      const place = `scheduler ${options.workers ?? ""}`;
+      await inTurn(session, { ...options, place, bytes: bytesOf(left) }, (timeoutMs) =>
+        throughScheduler(session, left, { ...options, timeoutMs }),
+      );
+    }
   } catch (error) {
     // The key of a hash may be that of another scatter, which is under way.
     if (!options.hash) releaseLater(session, keys);
@@ -128,6 +163,27 @@ function releaseLater(session: Session, keys: readonly TaskKey[]): void {
     if (session.isOpen) for (const record of session.desire(keys)) session.release(record);
   };
   setTimeout(release, clientLimits.scatterReleaseMs).unref();
+}
+
+/**
+ * Sends values when not too many are under way to the same place. A worker that is behind with spilling
+ * answers late, which only helps if the rest waits here.
+ *
+ * @param give - is told the time that is left
+ * @throws WaitTimeoutError, the signal's reason
+ */
+async function inTurn<T>(
+  { scatterLines: lines }: Session,
+  { place, bytes, timeoutMs, signal }: CallOptions & { place: string; bytes: number },
+  give: (timeoutMs: number | undefined) => Promise<T>,
+): Promise<T> {
+  if (bytes <= clientLimits.smallScatterBytes) return give(timeoutMs);
+  const startMs = performance.now();
+  if (!(await lines.enter(place, { timeoutMs, signal }, bytes)))
+    throw new WaitTimeoutError("scatter", timeoutMs as number);
+  const waitedMs = Math.floor(performance.now() - startMs);
+  const leftMs = timeoutMs && Math.max(1, timeoutMs - waitedMs);
+  return give(leftMs).finally(() => lines.leave(place, bytes));
 }
 
 async function throughScheduler(
@@ -196,18 +252,22 @@ async function scatterDirect(
       parcel.set(key, values.get(key) as Serialized);
     }
   }
-  const given = await limited(deliver(parcels, peers), () => "scatter", { signal: options.signal });
+  const given = await limited(deliver(session, parcels, peers), () => "scatter", {
+    signal: options.signal,
+  });
   return new Map([...values].filter(([key]) => !given.has(key)));
 }
 
 /** @returns the keys that some worker took */
 async function deliver(
+  session: Session,
   parcels: ReadonlyMap<string, ReadonlyMap<TaskKey, Serialized>>,
   peers: WorkerPeers,
 ): Promise<Set<TaskKey>> {
   const given = new Set<TaskKey>();
   const work = [...parcels].map(async ([address, parcel]) => {
-    if (!(await peers.give(address, parcel))) return;
+    const give = async () => peers.isReachable(address) && peers.give(address, parcel);
+    if (!(await inTurn(session, { place: address, bytes: bytesOf(parcel) }, give))) return;
     for (const key of parcel.keys()) given.add(key);
   });
   await Promise.all(work);

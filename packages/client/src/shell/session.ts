@@ -93,6 +93,7 @@ export class Session {
   readonly #waitingPool: RpcPool;
   /** Of requests that may wait for what clients share. */
   readonly lines: Lines = new Lines();
+  readonly scatterLines: Lines = new Lines(clientLimits.scatteringBytes);
   readonly #loop: StepLoop;
   readonly #records = new FutureRecords();
   readonly #warned = new Set<string>();

@@ -114,7 +114,7 @@ export class WorkerPeers {
   }
 }
 
-function bytesOf(values: Values): number {
+export function bytesOf(values: Values): number {
   let bytes = 0;
   for (const { nbytes } of values.values()) bytes += nbytes;
   return bytes;

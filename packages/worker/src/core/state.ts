@@ -111,6 +111,8 @@ export class WorkerState {
   readonly servings = new Map<RequestId, Serving>();
   outgoingBytes = 0;
   readonly gathers = new Map<RequestId, Gather>();
+  /** Answers to `update_data` that wait for the disk, since each makes its peer send more. */
+  readonly receipts = new Map<RequestId, object>();
 
   /** Values that came while there was no scheduler: a registration on its way may not name them. */
   readonly unheard = new Set<Task>();

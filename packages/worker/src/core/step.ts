@@ -57,6 +57,7 @@ function decide(core: Core): void {
   spill.planSpills(core);
   connection.reportStatus(core);
   if (!spill.spillsLag(core)) slots.handOver(core);
+  if (state.receipts.size > 0 && !spill.spillsLag(core)) sendReceipts(core);
   fetching.planFetches(core);
   fetching.refreshMissing(core);
   connection.beat(core);
@@ -85,6 +86,7 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
   request: (core, { requestId, request }) => requested(core, requestId, request),
   "request-gone": (core, { requestId }) => {
     servingEnded(core, requestId);
+    core.state.receipts.delete(requestId);
     fetching.gatherGone(core, requestId);
   },
   served: (core, { requestId }) => servingEnded(core, requestId),
@@ -169,10 +171,15 @@ function dataGiven(
     nbytes.set(wire, payload.nbytes);
     giveValue(core, requestId, wire, payload.nbytes);
   }
-  reply(core, requestId, { status: "OK", nbytes });
+  core.state.receipts.set(requestId, { status: "OK", nbytes });
   // The reply may be lost; a copy that the scheduler never hears of would stay for ever.
   const keys = [...data.keys()];
   if (keys.length > 0) send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
+}
+
+function sendReceipts(core: Core): void {
+  for (const [requestId, receipt] of core.state.receipts) reply(core, requestId, receipt);
+  core.state.receipts.clear();
 }
 
 // A task that runs here brings the value itself; what is merely awaited is settled by this.
