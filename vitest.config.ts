@@ -56,7 +56,7 @@ const long = [
   "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
   "e2e/src/python/{js-from-python,map-calls,mixed}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/resilience/{full-spill-disk,much-data,open-files,service,ten-kills}.test.ts",
+  "e2e/src/resilience/{full-spill-disk,much-data,open-files,service,shared-pages,ten-kills}.test.ts",
   "e2e/src/security/commands.test.ts",
   "examples/{connectome,other-languages}/src/*.test.ts",
 ];

@@ -20,10 +20,10 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, nannyRequest, WireFormatError, type WireMap } from "@acme/protocol";
-import { shellLimits } from "../limits.js";
+import { nannyLimits, shellLimits } from "../limits.js";
 import { makeLogger } from "../shell/log.js";
 import type { FromWorkerProcess, WorkerServerOptions } from "../shell/worker-options.js";
-import { Child, ProcessTree } from "./child.js";
+import { Child } from "./child.js";
 import {
   type NannyEvent,
   type NannyOutbox,
@@ -31,6 +31,7 @@ import {
   newNannyState,
   step,
 } from "./core/nanny.js";
+import { ProcessTree } from "./process-tree.js";
 
 export interface NannyServerOptions {
   /** Options of the worker; its `nanny` is filled in here. */
@@ -183,7 +184,7 @@ class Nanny implements NannyServer {
       onMessage: (message) => this.#hear(message),
     });
     void this.#sayHello();
-    if (worker.memoryLimitBytes !== null) void this.#watchMemory();
+    if (worker.memoryLimitBytes !== null) void this.#watchMemory(worker.memoryLimitBytes);
     void Promise.resolve(this.#options.startAfter).then(() => this.#loop.wake());
   }
 
@@ -232,13 +233,14 @@ class Nanny implements NannyServer {
     this.#end(code);
   }
 
-  async #watchMemory(): Promise<void> {
+  async #watchMemory(limitBytes: number): Promise<void> {
+    const mostBytes = limitBytes * nannyLimits.terminateFraction;
     const { memoryProbeMs = defaultProbeMs } = this.#options;
     let watched: { pid: number; tree: ProcessTree } | undefined;
     while (!this.#over.signal.aborted) {
       const { pid } = this.#child;
       if (pid !== undefined) {
-        if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid) };
+        if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid, mostBytes) };
         const measured = await watched.tree.measure();
         // Not of a process that ended meanwhile: its successor would be blamed.
         if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measured });

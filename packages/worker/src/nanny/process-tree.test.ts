@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it } from "vitest";
-import { ProcessTree } from "./child.js";
+import { ProcessTree } from "./process-tree.js";
 
 /** Elsewhere there is no /proc: nothing is found, so nothing is ever ended for its memory. */
 const isMeasured = process.platform === "linux";
@@ -17,7 +17,7 @@ it("finds a child process of a thread", async () => {
   const root = spawn(process.execPath, ["-e", parent], { stdio: ["ignore", "pipe", "inherit"] });
   const pid = Number(String(await once(root.stdout, "data")));
   try {
-    const { largest, treeBytes } = await new ProcessTree(root.pid as number).measure();
+    const { largest, treeBytes } = await new ProcessTree(root.pid as number, 0).measure();
     if (isMeasured) expect(largest).toMatchObject({ pid });
     expect((largest?.bytes ?? 0) > 150e6).toBe(isMeasured);
     expect(treeBytes).toBeGreaterThanOrEqual(largest?.bytes ?? 0);
@@ -26,6 +26,6 @@ it("finds a child process of a thread", async () => {
     root.kill("SIGKILL");
   }
   // The system takes a moment to free what a killed process had.
-  const left = async () => (await new ProcessTree(pid).measure()).treeBytes;
+  const left = async () => (await new ProcessTree(pid, 0).measure()).treeBytes;
   await expect.poll(left, { timeout: 10_000 }).toBe(0);
 });

@@ -1,0 +1,60 @@
+// Goal: a program is ended for the memory that it takes, not for what its processes have in common.
+// Method: Python under a real nanny, with twice the limit by the sum of resident memory.
+import { spawnSync } from "node:child_process";
+import { Client, command, LocalCluster } from "@acme/client";
+import { beforeEach, expect, it } from "vitest";
+import { skipWithReason } from "../skip-with-reason.js";
+
+beforeEach((context) => {
+  const tells = "assert 'Pss_File' in open('/proc/self/smaps_rollup').read()";
+  if (spawnSync("python3", ["-c", tells]).status !== 0)
+    skipWithReason(context, "it needs python3, and a Linux that tells what processes share");
+});
+
+/** @returns what the program has printed, or the first complaint about memory */
+async function run(program: string): Promise<unknown> {
+  let complain: (message: string) => void;
+  const complaint = new Promise<string>((resolve) => {
+    complain = resolve;
+  });
+  await using cluster = await LocalCluster.start({
+    nWorkers: 1,
+    threadsPerWorker: 1,
+    memoryLimit: "300 MB",
+    onLog: ({ message }) => void (message.includes("memory") && complain(message)),
+  });
+  await using client = await Client.connect(cluster);
+  const printed = client.submit(command("python3", ["-c", program], { output: "json" }), []);
+  return await Promise.race([printed.result(), complaint]);
+}
+
+const forks = (then: string) => `
+import os, time
+data = bytearray(b"x") * 100_000_000
+for _ in range(5):
+    if os.fork() == 0:
+        time.sleep(2)
+        ${then}
+        os._exit(0)
+print([os.wait()[1] for _ in range(5)])`;
+
+it("lets forked processes share their data", async () => {
+  expect(await run(forks("pass"))).toEqual([0, 0, 0, 0, 0]);
+});
+
+it("sees when they write to it, which leaves their resident memory as it is", async () => {
+  const writing = forks("data[::1000] = bytes(100_000); time.sleep(20)");
+  expect(await run(writing)).toMatch(/is killed|is restarted/);
+});
+
+it("lets a program map a file that is larger than the limit", async () => {
+  // Not in /tmp, which may be memory itself.
+  const mapping = `
+import mmap, tempfile, time
+file = tempfile.TemporaryFile(dir="/var/tmp")
+file.truncate(600_000_000)
+data = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
+print(len(data[::1000]))
+time.sleep(2)`;
+  expect(await run(mapping)).toBe(600_000);
+});

@@ -1,0 +1,107 @@
+// Real memory of a process and all its descendants, from /proc. Typed arrays are outside V8's
+// heap limit, so only the operating system knows what a worker takes.
+import { readdir, readFile } from "node:fs/promises";
+
+/** Finding descendants takes many reads, so it is done once in so many measurements. */
+const measurementsPerSearch = 5;
+/** To find what is shared Linux looks at every page: while nothing grows, in this part of the time. */
+const exactShare = 0.05;
+
+interface TreeMemory {
+  readonly treeBytes: number;
+  /** The descendant that takes most. */
+  readonly largest?: { readonly pid: number; readonly bytes: number } | undefined;
+}
+
+/** Measures one process again and again. */
+export class ProcessTree {
+  readonly #pid: number;
+  readonly #exactAboveBytes: number;
+  #descendants: number[] = [];
+  #measurements = 0;
+  /** By how much resident memory was too high when it was last looked into. */
+  #sharedBytes = 0;
+  #sharedUntilMs = 0;
+
+  /** @param exactAboveBytes - a sum below this may count pages several times */
+  constructor(pid: number, exactAboveBytes: number) {
+    this.#pid = pid;
+    this.#exactAboveBytes = exactAboveBytes;
+  }
+
+  /** Memory of the process and its descendants. */
+  async measure(): Promise<TreeMemory> {
+    if (this.#measurements % measurementsPerSearch === 0) {
+      this.#descendants = await descendantsOf(this.#pid);
+    }
+    this.#measurements += 1;
+    const resident = await this.#sum(residentBytes);
+    if (resident.treeBytes <= this.#exactAboveBytes || resident.largest === undefined) {
+      this.#sharedBytes = 0;
+      return resident;
+    }
+    const startMs = performance.now();
+    const treeBytes = Math.max(0, resident.treeBytes - this.#sharedBytes);
+    // Not for good: a shared page that is written to becomes two, and resident memory stays the same.
+    if (treeBytes <= this.#exactAboveBytes && startMs < this.#sharedUntilMs) return { treeBytes };
+    let exact = await this.#sum(proportionalBytes);
+    // A process that ends between two reads leaves its share to one that is counted after it.
+    if (exact.treeBytes > this.#exactAboveBytes) exact = await this.#sum(proportionalBytes);
+    this.#sharedBytes = resident.treeBytes - exact.treeBytes;
+    this.#sharedUntilMs = startMs + (performance.now() - startMs) / exactShare;
+    return exact;
+  }
+
+  async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {
+    const own = await residentBytes(this.#pid);
+    const descendants = await Promise.all(
+      this.#descendants.map(async (pid) => ({ pid, bytes: await bytesOf(pid) })),
+    );
+    const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, own);
+    const largest = descendants.toSorted((a, b) => b.bytes - a.bytes)[0];
+    return { treeBytes, largest };
+  }
+}
+
+async function residentBytes(pid: number): Promise<number> {
+  return bytesIn(await readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
+}
+
+/**
+ * Each page divided among the processes that have it, as after a fork, and without mapped files, which
+ * Linux drops when memory is short. Old kernels tell only the first, or neither.
+ */
+async function proportionalBytes(pid: number): Promise<number> {
+  const rollup = await readOrEmpty(`/proc/${pid}/smaps_rollup`);
+  const bytes = bytesIn(rollup, "Pss");
+  return bytes === undefined ? residentBytes(pid) : bytes - (bytesIn(rollup, "Pss_File") ?? 0);
+}
+
+function bytesIn(text: string, field: string): number | undefined {
+  const kibibytes = new RegExp(`^${field}:\\s*(\\d+) kB`, "m").exec(text)?.[1];
+  return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
+}
+
+async function descendantsOf(pid: number): Promise<number[]> {
+  const children = await childrenOf(pid);
+  const further = await Promise.all(children.map(descendantsOf));
+  return [...children, ...further.flat()];
+}
+
+/** A child belongs to the thread that started it, and tasks run in threads. */
+async function childrenOf(pid: number): Promise<number[]> {
+  const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
+  const lists = await Promise.all(
+    threads.map((thread) => readOrEmpty(`/proc/${pid}/task/${thread}/children`)),
+  );
+  return lists.flatMap((list) => list.split(" ").filter(Boolean).map(Number));
+}
+
+/** A process may end between two looks. */
+async function readOrEmpty(path: string): Promise<string> {
+  try {
+    return await readFile(path, "utf8");
+  } catch {
+    return "";
+  }
+}
