@@ -11,22 +11,20 @@ beforeEach((context) => {
     skipWithReason(context, "it needs python3, and a Linux that tells what processes share");
 });
 
-/** @returns what the program has printed, or the first complaint about memory */
+/** @returns what the program has printed, or its error; the worker must outlive it */
 async function run(program: string): Promise<unknown> {
-  let complain: (message: string) => void;
-  const complaint = new Promise<string>((resolve) => {
-    complain = resolve;
-  });
-  await using cluster = await LocalCluster.start({
-    nWorkers: 1,
-    threadsPerWorker: 1,
-    memoryLimit: "300 MB",
-    onLog: ({ message }) => void (message.includes("memory") && complain(message)),
-  });
+  const one = { nWorkers: 1, threadsPerWorker: 1, memoryLimit: "300 MB" };
+  await using cluster = await LocalCluster.start({ ...one, logLevel: "silent" });
   await using client = await Client.connect(cluster);
-  const printed = client.submit(command("python3", ["-c", program], { output: "json" }), []);
-  return await Promise.race([printed.result(), complaint]);
+  await client.waitForWorkers(1);
+  const { workerPids } = cluster;
+  const future = client.submit(command("python3", ["-c", program], { output: "json" }), []);
+  const printed = await future.result().catch(String);
+  expect(cluster.workerPids).toEqual(workerPids);
+  return printed;
 }
+
+const killed = /was ended by SIGKILL .* too much memory/;
 
 const forks = (then: string) => `
 import os, time
@@ -44,7 +42,7 @@ it("lets forked processes share their data", async () => {
 
 it("sees when they write to it, which leaves their resident memory as it is", async () => {
   const writing = forks("data[::1000] = bytes(100_000); time.sleep(20)");
-  expect(await run(writing)).toMatch(/is killed|is restarted/);
+  expect(await run(writing)).toMatch(killed);
 });
 
 it("lets a program map a file that is larger than the limit", async () => {
@@ -57,4 +55,14 @@ data = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ)
 print(len(data[::1000]))
 time.sleep(2)`;
   expect(await run(mapping)).toBe(600_000);
+});
+
+it("ends a pool as a whole when one of its processes takes too much", async () => {
+  const pool = `
+import multiprocessing, time
+def hungry():
+    data = b"x" * 400_000_000
+    time.sleep(20)
+multiprocessing.get_context("fork").Pool(2).apply(hungry)`;
+  expect(await run(pool)).toMatch(killed);
 });

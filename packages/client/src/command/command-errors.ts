@@ -22,6 +22,9 @@ interface ProgramEnd {
   readonly log: string | undefined;
 }
 
+const killedAdvice =
+  " (if nobody killed it, it took too much memory: raise memoryLimit or memPerWorker)";
+
 /** A program ended with an exit code that is not accepted, or by a signal. */
 export class CommandFailedError extends AcmeError {
   readonly code = "COMMAND_FAILED";
@@ -38,7 +41,7 @@ export class CommandFailedError extends AcmeError {
     const how =
       signal === undefined
         ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
-        : `was ended by ${signal}`;
+        : `was ended by ${signal}${signal === "SIGKILL" ? killedAdvice : ""}`;
     const tail =
       errorTail === "" ? "; it wrote no error" : `; the end of what it said:\n${errorTail}`;
     const whole = log === undefined ? "" : `\nall of it: ${log}`;

@@ -1,6 +1,7 @@
 // Real memory of a process and all its descendants, from /proc. Typed arrays are outside V8's
 // heap limit, so only the operating system knows what a worker takes.
-import { readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, readlink } from "node:fs/promises";
+import type { DescendantMemory } from "./core/nanny.js";
 
 /** Finding descendants takes many reads, so it is done once in so many measurements. */
 const measurementsPerSearch = 5;
@@ -9,15 +10,21 @@ const exactShare = 0.05;
 
 interface TreeMemory {
   readonly treeBytes: number;
-  /** The descendant that takes most. */
-  readonly largest?: { readonly pid: number; readonly bytes: number } | undefined;
+  readonly largest?: DescendantMemory | undefined;
+}
+
+interface Descendant {
+  readonly pid: number;
+  readonly executable: string;
+  /** Its own pid or, if it runs what its parent runs, the `program` of that. */
+  readonly program: number;
 }
 
 /** Measures one process again and again. */
 export class ProcessTree {
   readonly #pid: number;
   readonly #exactAboveBytes: number;
-  #descendants: number[] = [];
+  #descendants: Descendant[] = [];
   #measurements = 0;
   /** By how much resident memory was too high when it was last looked into. */
   #sharedBytes = 0;
@@ -55,10 +62,25 @@ export class ProcessTree {
   async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {
     const own = await residentBytes(this.#pid);
     const descendants = await Promise.all(
-      this.#descendants.map(async (pid) => ({ pid, bytes: await bytesOf(pid) })),
+      this.#descendants.map(async ({ pid, program }) => ({
+        pid,
+        program,
+        bytes: await bytesOf(pid),
+      })),
     );
     const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, own);
-    const largest = descendants.toSorted((a, b) => b.bytes - a.bytes)[0];
+    const programs = new Map<number, { pid: number; pool: number[]; bytes: number }>();
+    for (const { pid, program, bytes } of descendants) {
+      // It has ended since the search.
+      if (bytes === 0) continue;
+      const first = programs.get(program);
+      if (first === undefined) programs.set(program, { pid, pool: [], bytes });
+      else {
+        first.pool.push(pid);
+        first.bytes += bytes;
+      }
+    }
+    const largest = [...programs.values()].sort((a, b) => b.bytes - a.bytes)[0];
     return { treeBytes, largest };
   }
 }
@@ -82,10 +104,18 @@ function bytesIn(text: string, field: string): number | undefined {
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
 }
 
-async function descendantsOf(pid: number): Promise<number[]> {
-  const children = await childrenOf(pid);
-  const further = await Promise.all(children.map(descendantsOf));
-  return [...children, ...further.flat()];
+/** Parents before their children. */
+async function descendantsOf(ancestor: number, parent?: Descendant): Promise<Descendant[]> {
+  const families = (await childrenOf(ancestor)).map(async (pid) => {
+    const executable = await readlink(`/proc/${pid}/exe`).catch(() => `unknown ${pid}`);
+    const child = {
+      pid,
+      executable,
+      program: executable === parent?.executable ? parent.program : pid,
+    };
+    return [child, ...(await descendantsOf(pid, child))];
+  });
+  return (await Promise.all(families)).flat();
 }
 
 /** A child belongs to the thread that started it, and tasks run in threads. */

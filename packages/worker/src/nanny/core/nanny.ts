@@ -7,8 +7,11 @@ import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../
 export { type NannyLimits, nannyExitCodes, nannyLimits };
 
 /** The largest of the processes that the child started, such as one that runs a single task. */
-interface DescendantMemory {
+export interface DescendantMemory {
   readonly pid: number;
+  /** Further processes of its program. They end together: a pool waits for ever for one that is killed. */
+  readonly pool?: readonly number[];
+  /** Of all of them. */
   readonly bytes: number;
 }
 
@@ -191,10 +194,10 @@ function memoryMeasured(core: NannyCore, treeBytes: number, largest?: Descendant
 }
 
 /** A task in a process of its own dies alone; false if that process was killed already. */
-function endDescendant(core: NannyCore, { pid, bytes }: DescendantMemory): boolean {
+function endDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMemory): boolean {
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
-  core.out.killDescendants.push(pid);
+  core.out.killDescendants.push(pid, ...pool);
   log(core, "warn", "A task's process takes too much memory and is killed", {
     taskPid: pid,
     bytes,
