@@ -139,12 +139,12 @@ function sizeWarning(
   if (bytes > serializeLimits.captureMaxBytes) {
     const limit = serializeLimits.captureMaxBytes / 2 ** 20;
     throw new FunctionShipError("CAPTURE_SIZE", {
-      what: `function '${name}' has captured ${size} of data, more than the limit of ${limit} MiB`,
+      what: `function '${name || "anonymous"}' has captured ${size} of data, more than the limit of ${limit} MiB`,
       hint: advice,
       location,
     });
   }
-  const message = `function '${name}' has captured ${size} of data: ${advice}`;
+  const message = `function '${name || "anonymous"}' has captured ${size} of data: ${advice}`;
   return { code: "LARGE_CAPTURE", message, location };
 }
 
