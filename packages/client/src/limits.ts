@@ -17,6 +17,8 @@ export const clientLimits = Object.freeze({
   keysPerMessage: 25_000,
   /** Bytes of items and buffers in one graph update. */
   graphUpdateBytes: 64 * MiB,
+  /** Bytes that may wait to go to the scheduler: all that a program submits before it awaits anything. */
+  queuedBytes: 2 ** 40,
   /** Bytes of graphs kept for a scheduler that takes the place of another; older ones are dropped. */
   recipeBytes: 1024 * MiB,
   /** What a key of theirs counts as. */
@@ -100,6 +102,16 @@ export const clientLimits = Object.freeze({
 });
 
 export const mapLimits = Object.freeze({
+  /** Inputs of this size are read before the core is asked again. */
+  lotBytes: 32 * 2 ** 20,
+  /** From this size on a value of a call is counted; smaller ones are bounded by the number of calls. */
+  largeValueBytes: 16 * 2 ** 10,
+  /** To guess that size, so many objects of a call are looked into, and so many entries of each. */
+  sizedObjects: 1_024,
+  sizedEntries: 64,
+  sizedLists: 8,
+  /** The size of fewer objects is found sooner than it is remembered. */
+  sizeKeptObjects: 8,
   /** Characters of a function's name in file names. */
   nameChars: 100,
   /** Of these the ones that tell names apart whose characters no file name can have. */

@@ -1,5 +1,6 @@
 // Where the calls of a map come from: lists, generators, async iterables, together or alone.
 import { expect, test } from "vitest";
+import type { CallSource, Lot } from "./call-source.js";
 import { zipInputs } from "./inputs.js";
 import { each, range } from "./markers.js";
 import { ParallelMap } from "./parallel-map.js";
@@ -14,7 +15,34 @@ async function* three(): AsyncGenerator<number> {
   yield* [1, 2, 3];
 }
 
-test("a generator is read no further than calls are wanted", () => {
+async function lotsOf(source: CallSource, wanted: number) {
+  const lots: Lot[] = [];
+  await source.read(wanted, (lot) => lots.push(lot));
+  return lots;
+}
+
+const take = async (source: CallSource, wanted: number) =>
+  (await lotsOf(source, wanted)).flatMap(({ rows }) => rows);
+
+function* images() {
+  for (;;) yield new Uint8Array(10e6);
+}
+
+async function* imagesLater() {
+  yield* images();
+}
+
+test.each([images, imagesLater])("of large values few are read at a time: $name", async (make) => {
+  const source = zipInputs(add, [each(make), 5]).open();
+  for (const wanted of [100, 50]) {
+    const lots = await lotsOf(source, wanted);
+    expect(lots.flatMap(({ rows }) => rows).length).toBe(4);
+    expect(lots.reduce((sum, { pulled }) => sum + pulled, 0)).toBe(wanted);
+    expect(lots.some(({ isLast }) => isLast)).toBe(false);
+  }
+});
+
+test("a generator is read no further than calls are wanted", async () => {
   let read = 0;
   const counted = function* () {
     for (const i of count()) {
@@ -23,9 +51,9 @@ test("a generator is read no further than calls are wanted", () => {
     }
   };
   const source = zipInputs(add, [each(counted()), 5]).open();
-  expect([source.isAsync, read]).toEqual([false, 0]);
-  expect(source.take(3)).toEqual([[0], [1], [2]]);
-  expect(source.take(2)).toEqual([[3], [4]]);
+  expect(read).toBe(0);
+  expect(await take(source, 3)).toEqual([[0], [1], [2]]);
+  expect(await take(source, 2)).toEqual([[3], [4]]);
   expect(read).toBe(5);
 });
 
@@ -33,16 +61,19 @@ test("an async iterable tells its end when it comes", async () => {
   const inputs = zipInputs(add, [each(three()), 5]);
   expect(inputs.count).toBe(Number.POSITIVE_INFINITY);
   expect(inputs.description).toContain("x: distributed (as they come)");
-  const source = inputs.open();
-  const rows = [];
-  for (let row = await source.next(); row !== undefined; row = await source.next()) rows.push(row);
-  expect(rows).toEqual([[1], [2], [3]]);
+  const lots = await lotsOf(inputs.open(), 10);
+  expect(lots.map(({ rows, isLast }) => (isLast ? "end" : rows))).toEqual([
+    [[1]],
+    [[2]],
+    [[3]],
+    "end",
+  ]);
 });
 
-test("lists say how many calls there are; what has no end gives as many", () => {
+test("lists say how many calls there are; what has no end gives as many", async () => {
   const inputs = zipInputs(add, [range(3), each(count())]);
   expect(inputs.count).toBe(3);
-  expect(inputs.open().take(10)).toEqual([
+  expect(await take(inputs.open(), 10)).toEqual([
     [0, 0],
     [1, 1],
     [2, 2],
@@ -51,16 +82,16 @@ test("lists say how many calls there are; what has no end gives as many", () => 
 
 test("what ends before the others is named", async () => {
   const short = zipInputs(add, [range(9), each(three())]).open();
-  for (let i = 0; i < 3; i++) await short.next();
-  await expect(short.next()).rejects.toThrow("y ended after 3 calls, but there are to be more");
+  await take(short, 3);
+  await expect(take(short, 1)).rejects.toThrow("y ended after 3 calls, but there are to be more");
 });
 
-test("a generator is read once, a function that makes one again and again", () => {
+test("a generator is read once, a function that makes one again and again", async () => {
   const once = zipInputs(add, [each(count()), 1]);
   once.open();
   expect(() => once.open()).toThrow(/x was read by an earlier run.*each\(\(\) => generate\(\)\)/);
   const again = zipInputs(add, [each(count), 1]);
-  expect(again.open().take(1)).toEqual(again.open().take(1));
+  expect(await take(again.open(), 1)).toEqual(await take(again.open(), 1));
 });
 
 test("what is left is closed, as a loop would", async () => {
@@ -73,7 +104,7 @@ test("what is left is closed, as a loop would", async () => {
     }
   };
   const source = zipInputs(add, [each(closing), 1]).open();
-  source.take(2);
+  await take(source, 2);
   await source.close();
   expect(isClosed).toBe(true);
 });

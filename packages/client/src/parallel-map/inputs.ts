@@ -1,6 +1,6 @@
-// From the arguments of a map to its calls: which are spread over the calls, which every call gets, and the
-// reading of what comes only while the map runs. The rule is ACME's: lists are zipped, everything else is
-// broadcast. Knows nothing of what becomes of the calls.
+// From the arguments of a map to its calls: which are spread over the calls, and which every call gets.
+// The rule is ACME's: lists are zipped, everything else is broadcast.
+// Knows nothing of what becomes of the calls.
 import type { TypedArray } from "@acme/hdf5";
 import { Snapshot } from "@acme/serialize";
 import { commandInputs } from "../command/command.js";
@@ -10,13 +10,13 @@ import { RemoteValue } from "../graph/references.js";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 import { pythonFacts } from "../python/python-function.js";
+import { CallSource, type Column, isChangeable, type Row } from "./call-source.js";
 import { type ArgumentSource, assembleArguments, type CallLayout } from "./calls/make-calls.js";
 import { argumentsText } from "./map-errors.js";
 import {
   argumentName,
   Each,
   Grid,
-  type Lazy,
   NamedGrid,
   nameOf,
   type Parameter,
@@ -314,161 +314,4 @@ export function rowArguments(inputs: Inputs, row: Row): unknown[] {
 function listOf({ name, values }: Column): NonNullable<Column["values"]> {
   if (values !== undefined) return values;
   throw new ArgumentError(`${name} is read only while the map runs: nothing can be told before`);
-}
-
-/** The own values of one call. */
-export type Row = readonly unknown[];
-
-/** One value per call; exactly one of `values` and `lazy`. */
-export interface Column {
-  /** What the user calls it: `"x"`, `"options.order"`. */
-  readonly name: string;
-  readonly values?: readonly unknown[] | TypedArray | undefined;
-  readonly lazy?: Lazy<unknown> | undefined;
-  /** The values are of this run alone: each is let go when it is read. */
-  readonly isOwn?: boolean | undefined;
-}
-
-/** Whether a value may be another by the time that it is sent. */
-const isChangeable = (value: unknown): boolean =>
-  typeof value === "object" ? value !== null : typeof value === "function";
-
-type Next = () => IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
-
-interface Reader {
-  readonly name: string;
-  readonly isLazy: boolean;
-  readonly next: Next;
-  readonly close: () => unknown;
-}
-
-/** Iterators that were begun: their values are gone. */
-const begun = new WeakSet<object>();
-
-class CallSource {
-  /** Reading has to wait: use {@link next}, else {@link take}. */
-  readonly isAsync: boolean;
-  readonly #readers: readonly Reader[];
-  readonly #count: number;
-  readonly #snapshot: Snapshot | undefined;
-  #given = 0;
-  #wanted = 0;
-  #isReading = false;
-
-  /**
-   * @param count - how many calls there are; Infinity: as many as come
-   * @param snapshot - keeps what comes only now as it is when it comes
-   * @throws ArgumentError for a generator that was read before
-   */
-  constructor(columns: readonly Column[], count: number, snapshot?: Snapshot) {
-    this.#count = count;
-    this.#snapshot = snapshot;
-    let isAsync = false;
-    this.#readers = columns.map((column) => {
-      const { name, values, lazy } = column;
-      if (values !== undefined) return listReader(name, values, column.isOwn);
-      const opened = openLazy(name, lazy as Lazy<unknown>);
-      isAsync ||= opened.isAsync;
-      return opened;
-    });
-    this.isAsync = isAsync;
-  }
-
-  /** Up to `max` calls; fewer mean that these were the last. */
-  take(max: number): Row[] {
-    const rows: Row[] = [];
-    while (rows.length < max && this.#given < this.#count) {
-      const row = this.#row(this.#readers.map(({ next }) => next() as IteratorResult<unknown>));
-      if (row === undefined) break;
-      rows.push(row);
-    }
-    return rows;
-  }
-
-  /** The next call; undefined if there is none. */
-  async next(): Promise<Row | undefined> {
-    if (this.#given === this.#count) return undefined;
-    return this.#row(await Promise.all(this.#readers.map(({ next }) => next())));
-  }
-
-  /**
-   * Reads as many more calls as are wanted.
-   *
-   * @param onRows - gets them as soon as they are there; `isLast`: there are no more
-   */
-  async read(
-    count: number,
-    onRows: (rows: readonly Row[], isLast: boolean) => void,
-  ): Promise<void> {
-    if (!this.isAsync) {
-      const rows = this.take(count);
-      return onRows(rows, rows.length < count);
-    }
-    this.#wanted += count;
-    if (this.#isReading) return;
-    this.#isReading = true;
-    while (this.#wanted > 0) {
-      const row = await this.next();
-      if (row === undefined) return onRows([], true);
-      this.#wanted -= 1;
-      onRows([row], false);
-    }
-    this.#isReading = false;
-  }
-
-  /** Nothing more is wanted: what is open is closed, as at the end of a loop. */
-  async close(): Promise<void> {
-    this.#wanted = 0;
-    for (const { close } of this.#readers) await close();
-  }
-
-  #row(results: readonly IteratorResult<unknown>[]): Row | undefined {
-    const short = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
-    if (short.length === 0) {
-      this.#given += 1;
-      return results.map(({ value }, at) => {
-        const { isLazy } = this.#readers[at] as Reader;
-        return isLazy && isChangeable(value) ? (this.#snapshot?.take(value) ?? value) : value;
-      });
-    }
-    // What has more entries than calls are wanted may be without end.
-    if (short.length === results.length && this.#count === Number.POSITIVE_INFINITY) {
-      return undefined;
-    }
-    throw new ArgumentError(
-      `${short.join(", ")} ended after ${this.#given} calls, but there are to be more: make all ` +
-        "inputs equally long, or wrap what every call is to get whole in shared()",
-    );
-  }
-}
-
-function listReader(
-  name: string,
-  values: NonNullable<Column["values"]>,
-  isOwn: boolean | undefined,
-): Reader {
-  let at = 0;
-  const next: Next = () => {
-    if (at >= values.length) return { done: true, value: undefined };
-    const value = values[at];
-    if (isOwn) (values as unknown[])[at] = undefined;
-    at += 1;
-    return { done: false, value };
-  };
-  return { name, isLazy: false, next, close: () => {} };
-}
-
-function openLazy(name: string, lazy: Lazy<unknown>): Reader & { readonly isAsync: boolean } {
-  const iterable = typeof lazy === "function" ? lazy() : lazy;
-  const isAsync = Symbol.asyncIterator in iterable;
-  const iterator = isAsync ? iterable[Symbol.asyncIterator]() : iterable[Symbol.iterator]();
-  if (begun.has(iterator)) {
-    throw new ArgumentError(
-      `${name} was read by an earlier run and cannot be read again: give each() a function that ` +
-        "makes it anew, as in each(() => generate())",
-    );
-  }
-  begun.add(iterator);
-  const close = () => iterator.return?.();
-  return { name, isLazy: true, isAsync, next: () => iterator.next(), close };
 }

@@ -16,6 +16,7 @@ import { isInTask } from "../in-task.js";
 import { mapLimits, recordLimits } from "../limits.js";
 import { calledByMap, pythonFacts } from "../python/python-function.js";
 import type { TaskOptions } from "../task-options.js";
+import type { Row } from "./call-source.js";
 import type { ContextRules } from "./calls/current-call.js";
 import {
   type CallJob,
@@ -48,7 +49,6 @@ import {
   type TaskOrder,
 } from "./core/state.js";
 import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
-import type { Row } from "./inputs.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
 
 /** How the origin of a client begins whose cluster was started for the map. */
@@ -283,7 +283,8 @@ export async function taskOfMap(
   const called = isPython
     ? storingJob
     : { fn: isHere ? fn : await onTeam(fn, ranks, inputs.snapshot), calls: inputs.layout };
-  const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs: mapCoreLimits.handBackMs };
+  const { handBackMs, handBackShare } = mapCoreLimits;
+  const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const job: CallJob = { ...called, ...limits, context };
   const task =
     folder === undefined

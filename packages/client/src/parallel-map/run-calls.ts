@@ -2,10 +2,12 @@
 // core decides, and books each outcome in the report and the folder.
 import { TurnLoop } from "@acme/comm";
 import type { Client } from "../client.js";
+import type { Lot, Row } from "./call-source.js";
 import type { PythonResult } from "./calls/make-calls.js";
 import type { WrittenResult } from "./calls/result-files.js";
 import type { MapPlan } from "./compute-options.js";
 import {
+  type CallSize,
   type MapEnd,
   type MapEvent,
   MapOutbox,
@@ -16,7 +18,7 @@ import {
 } from "./core/state.js";
 import { step } from "./core/step.js";
 import type { RunFolder } from "./folder/run-folder.js";
-import { type Row, rowArguments } from "./inputs.js";
+import { rowArguments } from "./inputs.js";
 import {
   type CallSender,
   type DoneCall,
@@ -145,7 +147,9 @@ export class RunCalls {
   }
 
   /** Calls were read from the inputs; some of them may be done since an earlier session. */
-  readonly #arrived = (rows: readonly Row[], isLast: boolean): void => {
+  readonly #arrived = ({ rows, sizes: ofRows, pulled, isLast }: Lot): void => {
+    const first = this.#nextIndex;
+    const sizes: [number, CallSize][] = [];
     const indexes: number[] = [];
     const ends: { index: number; payload: DoneCall }[] = [];
     for (const row of rows) {
@@ -155,10 +159,12 @@ export class RunCalls {
       else {
         this.#rows.set(index, row);
         indexes.push(index);
+        const size = ofRows[index - first];
+        if (size !== undefined) sizes.push([index, size]);
       }
     }
     if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
-    this.#loop?.post({ type: "arrived", indexes, pulled: indexes.length });
+    this.#loop?.post({ type: "arrived", indexes, sizes, pulled: pulled - ends.length });
     if (isLast) this.#loop?.post({ type: "source-ended" });
   };
 

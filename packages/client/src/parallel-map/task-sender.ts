@@ -21,6 +21,7 @@ import type { Session } from "../shell/session.js";
 import { lookForTeams, nameFutures } from "../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../task-options.js";
 import { askForValue, failureOf, openValue } from "../values.js";
+import type { Row } from "./call-source.js";
 import {
   assembleArguments,
   type CallsReport,
@@ -28,7 +29,6 @@ import {
   type SentCalls,
 } from "./calls/make-calls.js";
 import { type Fault, mayLackMemory, type TaskId, type TaskOrder } from "./core/state.js";
-import type { Row } from "./inputs.js";
 import {
   type CallSender,
   callEnds,

@@ -9,6 +9,7 @@ import { type Result, valueForms } from "./messages.js";
 export interface ThreadData {
   readonly cells: SharedArrayBuffer;
   readonly limits: ExecLimits;
+  readonly slotBytes: number;
   readonly workerAddress: string;
   readonly memoryLimitBytes: number | undefined;
 }

@@ -34,6 +34,8 @@ export type ExecEvent = Extract<
 export interface ExecContext {
   readonly limits: ExecLimits;
   readonly memoryLimitBytes: number | undefined;
+  /** The share of one slot in the memory of the worker. */
+  readonly slotBytes: number;
   readonly workerAddress: string;
   readonly copiesAhead: CopiesAhead;
   readonly logger: Logger | undefined;

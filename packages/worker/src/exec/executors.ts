@@ -5,6 +5,7 @@
 // The shell builds one `Executors`, queues each event for its next turn, hands `out.exec` to
 // `apply` after every step (after `out.store`), and after a step that saw an `ok` outcome calls
 // `takeResult(orderId)` once, for the store to keep or for nobody.
+import { availableParallelism, totalmem } from "node:os";
 import type { Logger } from "@acme/comm";
 import { assert, assertNever, Pickled, type Serialized, type TaskKey } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
@@ -233,6 +234,10 @@ export class Executors {
     return {
       limits,
       memoryLimitBytes: options.memoryLimitBytes,
+      slotBytes:
+        options.memoryLimitBytes === undefined
+          ? totalmem() / availableParallelism()
+          : options.memoryLimitBytes / options.nthreads,
       workerAddress: options.workerAddress ?? "",
       copiesAhead: new CopiesAhead(limits),
       logger,

@@ -23,13 +23,13 @@ export class ProcessExecutor extends Executor {
 
   constructor(context: ExecContext, environment: SlotEnvironment) {
     super(context, passFrame, null);
-    const { limits, memoryLimitBytes, workerAddress } = context;
+    const { limits, memoryLimitBytes, slotBytes, workerAddress } = context;
     const heap = heapMiB(memoryLimitBytes);
     const args = [
       ...inheritedExecArgv(),
       ...(heap === undefined ? [] : [`--max-old-space-size=${heap}`]),
       fileURLToPath(entryFiles.process),
-      JSON.stringify({ limits, workerAddress }),
+      JSON.stringify({ limits, slotBytes, workerAddress }),
     ];
     this.#child = spawn(process.execPath, args, {
       env: { ...process.env, ...environment },

@@ -5,7 +5,7 @@ import { Worker } from "node:worker_threads";
 import { TaskRunner } from "./inside/task-runner.js";
 import { BatchWriter, batchParser, passFrame, type Report, writeBatch } from "./messages.js";
 
-const { limits, workerAddress } = JSON.parse(process.argv[2] as string);
+const { limits, slotBytes, workerAddress } = JSON.parse(process.argv[2] as string);
 const pipe = new Socket({ fd: 3, readable: true, writable: true });
 const writer = new BatchWriter(passFrame, limits.sharedFrameBytes);
 
@@ -15,6 +15,7 @@ function tell(...reports: Report[]): void {
 }
 
 const runner = new TaskRunner({
+  slotBytes,
   workerAddress,
   limits,
   // One run is handed over at a time, so it is never taken back.

@@ -17,10 +17,16 @@ export class ThreadExecutor extends Executor {
   #stuckTimer: NodeJS.Timeout | undefined;
 
   constructor(context: ExecContext, name: string, environment: SlotEnvironment) {
-    const { limits, memoryLimitBytes, workerAddress } = context;
+    const { limits, memoryLimitBytes, slotBytes, workerAddress } = context;
     const cells = Cells.make(limits.cells, limits.cellBytes);
     super(context, shareFrame, cells);
-    const data: ThreadData = { cells: cells.memory, limits, workerAddress, memoryLimitBytes };
+    const data: ThreadData = {
+      cells: cells.memory,
+      limits,
+      slotBytes,
+      workerAddress,
+      memoryLimitBytes,
+    };
     this.#worker = startThread(entryFiles.thread, memoryLimitBytes, {
       ...(environment === undefined ? {} : { env: { ...process.env, ...environment } }),
       name,

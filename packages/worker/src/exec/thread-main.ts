@@ -10,7 +10,7 @@ import { type Batch, BatchWriter, isBatch, type Report, shareCopy } from "./mess
 
 const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
-const { limits, workerAddress, ...data } = workerData as ThreadData;
+const { limits, slotBytes, workerAddress, ...data } = workerData as ThreadData;
 const cells = new Cells(data.cells, limits.cellBytes);
 const garbage = new GarbageWatch(data.memoryLimitBytes);
 // A result may lie in shared memory that later tasks write to, such as that of WebAssembly with threads.
@@ -39,6 +39,7 @@ const largeBytes = ({ large }: Batch): number =>
   large.reduce((bytes, frame) => bytes + frame.byteLength, 0);
 
 const runner = new TaskRunner({
+  slotBytes,
   workerAddress,
   limits,
   claim(cell) {

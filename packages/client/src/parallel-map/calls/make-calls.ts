@@ -47,6 +47,8 @@ export interface CallJob {
   readonly timeLimitMs?: number | undefined;
   /** A task makes no further call once its calls have taken this long; undefined: it makes all. */
   readonly handBackMs?: number | undefined;
+  /** The same once what goes back takes this share of the memory of its slot. */
+  readonly handBackShare?: number | undefined;
   /** What a call is told that asks. */
   readonly context?: ContextRules | undefined;
   /** What a call throws is thrown as it is, and ends the task. */
@@ -99,6 +101,8 @@ export interface ResultStore {
   /** What is there of the call already; undefined: it is to be made. */
   find?(index: number): unknown;
   put(index: number, value: unknown): unknown;
+  /** Of what it has given for values, where that is large. */
+  readonly bytes?: number;
   /** Of a store that holds values up: enough is waiting, or it has waited long enough. */
   readonly isDue?: boolean;
   /** What became of each value since the last time, in the order of `put`. */
@@ -134,6 +138,8 @@ class TaskCalls {
   /** Calls whose results are written but not yet safe: they are told of only when they are. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
   #spentMs = 0;
+  /** Of the frames and texts in the report. */
+  #bytes = 0;
 
   constructor(job: CallJob, shared: readonly unknown[], store: ResultStore | undefined) {
     this.#job = job;
@@ -149,6 +155,8 @@ class TaskCalls {
    */
   async make({ rows, attempt }: SentCalls): Promise<void> {
     const { context = nobody, timeLimitMs, handBackMs = Number.POSITIVE_INFINITY } = this.#job;
+    const { handBackShare = Number.POSITIVE_INFINITY } = this.#job;
+    const handBackBytes = handBackShare * (currentTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
     const store = this.#store;
     for (const [index, ...own] of rows) {
       const startMs = performance.now();
@@ -172,7 +180,7 @@ class TaskCalls {
         call.close();
       }
       this.#end(call, value, performance.now() - startMs);
-      if (this.#spentMs >= handBackMs) return;
+      if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
       if (store?.isDue) await this.flush();
     }
   }
@@ -198,9 +206,14 @@ class TaskCalls {
     if (this.#store !== undefined) return this.#store.put(call.taskId, value);
     if (calls === 1 || isPlain(value)) return value;
     return encodeValue(value, { isResult: true }).then(({ frames }) => {
-      this.report.encoded.push({ at: this.report.values.length, frames: frames.map(copyOf) });
+      this.report.encoded.push({ at: this.report.values.length, frames: this.#hold(frames) });
       return null;
     });
+  }
+
+  #hold(frames: readonly Uint8Array[]): Uint8Array[] {
+    for (const frame of frames) this.#bytes += frame.byteLength;
+    return frames.map(copyOf);
   }
 
   /** @throws the error, if it is to end the task */
@@ -209,7 +222,7 @@ class TaskCalls {
     const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
     if (isOthers || this.#job.throws) throw error;
     const { failures, values } = this.report;
-    failures.push({ at: values.length, error: encodeError(error).frames.map(copyOf), logTail });
+    failures.push({ at: values.length, error: this.#hold(encodeError(error).frames), logTail });
   }
 
   /** @throws Error if the task was cancelled meanwhile */
@@ -219,6 +232,7 @@ class TaskCalls {
     values.push(value);
     durationsMs.push(durationMs);
     this.#spentMs += durationMs;
+    this.#bytes += shownLog.length + (typeof value === "string" ? value.length : 0);
     if (currentTask()?.isCancelled) throw new Error("cancelled between two calls");
   }
 
@@ -258,8 +272,14 @@ function isPlain(value: unknown): boolean {
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
 }
 
-function currentTask(): { workerAddress: string; isCancelled: boolean } | undefined {
-  return (globalThis as { [task]?: { workerAddress: string; isCancelled: boolean } })[task];
+interface WorkerTask {
+  readonly workerAddress: string;
+  readonly isCancelled: boolean;
+  readonly slotBytes?: number;
+}
+
+function currentTask(): WorkerTask | undefined {
+  return (globalThis as { [task]?: WorkerTask })[task];
 }
 
 /** Where a worker keeps the task that runs. */
@@ -422,16 +442,26 @@ export function returnResults(
   ...shared: unknown[]
 ): Promise<CallsReport> {
   const { layout, returns } = job;
-  const asArrays = (index: number, value: unknown) => {
-    const arrays = layout && resultArrays(value, { index, layout, dtype: layout.dtype });
-    if (!arrays) {
-      throw new ResultValueError(index, "it is no array, as resultShape asks for", undefined);
-    }
-    if (sent.rows.length === 1) return arrays;
-    return arrays.map((array) => ({ ...array, data: copyOf(array.data) }));
-  };
-  const store = returns ? layout && { put: asArrays } : { put: () => null };
+  const store = returns ? layout && asArrays(layout, sent.rows.length) : { put: () => null };
   return reportOrThrow(runEach(job, sent, shared, store ?? undefined), returns);
+}
+
+/** @param calls - how many the task has */
+function asArrays(layout: ResultLayout, calls: number): ResultStore {
+  const store = {
+    bytes: 0,
+    put(index: number, value: unknown) {
+      const arrays = resultArrays(value, { index, layout, dtype: layout.dtype });
+      if (!arrays) {
+        throw new ResultValueError(index, "it is no array, as resultShape asks for", undefined);
+      }
+      if (calls === 1) return arrays;
+      for (const { data } of arrays)
+        store.bytes += ArrayBuffer.isView(data) ? data.byteLength : data.join().length;
+      return arrays.map((array) => ({ ...array, data: copyOf(array.data) }));
+    },
+  };
+  return store;
 }
 
 exportsOf(import.meta.url, { returnResults });

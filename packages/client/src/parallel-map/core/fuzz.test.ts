@@ -122,8 +122,18 @@ class AnyMap {
     if (count === 0) return undefined;
     const indexes = Array.from({ length: count }, () => this.#next++);
     this.#wanted -= count;
-    if (this.random(5) > 0) return { type: "arrived", indexes, pulled: count };
+    const large = indexes.filter(() => this.total % 2 === 0 && this.random(3) === 0);
+    const sizes = large.map((index) => [index, this.#size()] as const);
+    if (this.random(5) > 0) return { type: "arrived", indexes, pulled: count, sizes };
     return { type: "known", ends: indexes.map((index) => ({ index, payload: 0 })), pulled: count };
+  }
+
+  #size() {
+    const bytes = 2 ** (14 + this.random(16));
+    return {
+      values: [{ bytes, bufferBytes: bytes * this.random(2) }],
+      newBytes: bytes * this.random(2),
+    };
   }
 
   #endTask(): MapEvent | undefined {

@@ -31,9 +31,35 @@ export interface Fault {
   readonly payload: unknown;
 }
 
+/** A large argument, or a large part of one. Calls that get the same value have the same object. */
+export interface LargeValue {
+  readonly bytes: number;
+  /** Those of them in buffers, which tasks can share; the rest is written anew for each task. */
+  readonly bufferBytes: number;
+}
+
+/** Of a call with large values of its own. */
+export interface CallSize {
+  readonly values: readonly LargeValue[];
+  /** Of those that no earlier call had. */
+  readonly newBytes: number;
+}
+
+/** A task that was sent. */
+export interface OpenTask {
+  readonly indexes: readonly number[];
+  /** Of the large values that were written for it. */
+  readonly copiedBytes: number;
+}
+
 export type MapEvent =
   /** The source gave these calls, as many as were pulled or fewer. */
-  | { type: "arrived"; indexes: readonly number[]; pulled: number }
+  | {
+      type: "arrived";
+      indexes: readonly number[];
+      pulled: number;
+      sizes?: readonly (readonly [index: number, CallSize])[];
+    }
   /** Among them are some whose results are there from an earlier run. */
   | { type: "known"; ends: readonly { index: number; payload: unknown }[]; pulled: number }
   /** The source has no more. */
@@ -42,7 +68,7 @@ export type MapEvent =
   | { type: "slots"; count: number }
   /** How large the arguments of a call are, by those that were packed last. */
   | { type: "packed"; bytesPerCall: number }
-  /** A task came back; it says how its calls ended, or the first of them if they took too long. */
+  /** A task came back; it says how its calls ended, or the first of them if it hands the rest back. */
   | { type: "task-ended"; taskId: TaskId; ends: readonly CallEnd[] }
   /** A task gave nothing at all: its worker died of it, its value is lost. */
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
@@ -100,7 +126,7 @@ export class MapOutbox {
 
 export interface MapRules {
   readonly onError: "throw" | "continue" | "fail-fast";
-  /** Calls on their way at a time, results that nobody took yet included; null: by the cluster. */
+  /** Calls on their way at a time, results that nobody took yet included; null: by the cluster and their size. */
   readonly maxInFlight: number | null;
   /** Tasks at a time at most, each of which makes its calls one after the other; null: by the cluster. */
   readonly parallelism: number | null;
@@ -144,6 +170,10 @@ export const mapCoreLimits = Object.freeze({
   /** Calls on their way at a time, at least and per slot, unless the user says so. */
   inFlight: 10_000,
   inFlightPerSlot: 8,
+  /** Nor are more read while their values take this much, or sent while the copies in tasks do, … */
+  inFlightBytes: 256 * 2 ** 20,
+  /** … once each slot has this many. */
+  largePerSlot: 2,
   /** The source is asked again when that share of what is allowed is free. */
   refillShare: 0.25,
   /** Calls that are sent before any has ended, each alone, to learn how long they take … */
@@ -163,6 +193,8 @@ export const mapCoreLimits = Object.freeze({
   taskMs: 100,
   /** Once its calls have taken this long they are not as small as it seemed: it hands the rest back. */
   handBackMs: 500,
+  /** The same once their results take this share of its slot's memory, where they are copied several times. */
+  handBackShare: 1 / 50,
   /** No task is smaller than this share of what a slot has had, so that a map ends without crumbs. */
   crumbShare: 1 / 32,
   /** Nor is one shorter than this, since each task costs messages, … */
@@ -182,7 +214,7 @@ export const mapCoreLimits = Object.freeze({
 /** Entries that are gone are cut off when there are this many, and more than those left. */
 const slack = 1_024;
 
-class Queue<T> {
+export class Queue<T> {
   #items: T[] = [];
   #head = 0;
 
@@ -192,6 +224,11 @@ class Queue<T> {
 
   push(items: readonly T[]): void {
     for (const item of items) this.#items.push(item);
+  }
+
+  /** The one that so many are ahead of. */
+  at(place: number): T | undefined {
+    return this.#items[this.#head + place];
   }
 
   /** The first `count`, or as many as there are. */
@@ -237,8 +274,12 @@ export class MapState {
   /** Calls between two attempts, soonest first. */
   delayed: { readonly index: number; readonly atMs: number }[] = [];
   readonly tried = new Map<number, Tried>();
-  /** The calls of each task that was sent. */
-  readonly tasks = new Map<TaskId, readonly number[]>();
+  /** Of the open calls that are large, and the sum of their `newBytes`. */
+  readonly sizes = new Map<number, CallSize>();
+  heldBytes = 0;
+  readonly tasks = new Map<TaskId, OpenTask>();
+  /** Of all `tasks`. */
+  copiedBytes = 0;
   lastTaskId: TaskId = 0;
   /** Calls in `tasks`. */
   sent = 0;
@@ -271,12 +312,15 @@ export interface Turn {
 
 /** @throws Error that names the first contradiction */
 export function validate(state: MapState): void {
-  const sent = [...state.tasks.values()].flat();
+  const sent = [...state.tasks.values()].flatMap(({ indexes }) => indexes);
+  const copiedBytes = [...state.tasks.values()].reduce((sum, task) => sum + task.copiedBytes, 0);
+  const heldBytes = [...state.sizes.values()].reduce((sum, size) => sum + size.newBytes, 0);
+  check(copiedBytes === state.copiedBytes && heldBytes === state.heldBytes, "bytes are miscounted");
   check(sent.length === state.sent, `${state.sent} calls are counted as sent, not ${sent.length}`);
   const open = openCalls(state);
   const seen = new Set([...sent, ...state.delayed.map(({ index }) => index)]);
   check(seen.size === sent.length + state.delayed.length, "a call is in two places");
-  check(state.tried.size <= open, "an ended call is remembered");
+  check(Math.max(state.tried.size, state.sizes.size) <= open, "an ended call is remembered");
   check(state.pulled >= 0, "more calls came than were pulled");
   check(state.untaken >= 0, "more outcomes were taken than there are");
   const isSorted = state.delayed.every(({ atMs }, i) => (state.delayed[i - 1]?.atMs ?? 0) <= atMs);

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import {
   type CallEnd,
   type Fault,
+  type LargeValue,
   type MapEvent,
   MapOutbox,
   type MapRules,
@@ -300,6 +301,60 @@ test("large arguments are not put together", () => {
   const out = map.at(30, packed, ended(first.taskId, ...first.indexes.map((i) => ok(i, 0.5))));
   expect(out.send.length).toBeGreaterThan(0);
   expect(Math.max(...out.send.map(({ indexes }) => indexes.length))).toBe(2);
+});
+
+const text = (mb: number): LargeValue => ({ bytes: mb * 1e6, bufferBytes: 0 });
+
+/** Calls with one large value each arrive at a map whose first eight took so long. */
+function withValues(values: readonly LargeValue[], durationMs: number, rules?: Partial<MapRules>) {
+  const { at, state } = mapOf(rules);
+  at(0, { type: "slots", count: 2 });
+  const pilot = at(0, arrived(range(0, 8))).send;
+  at(1, ...pilot.map(({ taskId, indexes }) => ended(taskId, ok(indexes[0]!, durationMs))));
+  const sizes = new Map(
+    values.map((value, i) => [
+      8 + i,
+      { values: [value], newBytes: values.indexOf(value) < i ? 0 : value.bytes },
+    ]),
+  );
+  const out = at(2, {
+    type: "arrived",
+    indexes: [...sizes.keys()],
+    pulled: state.pulled,
+    sizes: [...sizes],
+  });
+  return { at, out, calls: out.send.map(({ indexes }) => indexes.length) };
+}
+
+test("quick calls whose values turn large go alone, unless it is one value", () => {
+  expect(
+    withValues(
+      range(0, 400).map(() => text(10)),
+      0.5,
+    ).calls,
+  ).toEqual(Array(8).fill(1));
+  expect(withValues(Array(400).fill(text(10)), 0.5).calls).toEqual(Array(4).fill(100));
+});
+
+test("copies of a large value are sent as others end, and two for each slot at least", () => {
+  const { at, out } = withValues(Array(400).fill(text(10)), 200);
+  expect(out.send).toHaveLength(27);
+  expect(at(3, ended(out.send[0]!.taskId, ok(8, 200))).send).toHaveLength(1);
+  expect(at(4, { type: "slots", count: 50 }).send).toHaveLength(100 - 27);
+});
+
+test("a buffer that all tasks share holds none back", () => {
+  expect(withValues(Array(400).fill({ bytes: 1e7, bufferBytes: 1e7 }), 200).calls).toHaveLength(
+    400,
+  );
+});
+
+test("nothing more is read while the open calls are large, unless the user says how many", () => {
+  const values = range(0, 27).map(() => text(10));
+  const { at, out } = withValues(values, 200);
+  expect(out.pull).toBe(0);
+  expect(at(3, ended(out.send[0]!.taskId, ok(8, 200))).pull).toBeGreaterThan(0);
+  expect(withValues(values, 200, { maxInFlight: 100 }).out.pull).toBe(100 - 27 - 8);
 });
 
 test("nobody waits long for a pilot that takes long", () => {

@@ -5,6 +5,7 @@ import {
   backoffAfter,
   type CallEnd,
   type Fault,
+  type LargeValue,
   type MapEnd,
   type MapEvent,
   type MapOutbox,
@@ -13,7 +14,9 @@ import {
   mayEndOtherwise,
   mayLackMemory,
   newTried,
+  type OpenTask,
   openCalls,
+  type Queue,
   type TaskId,
   type TaskOrder,
   type Tried,
@@ -50,6 +53,10 @@ function apply(turn: Turn, event: MapEvent): void {
     case "arrived":
       state.pulled -= event.pulled;
       state.waiting.push(event.indexes);
+      for (const [index, size] of event.sizes ?? []) {
+        state.sizes.set(index, size);
+        state.heldBytes += size.newBytes;
+      }
       return;
     case "known":
       known(turn, event.ends, event.pulled);
@@ -98,7 +105,7 @@ function known(
 
 /** A task came back and tells of the calls that it made. */
 function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
-  const indexes = turn.state.tasks.get(taskId) ?? [];
+  const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
   turn.state.handedBack.push(indexes.slice(ends.length));
   for (const end of ends) {
@@ -111,7 +118,7 @@ function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
 
 /** A task gave nothing at all. Which of several calls it was, only trying them alone can tell. */
 function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
-  const indexes = turn.state.tasks.get(taskId) ?? [];
+  const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
   if (indexes.length > 1) turn.state.alone.push(indexes);
   else for (const index of indexes) failed(turn, index, fault);
@@ -120,7 +127,7 @@ function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
 /** The calls go again, as if for the first time; but some may be why the scheduler had to be started. */
 function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   const { state } = turn;
-  const indexes = state.tasks.get(taskId) ?? [];
+  const indexes = state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(state, taskId)) return;
   for (const index of indexes) {
     if (state.end !== null) return;
@@ -136,7 +143,8 @@ function forgetTask(state: MapState, taskId: TaskId): boolean {
   const task = state.tasks.get(taskId);
   if (task === undefined) return false;
   state.tasks.delete(taskId);
-  state.sent -= task.length;
+  state.sent -= task.indexes.length;
+  state.copiedBytes -= task.copiedBytes;
   return true;
 }
 
@@ -145,10 +153,16 @@ function remember(state: MapState, durationMs: number): void {
   state.ends += 1;
 }
 
+function callEnded(state: MapState, index: number): void {
+  state.tried.delete(index);
+  state.heldBytes -= state.sizes.get(index)?.newBytes ?? 0;
+  state.sizes.delete(index);
+  state.untaken += 1;
+}
+
 function done({ state, out }: Turn, index: number, payload: unknown): void {
   const attempts = (state.tried.get(index)?.attempts ?? 0) + 1;
-  state.tried.delete(index);
-  state.untaken += 1;
+  callEnded(state, index);
   out.outcomes.push({ index, status: "done", attempts, payload });
 }
 
@@ -166,8 +180,7 @@ function failed(turn: Turn, index: number, fault: Fault): void {
     out.retries.push({ index, attempt: tried.attempts, afterMs, payload });
     return;
   }
-  state.tried.delete(index);
-  state.untaken += 1;
+  callEnded(state, index);
   out.outcomes.push({ index, status: "failed", attempts: tried.attempts, payload });
   if (onError === "fail-fast") stop(turn, "failed");
 }
@@ -194,6 +207,9 @@ function stop({ state, out }: Turn, end: MapEnd): void {
   out.cancel.push(...state.tasks.keys());
   state.tasks.clear();
   state.sent = 0;
+  state.copiedBytes = 0;
+  state.sizes.clear();
+  state.heldBytes = 0;
   state.waiting.clear();
   state.alone.clear();
   state.handedBack.clear();
@@ -209,9 +225,7 @@ function stop({ state, out }: Turn, end: MapEnd): void {
 function sendAndPull(turn: Turn): void {
   const { state, out, nowMs } = turn;
   wakeDelayed(turn);
-  for (const index of state.alone.take(Math.min(state.alone.length, roomFor(state)))) {
-    send(turn, [index]);
-  }
+  while (state.alone.length > 0 && hasRoom(state)) send(turn, state.alone, 1);
   if (state.handedBack.length > 0) sendHandedBack(turn);
   if (state.waiting.length > 0) {
     state.pilotUntilMs ??= nowMs + mapCoreLimits.pilotMs;
@@ -239,24 +253,45 @@ function sendHandedBack(turn: Turn): void {
   const { state } = turn;
   const { handedBack } = state;
   const perTask = Math.min(callsPerTask(state), Math.ceil(handedBack.length / 2 / slotsFor(state)));
-  while (handedBack.length > 0 && roomFor(state) > 0) send(turn, handedBack.take(perTask));
+  while (handedBack.length > 0 && hasRoom(state)) send(turn, handedBack, perTask);
 }
 
 function sendWaiting(turn: Turn): void {
   const { state } = turn;
   const perTask = callsPerTask(state);
   for (
-    let tasks = Math.min(sendable(turn), roomFor(state));
-    tasks > 0 && state.waiting.length > 0;
+    let tasks = sendable(turn);
+    tasks > 0 && state.waiting.length > 0 && hasRoom(state);
     tasks--
   ) {
-    send(turn, state.waiting.take(perTask));
+    send(turn, state.waiting, perTask);
   }
 }
 
-function send({ state, out }: Turn, indexes: readonly number[]): void {
+/** The first calls of a queue; fewer than `most` if their large values add too much to those of the first. */
+function takeCalls({ sizes }: MapState, queue: Queue<number>, most: number): OpenTask {
+  if (sizes.size === 0) return { indexes: queue.take(most), copiedBytes: 0 };
+  const inTask = new Set<LargeValue>();
+  let addedBytes = 0;
+  let calls = 0;
+  for (; calls < Math.min(most, queue.length); calls++) {
+    const values = sizes.get(queue.at(calls) as number)?.values ?? [];
+    const added = values.filter((value) => !inTask.has(value));
+    if (calls > 0) addedBytes += added.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (addedBytes > mapCoreLimits.taskBytes) break;
+    for (const value of added) inTask.add(value);
+  }
+  const copiedBytes = [...inTask].reduce((sum, value) => sum + value.bytes - value.bufferBytes, 0);
+  return { indexes: queue.take(calls), copiedBytes };
+}
+
+/** Makes one task of the first calls of a queue. */
+function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
+  const task = takeCalls(state, queue, most);
+  const { indexes } = task;
   const taskId = ++state.lastTaskId;
-  state.tasks.set(taskId, indexes);
+  state.tasks.set(taskId, task);
+  state.copiedBytes += task.copiedBytes;
   state.sent += indexes.length;
   const tried = state.tried.get(indexes[0] as number);
   const order: TaskOrder = {
@@ -279,9 +314,18 @@ function isPilot({ state, nowMs }: Turn): boolean {
 const slotsFor = ({ slots, rules }: MapState): number =>
   Math.min(slots, rules.parallelism ?? slots);
 
-/** Further tasks that the user allows. */
-const roomFor = ({ tasks, rules }: MapState): number =>
-  (rules.parallelism ?? Number.POSITIVE_INFINITY) - tasks.size;
+/** Whether the user and memory allow another task. */
+function hasRoom(state: MapState): boolean {
+  const { tasks, rules, copiedBytes } = state;
+  if (tasks.size >= (rules.parallelism ?? Number.POSITIVE_INFINITY)) return false;
+  return !areEnough(state, tasks.size, copiedBytes);
+}
+
+/** So many calls or tasks take all the memory that they may, and leave no slot without work. */
+const areEnough = (state: MapState, count: number, bytes: number): boolean =>
+  state.rules.maxInFlight === null &&
+  bytes >= mapCoreLimits.inFlightBytes &&
+  count >= mapCoreLimits.largePerSlot * slotsFor(state);
 
 /** How many tasks of waiting calls may go now. */
 function sendable(turn: Turn): number {
@@ -329,7 +373,7 @@ function typicalDuration({ durations }: MapState): number | null {
 
 /** Asked for in larger lots, since each costs a message. */
 function pullable(state: MapState): number {
-  if (state.sourceEnded) return 0;
+  if (state.sourceEnded || areEnough(state, openCalls(state), state.heldBytes)) return 0;
   const { inFlight, inFlightPerSlot, refillShare } = mapCoreLimits;
   const allowed = state.rules.maxInFlight ?? Math.max(inFlight, inFlightPerSlot * state.slots);
   const free = allowed - openCalls(state) - state.pulled - state.untaken;

@@ -32,6 +32,7 @@ import {
 /** What a runner needs from the thread or process around it. */
 export interface RunnerPort {
   readonly workerAddress: string;
+  readonly slotBytes: number;
   readonly limits: Pick<ExecLimits, "yieldMs" | "quickMs" | "ringLaterMs" | "shortMs">;
   /** False: the run of this cell was taken back. */
   claim(cell: number): boolean;
@@ -285,7 +286,7 @@ export class TaskRunner {
   }
 
   #currentTask(run: TaskRun): CurrentTask {
-    run.current ??= new CurrentTask(run.command.key, this.#port.workerAddress, {
+    run.current ??= new CurrentTask(run.command.key, this.#port, {
       isCancelled: () => this.#isCancelled(run),
       secede: () => {
         if (run.ended || this.#isSpoilt || this.#isAway) return;
@@ -343,12 +344,15 @@ class CurrentTask {
   readonly key: string;
   /** The address of the worker; empty if it has none yet. */
   readonly workerAddress: string;
+  /** The share of one slot in the memory of the worker. */
+  readonly slotBytes: number;
   readonly #hooks: TaskHooks;
   #controller: AbortController | undefined;
 
-  constructor(key: string, workerAddress: string, hooks: TaskHooks) {
+  constructor(key: string, { workerAddress, slotBytes }: RunnerPort, hooks: TaskHooks) {
     this.key = key;
     this.workerAddress = workerAddress;
+    this.slotBytes = slotBytes;
     this.#hooks = hooks;
   }
 
