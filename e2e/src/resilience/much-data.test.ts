@@ -1,8 +1,10 @@
 // Goal: a program may hand a worker more data than its memory holds, bit by bit, whichever way it takes.
 // Method: twice the limit of a real worker; it must give right results and stay the same process.
+import { totalmem } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, LocalCluster, ParallelMap } from "@acme/client";
+import { Client, each, grid, LocalCluster, ParallelMap } from "@acme/client";
 import { expect, it } from "vitest";
+import { skipWithReason } from "../skip-with-reason.js";
 
 const MB = 1_000_000;
 const one = {
@@ -11,6 +13,7 @@ const one = {
   memoryLimit: 300 * MB,
   logLevel: "silent",
 } as const;
+const quietly = { output: "memory", verbose: false, progress: false } as const;
 const upTo = (length: number) => Array.from({ length }, (_, i) => i);
 const rounds = upTo(100);
 const dataOf = (round: number) => new Uint8Array(6 * MB).fill(round);
@@ -35,7 +38,7 @@ const ways: Record<string, (client: Client, data: Uint8Array) => Promise<unknown
   },
   "a captured variable": async (client, data) => {
     const map = new ParallelMap((i: number) => data[i], [0, 1]);
-    return (await map.compute({ client, output: "memory", verbose: false, progress: false }))[1];
+    return (await map.compute({ client, ...quietly }))[1];
   },
   "a captured future": async (client, data) => {
     const future = await client.scatter(data);
@@ -59,6 +62,68 @@ it.each(Object.entries(ways))("runs a loop with new data in each round as %s", (
     return results;
   }),
 );
+
+/** Calls before those of the rounds, from which a map learns that all is quick and small. */
+const early = 3_000;
+
+it("runs a map whose arguments turn large", () =>
+  expectRounds(async (client) => {
+    const inputs = [...upTo(early).map(() => new Uint8Array(1)), ...rounds.map(dataOf)];
+    return (await new ParallelMap(last, inputs).compute({ client, ...quietly })).slice(early);
+  }));
+
+const largeResults: Record<string, (round: number) => Uint8Array | string> = {
+  arrays: dataOf,
+  texts: (round) => String.fromCharCode(round).repeat(3 * MB),
+};
+
+it.each(Object.entries(largeResults))("runs a map whose results turn into large %s", (_, make) =>
+  expectRounds(async (client) => {
+    const map = new ParallelMap(
+      (i: number) => (i < early ? "" : make(i - early)),
+      upTo(early + 100),
+    );
+    const values = await map.compute({ client, ...quietly });
+    return values.slice(early).map((value) => last(Buffer.from(value)));
+  }),
+);
+
+it("sweeps over large texts without a copy for every call at once", async () => {
+  await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 2 });
+  await using client = await Client.connect(cluster);
+  const genomes = ["a", "c"].map((base) => base.repeat(10 * MB));
+  const map = new ParallelMap(
+    (text: string, i: number) => sleep(60, text[i]),
+    grid(genomes, upTo(40)),
+  );
+  let tasks = 0;
+  const bases: unknown[] = [];
+  for await (const call of map.run({ client, ...quietly })) {
+    if (call.status === "done") bases[call.index] = call.value;
+    tasks = Math.max(tasks, (await client.whoHas()).size);
+  }
+  expect(bases.join("")).toBe("a".repeat(40) + "c".repeat(40));
+  expect(tasks).toBeGreaterThan(10);
+  expect(tasks).toBeLessThan(40);
+});
+
+it("reads a generator of large values as the calls go on", () =>
+  expectRounds(async (client) => {
+    const values: unknown[] = [];
+    let [done, ahead] = [0, 0];
+    function* read() {
+      for (const round of rounds) {
+        ahead = Math.max(ahead, round - done);
+        yield dataOf(round);
+      }
+    }
+    for await (const call of new ParallelMap(last, each(read)).run({ client, ...quietly })) {
+      if (call.status === "done") values[call.index] = call.value;
+      done += 1;
+    }
+    expect(ahead).toBeLessThan(60);
+    return values;
+  }));
 
 it("runs tasks that each have a future and a large argument", () =>
   expectRounds((client) => {
@@ -91,6 +156,30 @@ it("keeps no part of a list whose scatter is aborted", async () => {
   stop.abort(new Error("enough"));
   await expect(scattering).rejects.toThrow("enough");
   await expect.poll(held).toBe(0);
+});
+
+it("keeps its connections while more than a gigabyte of arguments waits in them", async (context) => {
+  if (totalmem() < 8_000 * MB) skipWithReason(context, "it needs 8 GB of memory");
+  const warnings: string[] = [];
+  const onLog = ({ message }: { message: string }) => void warnings.push(message);
+  const large = { ...one, threadsPerWorker: 2, memoryLimit: "20 GB" };
+  await using cluster = await LocalCluster.start({ ...large, logLevel: "warn", onLog });
+  await using client = await Client.connect(cluster);
+  await client.waitForWorkers(1);
+  const { connectionChanges } = client.session;
+  const others = await client.scatter(upTo(10_000));
+  let isDone = false;
+  const result = client
+    .submit(last, [new Uint8Array(1_300 * MB).fill(7)])
+    .result()
+    .finally(() => {
+      isDone = true;
+    });
+  // A queue is looked at when the next message joins it, and a release goes through both.
+  for (; !isDone; await sleep(10)) others.pop()?.release();
+  expect(await result).toBe(7);
+  expect(client.session.connectionChanges).toBe(connectionChanges);
+  expect(warnings.filter((text) => text.includes("queuedBytes"))).toEqual([]);
 });
 
 it("scatters more values than a call can have arguments", async () => {

@@ -34,7 +34,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   readonly closed: Promise<CloseInfo>;
   isAcmePeer = false;
   readonly #transport: Transport;
-  readonly #limits: CommLimits;
+  #limits: CommLimits;
   readonly #onLog: OnLog | undefined;
   readonly #keepsFloats: boolean;
   readonly #counters = { bytesSent: 0, bytesReceived: 0, messagesSent: 0, messagesReceived: 0 };
@@ -105,6 +105,10 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.#counters.messagesSent += messages.length;
     this.#counters.bytesSent += this.#transport.write(messages);
     this.onDrain();
+  }
+
+  allowQueued(bytes: number): void {
+    this.#limits = { ...this.#limits, queuedBytes: this.#limits.queuedBytes + bytes };
   }
 
   drained(): Promise<void> {

@@ -108,6 +108,8 @@ export interface Connection {
   sendEncoded(frames: readonly Uint8Array[]): void;
   /** The same, but it leaves at once, after what was queued before: for the end of a turn. */
   writeEncoded(frames: readonly Uint8Array[]): void;
+  /** Raises `limits.queuedBytes` by so much, once it is known that this peer is sent more at a time. */
+  allowQueued(bytes: number): void;
   /** Resolves when at most `limits.drainedBytes` are queued, or the connection has ended. */
   drained(): Promise<void>;
   /**

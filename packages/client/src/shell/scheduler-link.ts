@@ -73,7 +73,8 @@ export class SchedulerLink {
     const { address, security, timeoutMs, signal } = options;
     const kept = await SchedulerLink.#takeKept(options);
     if (kept !== undefined) return kept;
-    const connection = await connect(address, { security, timeoutMs, signal, retry: true });
+    const limits = { queuedBytes: clientLimits.queuedBytes };
+    const connection = await connect(address, { security, limits, timeoutMs, signal, retry: true });
     const identity = await askIdentity(connection, options);
     const link = new SchedulerLink({ address, security }, connection, identity);
     const own = identity.isDask ? { versions: {} } : { ...ownRegistration(), columns: true };

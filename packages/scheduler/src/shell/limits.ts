@@ -5,6 +5,8 @@ const MiB = 2 ** 20;
 export const shellLimits = Object.freeze({
   /** Unsent bytes on a link above which the core is told of a backlog. */
   backlogBytes: MiB,
+  /** A worker may have unsent bytes for its whole memory limit; without one, so many. */
+  unlimitedWorkerQueueBytes: 65_536 * MiB,
   /** Peers asked at once for the values of one gather. */
   gatherPeers: 64,
   /** Keys asked of one peer in one message, so that no reply grows without bound. */

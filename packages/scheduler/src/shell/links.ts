@@ -36,7 +36,10 @@ interface LinksOptions {
 }
 
 /** Who is at the other end: a worker by the address it serves, or a client. */
-export type Peer = ({ kind: "worker"; address: string } | { kind: "client"; isPython: boolean }) & {
+export type Peer = (
+  | { kind: "worker"; address: string; memoryBytes: number }
+  | { kind: "client"; isPython: boolean }
+) & {
   /** Dask's peers and earlier releases of ours do not. */
   readsColumns?: boolean | undefined;
 };
@@ -72,7 +75,11 @@ export class Links {
       onClose: ({ reason }) => this.#closed(link, peer, reason),
       onLog: this.#options.onLog,
     });
-    if (peer.kind === "worker") this.#linkOf.set(peer.address, link);
+    if (peer.kind === "worker") {
+      this.#linkOf.set(peer.address, link);
+      // Arguments for all its slots leave at once; the queue only points to what their tasks hold.
+      connection.allowQueued(peer.memoryBytes);
+    }
     this.#open.set(link, { peer, stream, backlogged: false });
   }
 

@@ -280,6 +280,7 @@ function registerWorker(
   const requestId = openWhenAnswered(shell, link, context, {
     kind: "worker",
     address: registration.address,
+    memoryBytes: registration.memory_limit || shellLimits.unlimitedWorkerQueueBytes,
     readsColumns: registration.columns,
   });
   shell.post({ type: "worker-registered", requestId, link, registration });
