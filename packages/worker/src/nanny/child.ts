@@ -1,4 +1,5 @@
-// The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides.
+// The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides;
+// how much memory it takes, `process-tree.ts` finds out.
 import { type ChildProcess, fork } from "node:child_process";
 import { tsxIn } from "@acme/protocol";
 import { inheritedExecArgv } from "../exec/start.js";
