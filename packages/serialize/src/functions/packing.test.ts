@@ -305,6 +305,7 @@ test("a large capture draws a warning", async () => {
   const data = new Float64Array(200_000);
   const { warnings } = await packFunction(() => data.length);
   expect(warnings.map(({ code }) => code)).toEqual(["LARGE_CAPTURE"]);
+  expect(warnings[0]?.message).toContain("function 'anonymous' has captured");
 });
 
 test("a function that arrived can be sent on", async () => {
