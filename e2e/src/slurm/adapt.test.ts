@@ -3,7 +3,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, type Future } from "@acme/client";
+import { Client, type Future, ParallelMap } from "@acme/client";
 import { type ClusterEvent, type JobQueueOptions, SLURMCluster } from "@acme/jobqueue";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -102,6 +102,20 @@ it("starts with nothing, ends with nothing, and tells what happens meanwhile", a
   const phases = all.flatMap((event) => (event.type === "job" ? [event.job.phase] : []));
   expect(phases[0]).toBe("submitting");
   for (const phase of ["queued", "up", "draining", "over"]) expect(phases).toContain(phase);
+});
+
+it("grows for a map of quick calls, of which the scheduler has only a few at a time", async () => {
+  const jobs = await start({ cores: 1 });
+  await using client = await Client.connect(jobs);
+  jobs.adapt({ intervalMs: 200, cooldownMs: 1_000, minimum: 1, maximum: 4 });
+  await jobs.waitForWorkers(1);
+  const map = new ParallelMap((ms: number) => sleep(ms, process.pid), Array(2_000).fill(20));
+  const pids = new Set();
+  for await (const call of map.run({ client, output: "memory", verbose: false })) {
+    if (call.status === "done" && pids.add(call.value).size === 4) break;
+  }
+  expect(pids.size).toBe(4);
+  await until(() => jobsNow() === 1, 30_000);
 });
 
 it("stops with SLURM's reason when the request can never run", async () => {

@@ -143,7 +143,7 @@ export const mapLimits = Object.freeze({
   timeLimitMaxMs: 2 ** 31 - 1,
   /** Names of fallback files in the note at the end. */
   fallbacksTold: 5,
-  /** How often the slots of a cluster are counted, while there are none, and when that is told. */
+  /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */
   slotsMs: 10_000,
   firstSlotsMs: 500,
   noWorkersMs: 3_000,

@@ -45,6 +45,7 @@ import {
   type MapEvent,
   type MapRules,
   mapCoreLimits,
+  type RemainingTasks,
   type TaskId,
   type TaskOrder,
 } from "./core/state.js";
@@ -219,6 +220,8 @@ export interface CallSender {
   /** @param rowOf - the own values of a call */
   send(orders: readonly TaskOrder[], rowOf: (index: number) => Row): void;
   cancel(taskIds: readonly TaskId[]): void;
+  /** If there is a scheduler to tell. */
+  tellRemaining?(remaining: RemainingTasks): void;
   /** Some tasks were given up before they told how they ended: their calls may go on. */
   readonly hasGivenUp: boolean;
   /** Gives up what has not ended. */

@@ -88,7 +88,7 @@ export class RunCalls {
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await taskOfMap(this.#plan, this.#folder);
     const source = this.#plan.inputs.open();
-    const state = new MapState(this.#rules);
+    const state = new MapState(this.#rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
     try {
@@ -105,6 +105,7 @@ export class RunCalls {
           act: (out) => {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
             if (out.send.length > 0) sender.send(out.send, (index) => this.#rows.get(index) as Row);
+            if (out.remaining !== null) sender.tellRemaining?.(out.remaining);
             this.#report.retried += out.retries.length;
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);

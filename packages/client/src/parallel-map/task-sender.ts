@@ -28,7 +28,14 @@ import {
   reportIn,
   type SentCalls,
 } from "./calls/make-calls.js";
-import { type Fault, mayLackMemory, type TaskId, type TaskOrder } from "./core/state.js";
+import {
+  type Fault,
+  mayLackMemory,
+  noneHeldBack,
+  type RemainingTasks,
+  type TaskId,
+  type TaskOrder,
+} from "./core/state.js";
 import {
   type CallSender,
   callEnds,
@@ -52,6 +59,7 @@ export class TaskSender implements CallSender {
   readonly #records = new Map<TaskId, SentTask | undefined>();
   /** While the scheduler has a task of a template, it has the template too. */
   readonly #held = new Map<string, Held>();
+  #hasToldRemaining = false;
 
   constructor(client: Client, task: MapTask, listener: SenderListener) {
     this.#session = client.session;
@@ -82,7 +90,16 @@ export class TaskSender implements CallSender {
     for (const taskId of taskIds) this.#forget(taskId, false);
   }
 
+  tellRemaining(remaining: RemainingTasks): void {
+    const session = this.#session;
+    if (session.isDask || !session.isConnected) return;
+    if (remaining.tasks === 0 && !this.#hasToldRemaining) return;
+    this.#hasToldRemaining = remaining.tasks > 0;
+    session.say({ op: "remaining-tasks", name: this.#task.prefix, ...remaining });
+  }
+
   close(): void {
+    this.tellRemaining(noneHeldBack);
     this.#over.abort();
     this.cancel([...this.#records.keys()]);
     for (const { kept } of this.#held.values()) if (kept !== null) this.#session.release(kept);
@@ -350,6 +367,8 @@ async function watchSlots(
   const { session } = client;
   const startMs = performance.now();
   let missing: Missing;
+  let workers: number | undefined;
+  let waitMs: number = firstSlotsMs;
   while (!signal.aborted) {
     const threads = await threadsOf(client, isPython ? "py" : "js");
     const isEmpty = threads?.length === 0;
@@ -363,7 +382,9 @@ async function watchSlots(
     if (threads !== null) {
       onEvent({ type: "slots", count: threads.reduce((sum, one) => sum + one, 0) });
     }
-    const waitMs = isEmpty ? firstSlotsMs : slotsMs;
+    // Workers seldom come alone.
+    waitMs = isEmpty || threads?.length !== workers ? firstSlotsMs : Math.min(2 * waitMs, slotsMs);
+    workers = threads?.length;
     await sleep(waitMs, undefined, { ref: false, signal }).catch(() => {});
   }
   if (missing) session.mapsThatWait -= 1;

@@ -198,6 +198,11 @@ const clientMessages = {
   },
   /** Ours: nobody waits for these now, so they run after all others; or somebody does again. */
   "postpone-keys": { keys: list(key), postponed: bool },
+  /**
+   * Ours: of the work whose keys begin with `name` so many tasks are left, sent or not, and they could
+   * keep so many slots busy.
+   */
+  "remaining-tasks": { name, tasks: count, slots: count },
   "report-key": { key: anyKey },
   "update-data": { who_has: mapOf(key, list(name)), nbytes: mapOf(key, byteCount) },
   "heartbeat-client": {},

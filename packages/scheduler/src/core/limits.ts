@@ -57,6 +57,9 @@ export const coreLimits = Object.freeze({
   longestDurationMs: 24 * 3_600_000,
   /** In how much time an adaptive cluster should be done with the work at hand. */
   adaptiveTargetMs: 5_000,
+  /** How long it counts on tasks that a client has only told of, and of how many maps. */
+  remainingMs: 5_000,
+  remainingNames: 10_000,
   /** Share of the workers' memory above which it asks for more of them. */
   adaptiveMemoryShare: 0.6,
   /** Weight of the newest run in a prefix's duration. */

@@ -236,6 +236,14 @@ const fromClients: Record<string, Handler> = {
   postpone(world, command) {
     postpone(world, command, true);
   },
+  remaining(world, command) {
+    world.fromClient(word(command, 0), {
+      op: "remaining-tasks",
+      name: word(command, 1),
+      tasks: Number(word(command, 2)),
+      slots: Number(word(command, 3)),
+    });
+  },
   resume(world, command) {
     postpone(world, command, false);
   },

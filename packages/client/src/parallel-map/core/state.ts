@@ -110,10 +110,21 @@ export interface Retry {
 /** `complete`: every call has ended. `failed`: ended by a failure. */
 export type MapEnd = "complete" | "failed" | "cancelled";
 
+/** What is left of a map, sent or not, for a cluster that grows with its work. */
+export interface RemainingTasks {
+  /** Such as those that are under way; 0: nothing is held back. */
+  readonly tasks: number;
+  /** How many the map could keep busy. */
+  readonly slots: number;
+}
+
+export const noneHeldBack: RemainingTasks = Object.freeze({ tasks: 0, slots: 0 });
+
 /** What a step wants done, in this order. */
 export class MapOutbox {
   cancel: TaskId[] = [];
   send: TaskOrder[] = [];
+  remaining: RemainingTasks | null = null;
   retries: Retry[] = [];
   outcomes: Outcome[] = [];
   /** Calls to be taken from the source and told with `arrived`. */
@@ -205,6 +216,8 @@ export const mapCoreLimits = Object.freeze({
   taskBytes: 4 * 2 ** 20,
   /** How often a call is sent again because its scheduler was started anew. */
   forgottenTimes: 5,
+  /** How often the scheduler is told what remains; it forgets that after five times as long. */
+  remainingMs: 1_000,
   /** Durations that are remembered. */
   durations: 31,
   /** Slots of a cluster that has not told. */
@@ -262,6 +275,10 @@ export const newTried = (): Tried => ({ attempts: 0, memoryBytes: null, forgotte
 
 export class MapState {
   readonly rules: MapRules;
+  /** Calls that are to be made; Infinity: as many as come. */
+  readonly total: number;
+  /** Those of them that have come. */
+  arrived = 0;
   sourceEnded = false;
   /** Calls asked of the source that have not come yet. */
   pulled = 0;
@@ -293,9 +310,12 @@ export class MapState {
   ends = 0;
   /** When the pilot is given up; null: it has not begun. */
   pilotUntilMs: number | null = null;
+  /** When to tell next what remains; null: nothing is held back. */
+  tellAtMs: number | null = null;
   end: MapEnd | null = null;
 
-  constructor(rules: MapRules) {
+  constructor(rules: MapRules, total = Number.POSITIVE_INFINITY) {
+    this.total = total;
     this.rules = rules;
   }
 }

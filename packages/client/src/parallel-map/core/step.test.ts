@@ -22,7 +22,7 @@ const noRetries: RetryRules = {
   memoryFactor: 2,
 };
 
-function mapOf(rules: Partial<MapRules> = {}) {
+function mapOf(rules: Partial<MapRules> = {}, total?: number) {
   const retries = { ...noRetries, ...rules.retries };
   const all = {
     onError: "throw" as const,
@@ -32,7 +32,7 @@ function mapOf(rules: Partial<MapRules> = {}) {
     ...rules,
     retries,
   };
-  const state = new MapState(all);
+  const state = new MapState(all, total);
   const at = (nowMs: number, ...events: MapEvent[]): MapOutbox => {
     const out = new MapOutbox();
     step(state, events, nowMs, out);
@@ -399,3 +399,47 @@ const sizes = (state: MapState) => [
   state.waiting.length,
   state.delayed.length,
 ];
+
+/** Its inputs are read as far as it likes, and its pilot is over. */
+function busyMap(total: number, callMs: number | null, rules: Partial<MapRules> = {}) {
+  const map = mapOf(rules, total);
+  const read = Math.min(total, map.at(0).pull);
+  const { send } = map.at(0, arrived(range(0, read)));
+  const ends =
+    callMs === null ? [] : send.map((one) => ended(one.taskId, ok(one.indexes[0]!, callMs)));
+  expect(map.at(2_000, ...ends, { type: "taken", count: ends.length }).remaining).toBeNull();
+  return map;
+}
+
+test.each([
+  ["calls that share tasks", 100_008, 25, {}, { tasks: 25_000, slots: 625 }],
+  ["calls that one slot makes as fast as they come", 100_008, 0.01, {}, { tasks: 101, slots: 1 }],
+  ["long calls", 100_008, 1_000, {}, { tasks: 100_000, slots: 10_000 }],
+  ["calls of unknown length", 100_008, null, {}, { tasks: 10_000, slots: 10_000 }],
+  ["a limit of tasks", 108, 1_000, { parallelism: 8 }, { tasks: 100, slots: 8 }],
+  ["a limit of calls", 1_008, 1_000, { maxInFlight: 50 }, { tasks: 1_000, slots: 50 }],
+  ["inputs without a length", Infinity, 1_000, { maxInFlight: 50 }, { tasks: 92, slots: 50 }],
+  ["calls that are all sent", 100, 1_000, {}, null],
+])("tells what remains of %s", (_, total, callMs, rules, remaining) => {
+  expect(busyMap(total, callMs, rules).at(3_000).remaining).toEqual(remaining);
+});
+
+test("tells once a second what remains, and at once when all is sent", () => {
+  const { at } = busyMap(17, 1_000, { parallelism: 8 });
+  expect(at(3_000)).toMatchObject({ remaining: { tasks: 9 }, wakeAtMs: 4_000 });
+  expect(at(3_500).remaining).toBeNull();
+  expect(at(3_600, ended(9, ok(8, 1_000)))).toMatchObject({
+    remaining: { tasks: 0 },
+    wakeAtMs: null,
+  });
+});
+
+test.each([
+  ["its results are not taken", 0],
+  ["its inputs do not come", 30],
+])("asks for no workers while %s", (_, count) => {
+  const { at } = busyMap(1_000, 1_000, { maxInFlight: 50 });
+  const ends = range(8, 38).map((index) => ended(index + 1, ok(index, 1_000)));
+  at(2_500, ...ends, { type: "taken", count });
+  expect(at(3_000)).toMatchObject({ remaining: null, wakeAtMs: null });
+});

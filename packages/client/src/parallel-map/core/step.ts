@@ -14,9 +14,11 @@ import {
   mayEndOtherwise,
   mayLackMemory,
   newTried,
+  noneHeldBack,
   type OpenTask,
   openCalls,
   type Queue,
+  type RemainingTasks,
   type TaskId,
   type TaskOrder,
   type Tried,
@@ -52,6 +54,7 @@ function apply(turn: Turn, event: MapEvent): void {
   switch (event.type) {
     case "arrived":
       state.pulled -= event.pulled;
+      state.arrived += event.indexes.length;
       state.waiting.push(event.indexes);
       for (const [index, size] of event.sizes ?? []) {
         state.sizes.set(index, size);
@@ -231,13 +234,60 @@ function sendAndPull(turn: Turn): void {
     state.pilotUntilMs ??= nowMs + mapCoreLimits.pilotMs;
     sendWaiting(turn);
   }
-  const wakes: number[] = [];
+  const tellAtMs = tellRemaining(turn);
+  const wakes = tellAtMs === null ? [] : [tellAtMs];
   const [next] = state.delayed;
   if (next !== undefined) wakes.push(next.atMs);
   if (state.waiting.length > 0 && isPilot(turn)) wakes.push(state.pilotUntilMs as number);
   out.wakeAtMs = wakes.length === 0 ? null : Math.min(...wakes);
   out.pull = pullable(state);
   state.pulled += out.pull;
+}
+
+/**
+ * By the few tasks that it has, the scheduler cannot know how many workers are needed.
+ *
+ * @returns when to look again
+ */
+function tellRemaining(turn: Turn): number | null {
+  const { state, out, nowMs } = turn;
+  const waiting = state.waiting.length + state.alone.length + state.handedBack.length;
+  if (waiting + unread(state) === 0) {
+    if (state.tellAtMs !== null) out.remaining = noneHeldBack;
+    state.tellAtMs = null;
+    return null;
+  }
+  // More workers are of no use to a map that waits for its inputs, or for the loop that takes its results.
+  const waitsForProgram =
+    (waiting === 0 && state.pulled > 0) || state.untaken > inFlight(state) / 2;
+  if (waitsForProgram || state.sent === 0) return null;
+  if (isPilot(turn)) return state.pilotUntilMs;
+  state.tellAtMs ??= nowMs + mapCoreLimits.remainingMs;
+  if (nowMs >= state.tellAtMs) {
+    out.remaining = remainingTasks(state, state.sent + waiting + unread(state));
+    state.tellAtMs = nowMs + mapCoreLimits.remainingMs;
+  }
+  return state.tellAtMs;
+}
+
+/** Inputs of unknown length are taken to be half read. */
+function unread({ sourceEnded, total, arrived }: MapState): number {
+  if (sourceEnded) return 0;
+  return Number.isFinite(total) ? Math.max(0, total - arrived) : arrived;
+}
+
+function remainingTasks(state: MapState, calls: number): RemainingTasks {
+  const { tasksPerSlot, taskMs } = mapCoreLimits;
+  const typicalMs = typicalDuration(state);
+  const atOnce = Math.min(calls, inFlight(state));
+  // A slot needs many small calls in advance.
+  const slots = isSmall(typicalMs) ? (atOnce * typicalMs) / (tasksPerSlot * taskMs) : atOnce;
+  // Until a call has ended its duration is a guess, which a million calls should not multiply.
+  const counted = typicalMs === null ? atOnce : calls;
+  return {
+    tasks: Math.ceil(counted * (state.tasks.size / state.sent)),
+    slots: Math.ceil(Math.min(slots, state.rules.parallelism ?? slots)),
+  };
 }
 
 /** Calls whose time has come are tried again. */
@@ -371,11 +421,14 @@ function typicalDuration({ durations }: MapState): number | null {
   return sorted[Math.floor(sorted.length / 2)] as number;
 }
 
+/** Calls that may be between the inputs and the user. */
+const inFlight = ({ rules, slots }: MapState): number =>
+  rules.maxInFlight ?? Math.max(mapCoreLimits.inFlight, mapCoreLimits.inFlightPerSlot * slots);
+
 /** Asked for in larger lots, since each costs a message. */
 function pullable(state: MapState): number {
   if (state.sourceEnded || areEnough(state, openCalls(state), state.heldBytes)) return 0;
-  const { inFlight, inFlightPerSlot, refillShare } = mapCoreLimits;
-  const allowed = state.rules.maxInFlight ?? Math.max(inFlight, inFlightPerSlot * state.slots);
+  const allowed = inFlight(state);
   const free = allowed - openCalls(state) - state.pulled - state.untaken;
-  return free >= Math.max(1, Math.floor(allowed * refillShare)) ? free : 0;
+  return free >= Math.max(1, Math.floor(allowed * mapCoreLimits.refillShare)) ? free : 0;
 }

@@ -55,7 +55,10 @@ export type FeatureMessage =
   | ExtensionMessage
   /** One that Python has to unfold. */
   | UpdateGraph
-  | Extract<ClientToScheduler, { op: "update-data" | "subscribe-topic" | "unsubscribe-topic" }>;
+  | Extract<
+      ClientToScheduler,
+      { op: "update-data" | "remaining-tasks" | "subscribe-topic" | "unsubscribe-topic" }
+    >;
 export type Heartbeat = Extract<CoreRequest, { op: "heartbeat_worker" }>;
 export type RunEnd = Extract<WorkerToScheduler, { op: "task-finished" | "task-erred" }>;
 

@@ -81,3 +81,25 @@ it("neither counts nor chooses who leaves, and nobody with a task that has seced
   const seceded = after(two, "graph c1 inc-1", "long-running w1 inc-1");
   expect(closing(seceded, { n: 3 })).toEqual(["w2", "w3"]);
 });
+
+const withMap = (...commands: string[]) =>
+  after("client c1", `graph c1 ${names("inc", 40)}`, ...commands);
+
+it("counts what a map has yet to send, but nothing twice and no more than it can use", () => {
+  expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 400"))).toBe(40);
+  expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 400"), { nthreads: 4 })).toBe(10);
+  expect(adaptiveTarget(withMap("remaining c1 inc-1a 40 40"))).toBe(4);
+  expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 7"))).toBe(7);
+  expect(adaptiveTarget(withMap("remaining c1 inc-1a 400 7", "remaining c1 inc-2b 90 90"))).toBe(
+    16,
+  );
+  expect(adaptiveTarget(withMap("remaining c1 other-1a 400 400"))).toBe(4);
+});
+
+it("forgets that when the map says so, or falls silent", () => {
+  const told = "remaining c1 inc-1a 400 400";
+  const other = "remaining c1 inc-2b 90 90";
+  expect(adaptiveTarget(withMap(told, "remaining c1 inc-1a 0 0"))).toBe(4);
+  expect(adaptiveTarget(withMap(told, "time +5000"))).toBe(4);
+  expect(adaptiveTarget(withMap(told, other, "time +4000", told, "time +4000"))).toBe(40);
+});

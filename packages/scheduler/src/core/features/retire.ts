@@ -1,12 +1,13 @@
 // How many workers the work at hand could use, which of them could go without loss, and the request that
 // they do. Nobody is started here. Corresponds to adaptive_target, workers_to_close and retire_workers of
 // dask's Scheduler.
+import { type ClientToScheduler, keySplit, taskKey } from "@acme/protocol";
 import { addTo } from "../engine/collections.js";
 import { flag, isSet, type WorkerState } from "../engine/model.js";
 import { named } from "../engine/open-workers.js";
 import { prefixDurationUs } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
-import { announce, refuse, reply, type TurnWith } from "../engine/turn.js";
+import { announce, refuse, reply, type TurnWith, wakeBy } from "../engine/turn.js";
 import { beginRetirement } from "../engine/workers.js";
 import type { CoreRequest, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -15,8 +16,16 @@ import type { Shuffles } from "./shuffle-layout.js";
 import { isShuffling } from "./shuffle-runs.js";
 import { waitingCodes, workerIdentity } from "./status.js";
 
-type State = EngineState & { shuffles: Shuffles };
-type Turn = TurnWith<Parking & { shuffles: Shuffles }>;
+/** What clients say of work that they send bit by bit, by its name; the oldest word first. */
+export type Remaining = Map<
+  string,
+  { prefix: string; tasks: number; slots: number; untilMs: number }
+>;
+
+type Remembered = { shuffles: Shuffles; remaining: Remaining };
+type State = EngineState & Remembered;
+type Turn = TurnWith<Parking & Remembered>;
+type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
 type RetireWorkers = Extract<CoreRequest, { op: "retire_workers" }>;
 
 export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireWorkers): void {
@@ -96,6 +105,30 @@ export function adaptiveTarget(state: State, options: TargetOptions = {}): numbe
   return workers.length - workersToClose(state, { key: options.key }).length;
 }
 
+/** It holds for a short time only: nobody pays for workers whose client has died or hangs. */
+export function noteRemaining(
+  { state, nowMs }: Turn,
+  { name, tasks, slots }: RemainingTasks,
+): void {
+  const { remaining } = state;
+  remaining.delete(name);
+  if (tasks === 0 || remaining.size >= coreLimits.remainingNames) return;
+  const untilMs = nowMs + coreLimits.remainingMs;
+  remaining.set(name, { prefix: keySplit(taskKey(name)), tasks, slots, untilMs });
+}
+
+export function expireRemaining(turn: Turn): void {
+  const { remaining } = turn.state;
+  if (remaining.size === 0) return;
+  for (const [name, { untilMs }] of remaining) {
+    if (untilMs > turn.nowMs) {
+      wakeBy(turn, untilMs);
+      return;
+    }
+    remaining.delete(name);
+  }
+}
+
 /** Why dask's way of grouping workers is not taken. */
 export const pickledKey =
   "key is a pickled Python function, which would have to run inside the scheduler, and this one " +
@@ -153,11 +186,23 @@ function wantedForWork(
   const running = sum(workers, ({ processing }) => processing.size);
   const threadsForTime = Math.ceil((occupancyUs + workUs) / (targetDurationMs * 1000));
   // A few long tasks have no use for many threads.
-  const threads = Math.min(threadsForTime, waiting + running);
+  const threadsForKnown = Math.min(threadsForTime, waiting + running);
+  // No sum: what clients tell of includes tasks that are here.
+  const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetDurationMs));
   const threadsEach =
     workers.length === 0 ? (nthreads ?? 1) : sum(workers, (one) => one.nthreads) / workers.length;
   const wanted = Math.ceil(threads / Math.max(1, threadsEach));
   return waiting > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+}
+
+function threadsForRemaining({ remaining, prefixes }: State, targetDurationMs: number): number {
+  let threads = 0;
+  for (const { prefix, tasks, slots } of remaining.values()) {
+    const known = prefixes.get(prefix);
+    const workUs = known === undefined ? 0 : tasks * prefixDurationUs(known);
+    if (workUs > 0) threads += Math.min(slots, workUs / (targetDurationMs * 1000));
+  }
+  return threads;
 }
 
 /** Of tasks that nobody has yet: from counts that are kept, so that no task is looked at. */

@@ -82,7 +82,13 @@ import {
   restartTimedOut,
   restartWorkers,
 } from "./restart.js";
-import { retireWorkers, workerRetired } from "./retire.js";
+import {
+  expireRemaining,
+  noteRemaining,
+  type Remaining,
+  retireWorkers,
+  workerRetired,
+} from "./retire.js";
 import {
   Collected,
   collect,
@@ -183,6 +189,7 @@ export class SchedulerState extends EngineState {
   };
   samplings = new Samplings();
   watches = new Watches();
+  remaining: Remaining = new Map();
   retried: Overtaking["retried"] = [];
   answers: Overtaking["answers"] = [];
   overtakenMs = Number.POSITIVE_INFINITY;
@@ -237,6 +244,7 @@ const features: Features = {
     tendOvertaking,
     tendExtensions,
     tendReplicas,
+    expireRemaining,
     sampleMemory,
     finishShuffles,
   ],
@@ -293,6 +301,7 @@ type ClientMessages = {
 const clientMessages: ClientMessages = {
   "update-graph": receivePythonGraph,
   "update-data": announceData,
+  "remaining-tasks": (turn, _, message) => noteRemaining(turn, message),
   "subscribe-topic": (turn, client, { topic }) => subscribe(turn, client, topic),
   "unsubscribe-topic": (turn, client, { topic }) => unsubscribe(turn, client, topic),
   "variable-future-received-confirm": confirmVariable,
