@@ -234,3 +234,29 @@ it("a name that is not there is told with its place and what is near", async (co
   writeFileSync(file, "\ndef compute(x:\n    return x\n");
   expect(await messageOf(python(`${file}:compute`))).toContain(`(${file}, line 2): def compute(x:`);
 });
+
+const nap = python.source("import time\ndef nap(s):\n    time.sleep(s)\n    return s\n", "nap");
+
+it.for(["memory", "none", "files"] as const)(
+  "the duration of a call counts its time in Python, without its wait: output %s",
+  async (output, context) => {
+    const client = await connected(context);
+    const outputDir = join(folder, `timed-${output}`);
+    const seconds = [1, 1, 0];
+    const durations: number[] = [];
+    const run = new ParallelMap(nap, seconds).run({ client, output, outputDir, progress: false });
+    for await (const call of run) {
+      if (call.status === "done") durations[call.index] = call.durationMs as number;
+    }
+    expect(durations.map((ms) => Math.floor(ms / 1000))).toEqual(seconds);
+  },
+);
+
+it("calls that are held back ask for no workers of Node, which could not make them", async (context) => {
+  const client = await connected(context);
+  const said = vi.spyOn(client.session, "say");
+  context.onTestFinished(() => said.mockRestore());
+  const options = { client, output: "none", parallelism: 2, progress: false } as const;
+  await new ParallelMap(nap, Array(60).fill(0.1)).compute(options);
+  expect(said.mock.calls.map(([{ op }]) => op)).not.toContain("remaining-tasks");
+});

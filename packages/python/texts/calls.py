@@ -15,6 +15,7 @@ import os
 import select
 import sys
 import threading
+import time
 
 _current = contextvars.ContextVar("acme_call", default=None)
 _running = []
@@ -25,13 +26,14 @@ _forked = False
 
 
 def run(call, rules, args, keywords):
-    """Gives the kind of the value, the value, and what is to be shown of the output."""
+    """Gives the kind of the value, the value, what is to be shown of the output, and the milliseconds."""
     index, attempt, *args = args
     output = Output(rules, index, attempt)
+    start = time.perf_counter()
     try:
         with output:
             kind, value = _evaluated(rules["stored"])(call(*args, **keywords), rules["form"])
-        return [kind, value, output.shown]
+        return [kind, value, output.shown, (time.perf_counter() - start) * 1000]
     except BaseException as error:
         # With the exception, as nothing else comes back of a task that fails.
         notes = [note for note in getattr(error, "__notes__", ()) if not note.startswith(_mark)]

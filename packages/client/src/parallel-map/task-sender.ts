@@ -93,6 +93,8 @@ export class TaskSender implements CallSender {
   tellRemaining(remaining: RemainingTasks): void {
     const session = this.#session;
     if (session.isDask || !session.isConnected) return;
+    // An adaptive cluster starts workers of Node, which make no calls of Python.
+    if (this.#task.python !== undefined) return;
     if (remaining.tasks === 0 && !this.#hasToldRemaining) return;
     this.#hasToldRemaining = remaining.tasks > 0;
     session.say({ op: "remaining-tasks", name: this.#task.prefix, ...remaining });

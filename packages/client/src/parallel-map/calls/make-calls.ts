@@ -179,7 +179,8 @@ class TaskCalls {
       } finally {
         call.close();
       }
-      this.#end(call, value, performance.now() - startMs);
+      const pythonMs = this.#job.isPython ? ((own[0] as PythonReport)[3] ?? 0) : 0;
+      this.#end(call, value, pythonMs + performance.now() - startMs);
       if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
       if (store?.isDue) await this.flush();
     }
@@ -373,8 +374,8 @@ async function collectedLater(generator: AsyncGenerator<unknown>): Promise<unkno
 /** `tuple`: one entry per dataset; `pickle`: bytes of what only Python knows. */
 export type PythonResult = readonly [kind: "value" | "tuple" | "pickle", value: unknown];
 
-/** What the program `calls` of `@acme/python` gives. */
-export type PythonReport = readonly [...PythonResult, shown: string];
+/** What the program `calls` of `@acme/python` gives; that of an older client tells no duration. */
+export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
 
 /** A value that only Python knows, as the pickle that a file gets. */
 export class PickledResult {
