@@ -112,7 +112,7 @@ export type MapEnd = "complete" | "failed" | "cancelled";
 
 /** What is left of a map, sent or not, for a cluster that grows with its work. */
 export interface RemainingTasks {
-  /** Such as those that are under way; 0: nothing is held back. */
+  /** Counted in tasks of the size of those under way; 0: nothing is held back. */
   readonly tasks: number;
   /** How many the map could keep busy. */
   readonly slots: number;
