@@ -4,11 +4,21 @@ import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, Command, JobRef, JobStatus } from "./driver.js";
 import { quote, scriptText } from "./script-text.js";
 
-/** With `set -m` each job has a process group of its own. */
+/**
+ * With `set -m` each job has a process group of its own. As in a batch system, what it has started in
+ * the background ends with it; under `set -m` a job that is only stopped would end the wait too.
+ */
 const launch = `set -m; script=$(cat)
 for ((i = 0; i < $1; i++)); do
-  bash -c "$script" acme-job </dev/null >/dev/null 2>&1 &
-  echo $!
+  (
+    set -m
+    bash -c "$script" acme-job >/dev/null &
+    set +m
+    echo $!
+    exec >/dev/null
+    wait $!
+    kill -TERM -- "-$!"
+  ) </dev/null 2>/dev/null &
 done`;
 
 /** Numbers of processes are used again: only what says that it is the job is ended. */
