@@ -1,9 +1,12 @@
 // A cluster of jobs without a batch system: processes of this machine, with all that holds for others.
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { Client } from "@acme/client";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, LocalCluster } from "@acme/client";
 import { LocalJobCluster } from "@acme/jobqueue";
 import { expect, it } from "vitest";
+
+const small = { cores: 1, memory: "400 MB", logLevel: "silent" } as const;
 
 const isThere = (jobId: string): boolean => {
   const lines = execFileSync("ps", ["-A", "-o", "pgid=,stat="], { encoding: "utf8" }).split("\n");
@@ -11,9 +14,8 @@ const isThere = (jobId: string): boolean => {
 };
 
 it("starts processes, replaces one that was killed, and leaves none", async () => {
-  const options = { cores: 1, memory: "400 MB", logLevel: "silent" } as const;
   const prologue = ["export GREETING=hello", "echo prepared"];
-  const cluster = await LocalJobCluster.start({ ...options, jobScriptPrologue: prologue });
+  const cluster = await LocalJobCluster.start({ ...small, jobScriptPrologue: prologue });
   const live = () => cluster.jobs().filter(({ phase }) => phase !== "over");
   await cluster.scale(2);
   await cluster.waitForWorkers(2);
@@ -44,4 +46,40 @@ it("leaves no process of a program that has asked for what its batch system does
   expect(execFileSync(process.execPath, words, options)).toBe("JOB_OPTION\n");
   const processes = () => execFileSync("ps", ["axeww"], { encoding: "utf8", maxBuffer: 2 ** 26 });
   await expect.poll(() => processes().includes(mark), { interval: 250 }).toBe(false);
+});
+
+it("what a job has started in the background ends with it, and not when it is only stopped", async () => {
+  await using cluster = await LocalJobCluster.start({
+    ...small,
+    jobScriptPrologue: ["sleep 60 &"],
+  });
+  await cluster.scale(1);
+  await cluster.waitForWorkers(1);
+  const jobId = cluster.jobs()[0]?.ref?.jobId as string;
+  process.kill(Number(jobId), "SIGSTOP");
+  await sleep(300);
+  const members = execFileSync("pgrep", ["-l", "-g", jobId], { encoding: "utf8" });
+  process.kill(Number(jobId), "SIGCONT");
+  expect(members).toContain("sleep");
+  await cluster.scale(0);
+  await expect.poll(() => isThere(jobId), { timeout: 10_000 }).toBe(false);
+});
+
+it("beside workers of others it shrinks while they idle, and does not grow for what they run", async () => {
+  await using others = await LocalCluster.start({
+    nWorkers: 2,
+    threadsPerWorker: 1,
+    security: false,
+  });
+  await using client = await Client.connect(others);
+  const scheduler = { address: others.schedulerAddress };
+  await using cluster = await LocalJobCluster.start({ ...small, scheduler, security: false });
+  await client.waitForWorkers(2);
+  await cluster.scale(1);
+  await cluster.waitForWorkers(1);
+  cluster.adapt({ intervalMs: 100, cooldownMs: 0, maximum: 4 });
+  const phases = () => cluster.jobs().map(({ phase }) => phase);
+  await expect.poll(phases, { timeout: 15_000 }).toEqual(["over"]);
+  await client.gather(client.map((ms: number) => sleep(ms), [[1_000, 1_000]]));
+  expect(phases()).toEqual(["over"]);
 });

@@ -251,12 +251,3 @@ it.for(["memory", "none", "files"] as const)(
     expect(durations.map((ms) => Math.floor(ms / 1000))).toEqual(seconds);
   },
 );
-
-it("calls that are held back ask for no workers of Node, which could not make them", async (context) => {
-  const client = await connected(context);
-  const said = vi.spyOn(client.session, "say");
-  context.onTestFinished(() => said.mockRestore());
-  const options = { client, output: "none", parallelism: 2, progress: false } as const;
-  await new ParallelMap(nap, Array(60).fill(0.1)).compute(options);
-  expect(said.mock.calls.map(([{ op }]) => op)).not.toContain("remaining-tasks");
-});

@@ -97,6 +97,8 @@ export const clientLimits = Object.freeze({
   warnings: 1_000,
   /** Texts of Python functions that one client keeps on the cluster. */
   pythonSources: 256,
+  /** An idle client lets go of them when it has used none for this long, or twice as long. */
+  pythonSourcesMs: 5_000,
   /** Cluster providers that may be registered. */
   clusterProviders: 64,
 });

@@ -1,8 +1,11 @@
 // The worker's line of a script: what each option of a job becomes, and that a shell reads it as it
 // was meant.
 import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { loadConfig } from "@acme/config";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { drivers } from "./drivers/drivers.js";
 import type { JobOptions } from "./options/job-options.js";
 import { resolveJob } from "./options/resolve-job.js";
@@ -109,24 +112,38 @@ describe("the command of Python workers", () => {
   const jobOf = (options: JobOptions) =>
     resolveJob({ cores: 4, memory: "8 GiB", ...options }, context);
 
-  it("finds the scheduler and the certificates by paths, and stays in the background", () => {
-    const command = pythonCommand(
-      jobOf({ python: { workers: 2, executable: "/env/bin/python" } }),
-      place,
-    );
-    expect(command?.endsWith(" &")).toBe(true);
-    const script = `env() { printf '%s\\n' "$@"; }\nenv ${command?.slice(0, -2)}`;
-    const words = execFileSync("bash", ["--norc", "-c", script], {
-      env: { SLOT: "7_1" },
-      encoding: "utf8",
-    }).split("\n");
-    expect(words).toContain("DASK_DISTRIBUTED__COMM__TLS__WORKER__KEY=/home/ada/my c/key.pem");
-    expect(words.slice(words.indexOf("/env/bin/python"), -1)).toEqual([
-      ...["/env/bin/python", "-m", "distributed.cli.dask_worker"],
-      ...["--scheduler-file", "/home/ada/my c/scheduler.json", "--name", "python-7_1"],
+  it("finds scheduler and certificates by paths, runs once for each scheduler, and ends with the job", () => {
+    const clusterFolder = mkdtempSync(join(tmpdir(), "acme my c-"));
+    onTestFinished(() => rmSync(clusterFolder, { recursive: true }));
+    const executable = join(clusterFolder, "python");
+    const printsAndFails = `#!/bin/sh
+      printf '%s\\n' "$DASK_DISTRIBUTED__COMM__TLS__WORKER__KEY" "$@"; touch ran; exit 1`;
+    writeFileSync(executable, printsAndFails, { mode: 0o755 });
+    const job = jobOf({
+      python: { workers: 2, executable },
+      resources: { GPU: 1 },
+      localDirectory: "/scratch/$SLOT",
+    });
+    const script = `set -eu
+      serve() { echo $1 > scheduler.json; }
+      ran() { until rm ran 2>/dev/null; do sleep 0.05; done; }
+      serve first
+      ${pythonCommand(job, { ...place, clusterFolder })}
+      ran; serve second; ran; sleep 1.5`;
+    const env = { PATH: process.env.PATH, SLOT: "7_1" };
+    const printed = execFileSync("sh", ["-c", script], {
+      cwd: clusterFolder,
+      env,
+      timeout: 20_000,
+    });
+    const words = [
+      ...[join(clusterFolder, "key.pem"), "-m", "distributed.cli.dask_worker"],
+      ...["--scheduler-file", join(clusterFolder, "scheduler.json"), "--name", "python-7_1"],
       ...["--nworkers", "2", "--nthreads", "1", "--no-dashboard"],
       ...["--dashboard-address", "127.0.0.1:0", "--death-timeout", "60"],
-    ]);
+      ...["--local-directory", "/scratch/7_1", "--resources", "GPU=1"],
+    ];
+    expect(String(printed).trimEnd().split("\n")).toEqual([...words, ...words]);
   });
 
   it("is there only if it is asked for, with a number", () => {

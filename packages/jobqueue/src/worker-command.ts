@@ -2,6 +2,7 @@
 // command is on a node's PATH, and no secrets, because command lines are read by everybody.
 import { join } from "node:path";
 import { daskEnvironment, pythonFolderEnvironment } from "@acme/credentials";
+import { pythonWorkerPrefix } from "@acme/protocol";
 import { quote, quoteOpen } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
@@ -18,9 +19,8 @@ interface WorkerPlace {
 }
 
 export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
-  const { processes, memoryBytes, localDirectory, nanny } = job;
+  const { processes, memoryBytes, nanny } = job;
   const memory = memoryBytes === null ? 0 : Math.floor(memoryBytes / processes);
-  const resources = Object.entries(job.resources).map(([name, value]) => `${name}=${value}`);
   const path = place.isOpen ? quoteOpen : quote;
   return [
     path(job.nodePath),
@@ -35,11 +35,20 @@ export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
     ...(nanny ? [] : ["--no-nanny"]),
     `--death-timeout ${job.deathTimeoutMs}ms`,
     ...(job.interface === null ? ["--host auto"] : [`--interface ${quote(job.interface)}`]),
-    ...(localDirectory === null ? [] : [`--local-directory ${quoteOpen(localDirectory)}`]),
-    ...(resources.length === 0 ? [] : [`--resources ${quote(resources.join(" "))}`]),
+    ...commonFlags(job),
     ...(job.gpus === 0 ? [] : [`--gpus ${job.gpus}`]),
     ...job.workerExtraArgs,
   ].join(" ");
+}
+
+/** What workers of both languages are told in the same words. */
+function commonFlags(job: ResolvedJob): string[] {
+  const { localDirectory } = job;
+  const resources = Object.entries(job.resources).map(([name, value]) => `${name}=${value}`);
+  return [
+    ...(localDirectory === null ? [] : [`--local-directory ${quoteOpen(localDirectory)}`]),
+    ...(resources.length === 0 ? [] : [`--resources ${quote(resources.join(" "))}`]),
+  ];
 }
 
 // The line of a job script that becomes unmodified `dask worker`s beside ours: in the background, ended
@@ -58,19 +67,32 @@ export function pythonCommand(
   const variables = folder === null ? new Map<string, string>() : daskEnvironment("", files);
   // The contact file tells it.
   variables.delete("DASK_SCHEDULER_ADDRESS");
-  const scheduler =
-    folder === null
-      ? quote(address ?? "")
-      : `--scheduler-file ${quote(join(folder, "scheduler.json"))}`;
-  return [
+  const contact = folder === null ? null : quote(join(folder, "scheduler.json"));
+  const scheduler = contact === null ? quote(address ?? "") : `--scheduler-file ${contact}`;
+  const command = [
     // A job runs in the folder from which it was submitted.
     ...Object.entries(pythonFolderEnvironment()).map(([name, value]) => `${name}=${value}`),
     ...Array.from(variables, ([name, value]) => `${name}=${quote(value)}`),
     ...[quote(python.executable), "-m distributed.cli.dask_worker", scheduler],
-    ...[`--name "python-${slotExpression}"`, `--nworkers ${python.workers}`],
+    ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
     // It serves metrics without its dashboard too, to everybody who reaches it.
     ...[`--nthreads ${python.threadsPerWorker}`, "--no-dashboard --dashboard-address 127.0.0.1:0"],
     ...(job.interface === null ? [] : [`--interface ${quote(job.interface)}`]),
-    ...[`--death-timeout ${Math.ceil(job.deathTimeoutMs / 1000)}`, "&"],
+    `--death-timeout ${Math.ceil(job.deathTimeoutMs / 1000)}`,
+    ...commonFlags(job),
   ].join(" ");
+  return `${contact === null ? command : forEachScheduler(command, contact)} &`;
+}
+
+/** Workers of dask end with their scheduler; the one that follows it writes the contact file anew. */
+function forEachScheduler(command: string, contact: string): string {
+  return [
+    "while kill -0 $$ 2>/dev/null; do",
+    `  if acme_contact=$(cat ${contact} 2>/dev/null) && [ "$acme_contact" != "\${acme_served:-}" ]; then`,
+    "    acme_served=$acme_contact",
+    `    ${command} || true`,
+    "  fi",
+    "  sleep 1",
+    "done",
+  ].join("\n");
 }

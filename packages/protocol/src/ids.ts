@@ -1,5 +1,5 @@
 // Branded ids: strings and numbers that must not be mixed up. They cost nothing at run time.
-// Task keys have a room of their own (key.ts).
+// Also which job a worker's name stands for. Task keys have a room of their own (key.ts).
 import { assert } from "./errors.js";
 
 declare const idBrand: unique symbol;
@@ -20,6 +20,24 @@ export const workerAddress = (address: string): WorkerAddress => address as Work
 export const clientId = (id: string): ClientId => id as ClientId;
 /** Brands a stimulus id. */
 export const stimulusId = (id: string): StimulusId => id as StimulusId;
+
+/** The names of a job's Python workers begin with this. */
+export const pythonWorkerPrefix = "python-";
+
+/**
+ * The job of a worker, by its name: those of one command have the job's name and a number behind it.
+ *
+ * @example
+ * ```ts
+ * jobOfWorker("python-4711_0-2"); // "4711_0"
+ * ```
+ */
+export function jobOfWorker(name: string): string {
+  const command = name.replace(/-\d+$/, "");
+  return command.startsWith(pythonWorkerPrefix)
+    ? command.slice(pythonWorkerPrefix.length)
+    : command;
+}
 
 const counters = 2 ** 32;
 const incarnations = 2 ** 21;

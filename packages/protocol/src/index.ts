@@ -29,6 +29,8 @@ export {
 export {
   type ClientId,
   clientId,
+  jobOfWorker,
+  pythonWorkerPrefix,
   type RunId,
   runCounter,
   runId,

@@ -259,6 +259,8 @@ export interface PythonCallsOfMap {
   readonly fn: AnyFunction;
   readonly layout: CallLayout;
   readonly shared: readonly unknown[];
+  /** What the keys of these calls begin with. */
+  readonly prefix: string;
 }
 
 /** Where results are written. */
@@ -301,7 +303,9 @@ export async function taskOfMap(
   const common = { task, snapshot, prefix, options: taskOptions(options) };
   if (!isPython) return { ...common, shared, python: undefined };
   const given = pythonOfMap(fn, context, { output, isStacked: layout !== null });
-  return { ...common, shared: [], python: { fn: given, layout: inputs.layout, shared } };
+  const python = { fn: given, layout: inputs.layout, shared, prefix };
+  // The scheduler learns durations by name, and storing takes another time than calling.
+  return { ...common, prefix: `store_${prefix}`, shared: [], python };
 }
 
 /** Options of tasks among those of a map; it tries calls again by itself. */

@@ -90,14 +90,14 @@ export class TaskSender implements CallSender {
     for (const taskId of taskIds) this.#forget(taskId, false);
   }
 
-  tellRemaining(remaining: RemainingTasks): void {
+  tellRemaining({ tasks, slots }: RemainingTasks): void {
     const session = this.#session;
     if (session.isDask || !session.isConnected) return;
-    // An adaptive cluster starts workers of Node, which make no calls of Python.
-    if (this.#task.python !== undefined) return;
-    if (remaining.tasks === 0 && !this.#hasToldRemaining) return;
-    this.#hasToldRemaining = remaining.tasks > 0;
-    session.say({ op: "remaining-tasks", name: this.#task.prefix, ...remaining });
+    if (tasks === 0 && !this.#hasToldRemaining) return;
+    this.#hasToldRemaining = tasks > 0;
+    const { prefix, python } = this.#task;
+    const work = python ? { name: python.prefix, lang: "py" } : { name: prefix };
+    session.say({ op: "remaining-tasks", tasks, slots, ...work });
   }
 
   close(): void {
@@ -118,7 +118,7 @@ export class TaskSender implements CallSender {
     const options = { ...this.#task.options, ...limits };
     const named = nameFutures(this.#session);
     const before =
-      python && (await packPythonCalls(python, orders, { rowOf, prefix, options, name: named }));
+      python && (await packPythonCalls(python, orders, { rowOf, options, name: named }));
     const rows = orders.map((order): [SentCalls] => {
       const ownOf = (index: number) => before?.rowOf(order, index) ?? rowOf(index);
       const calls = order.indexes.map((index) => [index, ...ownOf(index)] as const);
@@ -325,16 +325,15 @@ interface PythonTasks {
 
 /** Packs the Python calls of some tasks of a map. */
 async function packPythonCalls(
-  { fn, layout, shared }: PythonCallsOfMap,
+  { fn, layout, shared, prefix }: PythonCallsOfMap,
   orders: readonly TaskOrder[],
   given: {
     readonly rowOf: (index: number) => Row;
-    readonly prefix: string;
     readonly options: TaskOptions;
     readonly name: NameRemote;
   },
 ): Promise<PythonTasks> {
-  const { rowOf, prefix, name } = given;
+  const { rowOf, name } = given;
   const { executor: _, ...options } = given.options;
   const keyOf = ({ taskId }: TaskOrder, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);

@@ -114,6 +114,9 @@ function packSource(facts: PythonFacts): {
 interface Owner {
   readonly graphs: GraphQueue;
   readonly connectionChanges: number;
+  readonly isOpen: boolean;
+  /** Calls that have not ended, those that are being packed too. */
+  readonly pending: number;
   isLive(key: TaskKey): boolean;
   release(record: FutureRecord): void;
 }
@@ -130,6 +133,8 @@ export class SessionSources {
   readonly #keys = new WeakMap<object, TaskKey>();
   /** In the order of use. */
   readonly #held = new Map<TaskKey, Held>();
+  #timer: NodeJS.Timeout | undefined;
+  #wasUsed = false;
 
   constructor(owner: Owner) {
     this.#owner = owner;
@@ -137,6 +142,8 @@ export class SessionSources {
 
   /** The key of the task that makes the function; it is sent if the scheduler may not have it. */
   keyOf(facts: PythonFacts): TaskKey {
+    this.#wasUsed = true;
+    this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
     // Keywords are those of calls.
     const known = this.#keys.get(facts.rules ?? facts.target);
     const held = known === undefined ? undefined : this.#held.get(known);
@@ -146,6 +153,20 @@ export class SessionSources {
     this.#held.delete(known);
     this.#held.set(known, held);
     return known;
+  }
+
+  /** An adaptive cluster would keep a job for them. Workers keep the modules that they have made. */
+  #dropUnused(): void {
+    const owner = this.#owner;
+    const isNeeded = owner.isOpen && (this.#wasUsed || owner.pending > 0);
+    this.#wasUsed = false;
+    if (isNeeded) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    for (const { record } of this.#held.values()) {
+      if (record !== null && owner.isOpen) owner.release(record);
+    }
+    this.#held.clear();
   }
 
   #isThere({ record, connection }: Held): boolean {

@@ -36,6 +36,14 @@ const addresses = (bench: Bench, ref: JobRef): string[] =>
   (bench.workers.get(slotName(ref)) ?? []).map(({ address }) => address);
 
 describe("growing", () => {
+  it.each([
+    [8, 2, 2],
+    [4, 5, 3],
+  ])("has jobs for %i workers and %i of Python: %i", (workers, pythonWorkers, jobs) => {
+    const bench = adapting({}, { processes: 4, pythonProcesses: 2 });
+    expect(bench.submit(bench.do({ type: "wished", workers, pythonWorkers }))).toHaveLength(jobs);
+  });
+
   it("submits at once what is wished for, within the bounds", () => {
     const bench = adapting({ minimumJobs: 1, maximumJobs: 4 });
     expect(wish(bench, 0).submit).toEqual([{ submission: 0, count: 1 }]);

@@ -37,14 +37,15 @@ export function askWish({ state, out, nowMs }: Turn): void {
 }
 
 /** @param workers - null: the scheduler did not answer */
-export function wished(turn: Turn, workers: number | null): void {
+export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): void {
   const { state, nowMs } = turn;
   const { adapting } = state;
   if (adapting === null) return;
   const { rules, wishes } = adapting;
   adapting.askAtMs = nowMs + rules.intervalMs;
   if (workers === null || isEnding(state)) return;
-  const jobs = Math.ceil(workers / state.processes);
+  const forPython = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
+  const jobs = Math.ceil(Math.max(workers / state.processes, forPython));
   const wish = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
   wishes.push(wish);
   if (wishes.length > rules.waitCount) wishes.shift();

@@ -145,5 +145,5 @@ function compare(a: Slot, b: Slot): number {
 }
 
 /** Seconds until it could be gone: its work, and moving what it holds at some 100 MB/s. */
-const load = ({ workers }: Slot): number =>
-  workers.reduce((sum, { occupancyS, storedBytes }) => sum + occupancyS + storedBytes / 1e8, 0);
+const load = ({ members }: Slot): number =>
+  members.reduce((sum, { occupancyS, storedBytes }) => sum + occupancyS + storedBytes / 1e8, 0);

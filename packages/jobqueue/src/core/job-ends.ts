@@ -88,7 +88,7 @@ export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const endMs = reason === "expired" ? (slot.status?.endMs ?? 0) : 0;
   slot.deadlineMs = Math.max(nowMs + state.limits.drainMs, endMs);
   turn.touched.add(slot.id);
-  const workers = slot.workers.map(({ address }) => address);
+  const workers = slot.members.map(({ address }) => address);
   const withinMs = slot.deadlineMs - nowMs;
   // With the cluster all results are gone; a successor takes them from a job whose time is up.
   const untaken = state.closing !== null ? "drop" : reason === "expired" ? "wait" : "stay";

@@ -14,7 +14,7 @@ export type ReconcileEvent =
   /** The number of jobs follows the work, within these bounds; null: it does not any more. */
   | { type: "adapt"; rules: AdaptRules | null }
   /** So many workers would do; null: the scheduler did not say. */
-  | { type: "wished"; workers: number | null }
+  | { type: "wished"; workers: number | null; pythonWorkers?: number }
   /** Addresses of workers that may go, the least missed first. */
   | { type: "who-goes"; workers: readonly string[] }
   | { type: "submitted"; submission: number; refs: readonly JobRef[] }
@@ -133,6 +133,8 @@ export interface WorkerSight {
   /** Seconds of work that it has. */
   readonly occupancyS: number;
   readonly storedBytes: number;
+  /** It is dask's, and runs beside those by which its job is counted. */
+  readonly isPython?: boolean;
 }
 
 // What users are told of a job, while it lives and when it is over.

@@ -28,6 +28,8 @@ export interface ReconcileState {
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
   readonly processes: number;
+  /** Workers of Python beside them. */
+  readonly pythonProcesses: number;
   /** The batch system starts a job again that was preempted or lost its node. */
   readonly requeues: boolean;
   /** What marks our jobs in the queue, where that keeps it; null: they are known by their ids alone. */
@@ -83,6 +85,7 @@ export interface ReconcileState {
 
 export interface ReconcileOptions {
   processes: number;
+  pythonProcesses?: number | undefined;
   requeues?: boolean;
   tag?: string;
   others?: readonly string[];
@@ -97,6 +100,7 @@ export function newState(options: ReconcileOptions): ReconcileState {
   return {
     limits,
     processes: options.processes,
+    pythonProcesses: options.pythonProcesses ?? 0,
     requeues: options.requeues ?? false,
     tag: options.tag ?? null,
     others: options.others ?? [],
@@ -152,6 +156,8 @@ export interface Slot {
   /** It was named at least once, so that silence means something. */
   wasNamed: boolean;
   workers: readonly WorkerSight[];
+  /** Those and its workers of Python: all that would end with it. */
+  members: readonly WorkerSight[];
   /** Why it is to go; it is not replaced unless it failed. */
   leaving: LeaveReason | null;
   /** A replacement for it was asked for, because its time is nearly up. */
@@ -178,6 +184,7 @@ export function newSlot(id: number, submission: number, nowMs: number): Slot {
     namedMs: nowMs,
     wasNamed: false,
     workers: [],
+    members: [],
     leaving: null,
     expiring: false,
     isDone: false,

@@ -57,7 +57,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       beginAdapting(turn, event.rules);
       return;
     case "wished":
-      wished(turn, event.workers);
+      wished(turn, event.workers, event.pythonWorkers);
       return;
     case "who-goes":
       whoGoes(turn, event.workers);

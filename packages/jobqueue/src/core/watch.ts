@@ -192,10 +192,11 @@ export function sawWorkers(
 ): void {
   for (const slot of turn.state.slots.values()) {
     if (slot.ref === null) continue;
-    const workers = bySlot.get(slotName(slot.ref)) ?? [];
+    slot.members = bySlot.get(slotName(slot.ref)) ?? [];
+    const workers = slot.members.filter(({ isPython }) => !isPython);
     if (workers.length > 0 || slot.workers.length > 0) tell(turn, slot, workers);
     slot.workers = workers;
-    const isIdle = isFresh && workers.every(({ occupancyS }) => occupancyS === 0);
+    const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     slot.isDone = isIdle && isFinishing(slot);
     noteWorkers(turn, slot);
   }

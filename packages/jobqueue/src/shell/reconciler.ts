@@ -88,7 +88,8 @@ export class Reconciler {
     this.#poll = new QueuePoll(options.driver, options.commands);
     const { processes, requeue: requeues, walltimeMs } = options.job;
     const { tag, others, limits } = options;
-    this.#state = newState({ processes, requeues, walltimeMs, tag, others, limits });
+    const shape = { processes, pythonProcesses: options.job.python?.workers };
+    this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits });
     const { name: cluster, job, feed } = options;
     const jobs = () => view.jobs(this.#state);
     this.#news = new JobNews(feed, { cluster, jobName: job.jobName, jobs });
@@ -217,12 +218,14 @@ export class Reconciler {
 
   /** All in one request, so that nobody hands over to one that leaves as well. */
   async #retire(retirements: ReconcileOutbox["retire"], untaken: Untaken): Promise<void> {
-    const { feed, onLog } = this.#options;
+    const { feed, job, onLog } = this.#options;
+    // A job ends with our workers, whatever those of Python are doing.
+    const together = job.python !== null;
     const workers = retirements.flatMap((one) => one.workers);
     const withinMs = Math.max(...retirements.map((one) => one.withinMs));
     let staying: ReadonlySet<string> = new Set(workers);
     try {
-      staying = await feed.retire(workers, { timeoutMs: withinMs, untaken });
+      staying = await feed.retire(workers, { timeoutMs: withinMs, untaken, together });
     } catch (error) {
       onLog({ level: "warn", text: `workers were not retired: ${(error as Error).message}` });
     }
@@ -250,13 +253,21 @@ export class Reconciler {
 
   async #askWish(targetDurationMs: number): Promise<void> {
     const { feed, job } = this.#options;
+    const jobs = view.refs(this.#state).map(slotName);
+    const asked = Promise.all([
+      feed.wish(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
+      job.python === null
+        ? 0
+        : feed.wish(targetDurationMs, job.python.threadsPerWorker, { lang: "py", jobs }),
+    ]);
     // While the scheduler is busy the cluster stays as it is.
-    const workers = await feed.wish(targetDurationMs, threadsPerWorker(job)).catch(() => null);
-    this.#loop.post({ type: "wished", workers });
+    const [workers, pythonWorkers] = await asked.catch(() => [null, 0] as const);
+    this.#loop.post({ type: "wished", workers, pythonWorkers });
   }
 
   async #askWhoGoes(n: number): Promise<void> {
-    const workers = await this.#options.feed.whoGoes(n).catch(() => []);
+    const jobs = view.refs(this.#state).map(slotName);
+    const workers = await this.#options.feed.whoGoes(n, { lang: "js", jobs }).catch(() => []);
     this.#loop.post({ type: "who-goes", workers });
   }
 

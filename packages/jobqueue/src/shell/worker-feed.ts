@@ -1,10 +1,24 @@
 // What the scheduler knows of the workers of jobs, and the request that lets some of them leave.
 // Talks to the scheduler; decides nothing.
 import { RpcPool, type Security } from "@acme/comm";
-import type { WireMap } from "@acme/protocol";
+import { jobOfWorker, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
 import type { Forecast, Untaken, WorkerSight } from "../core/index.js";
 import { shellLimits } from "./limits.js";
+
+/** The workers of one language in the jobs of a cluster, which may share its scheduler with others. */
+interface OwnWorkers {
+  readonly lang: "js" | "py";
+  readonly jobs: readonly string[];
+}
+
+interface RetireOptions {
+  readonly timeoutMs: number;
+  /** What becomes of those whose results nobody can take. */
+  readonly untaken: Untaken;
+  /** None leaves before the others of its job. */
+  readonly together: boolean;
+}
 
 export class WorkerFeed {
   readonly #pool: RpcPool;
@@ -41,20 +55,21 @@ export class WorkerFeed {
   }
 
   /** How many workers of so many threads get the work at hand done in about this time. */
-  async wish(targetDurationMs: number, nthreads: number): Promise<number> {
+  async wish(targetDurationMs: number, nthreads: number, own: OwnWorkers): Promise<number> {
     const request = {
       op: "adaptive_target",
       target_duration: targetDurationMs / 1000,
       key: "job",
       nthreads,
+      ...own,
     };
     const options = { timeoutMs: shellLimits.lookTimeoutMs };
     return Number(await this.#pool.call(this.#address(), request, options));
   }
 
   /** Addresses of the workers that one would miss least, whole jobs of them, `n` at most. */
-  async whoGoes(n: number): Promise<string[]> {
-    const request = { op: "workers_to_close", n, key: "job", attribute: "address" };
+  async whoGoes(n: number, own: OwnWorkers): Promise<string[]> {
+    const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...own };
     const options = { timeoutMs: shellLimits.lookTimeoutMs };
     return ((await this.#pool.call(this.#address(), request, options)) as unknown[]).map(String);
   }
@@ -62,14 +77,13 @@ export class WorkerFeed {
   /**
    * Resolves when what they run has ended and what they hold is handed over.
    *
-   * @param options - `untaken`: what becomes of those whose results nobody can take
    * @returns those that could not leave
    */
   async retire(
     workers: readonly string[],
-    { timeoutMs, untaken }: { readonly timeoutMs: number; readonly untaken: Untaken },
+    { timeoutMs, untaken, together }: RetireOptions,
   ): Promise<ReadonlySet<string>> {
-    const way = { close_workers: true, remove: true, drain: true, untaken };
+    const way = { close_workers: true, remove: true, drain: true, untaken, together };
     const request = { op: "retire_workers", workers, ...way };
     const retired = (await this.#pool.call(this.#address(), request, { timeoutMs })) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
@@ -99,16 +113,14 @@ export class WorkerFeed {
   }
 }
 
-/** Workers that share a job have its name and a number. */
-const slotOf = (name: string): string => name.replace(/-\d+$/, "");
-
 type Row = readonly [address: string, name: string, status: string, workS: number, bytes: number];
 
 function bySlotOf(rows: readonly Row[]): Map<string, WorkerSight[]> {
   const bySlot = new Map<string, WorkerSight[]>();
   for (const [address, name, status, occupancyS, storedBytes] of rows) {
-    const slot = slotOf(name);
-    const sight = { address, status, occupancyS, storedBytes };
+    const slot = jobOfWorker(name);
+    const isPython = name.startsWith(pythonWorkerPrefix);
+    const sight = { address, status, occupancyS, storedBytes, isPython };
     const known = bySlot.get(slot);
     if (known === undefined) bySlot.set(slot, [sight]);
     else known.push(sight);

@@ -58,6 +58,9 @@ const closeOptions = {
   attribute: optional(literal("address", "host", "name")),
 };
 
+/** Ours: a cluster asks about the workers of one language, in the jobs that are its own. */
+const ownWorkers = { lang: optional(name), jobs: optional(list(name)) };
+
 /** Workers, clients, their data and what tasks are at. */
 const schedulerRequests = {
   /** → the cluster's self-description; `n_workers` −1 lists all workers, 0 none. */
@@ -149,6 +152,8 @@ const schedulerRequests = {
     drain: optional(bool),
     // Ours: if nobody can take what only it holds, it works on, waits for somebody, or drops it.
     untaken: optional(literal("stay", "wait", "drop")),
+    // Ours: the workers of a job leave at one moment, or all stay.
+    together: optional(bool),
     stimulus_id: optional(name),
   },
   /** → how many workers the work at hand could use; `key` as below, both are ours. */
@@ -156,9 +161,10 @@ const schedulerRequests = {
     target_duration: timeout,
     key: optional(workerGrouping),
     nthreads: optional(count),
+    ...ownWorkers,
   },
   /** → [attribute] of workers that could go; in dask `key` is a function. */
-  workers_to_close: closeOptions,
+  workers_to_close: { ...closeOptions, ...ownWorkers },
   /** Ours → {version, workers, next_task}: every worker in a few words; null: as at `version`. */
   worker_sights: { version: optional(name) },
   /**

@@ -200,9 +200,9 @@ const clientMessages = {
   "postpone-keys": { keys: list(key), postponed: bool },
   /**
    * Ours: of the work whose keys begin with `name` so many tasks are left, sent or not, and they could
-   * keep so many slots busy.
+   * keep so many slots busy, of workers of `lang` (default `js`).
    */
-  "remaining-tasks": { name, tasks: count, slots: count },
+  "remaining-tasks": { name, tasks: count, slots: count, lang: optional(name) },
   "report-key": { key: anyKey },
   "update-data": { who_has: mapOf(key, list(name)), nbytes: mapOf(key, byteCount) },
   "heartbeat-client": {},

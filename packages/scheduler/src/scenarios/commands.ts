@@ -242,6 +242,7 @@ const fromClients: Record<string, Handler> = {
       name: word(command, 1),
       tasks: Number(word(command, 2)),
       slots: Number(word(command, 3)),
+      ...(command.words.includes("python") && { lang: "py" }),
     });
   },
   resume(world, command) {

@@ -31,6 +31,7 @@ export const requestCommands: Record<string, Handler> = {
       close_workers: options.get("close") === "yes",
       remove: options.get("remove") !== "no",
       drain: options.get("drain") === "yes",
+      together: options.get("together") === "yes",
       untaken: (options.get("untaken") ?? "stay") as "stay",
     });
   },

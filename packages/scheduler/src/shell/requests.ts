@@ -220,15 +220,16 @@ function getMetadata(shell: ShellContext, request: Request<"get_metadata">): Rpc
 }
 
 function adaptiveTarget(shell: ShellContext, request: Request<"adaptive_target">): RpcReply {
-  const { target_duration, key, nthreads } = request;
+  const { target_duration, key, nthreads, lang, jobs } = request;
   const targetDurationMs = durationMs(target_duration);
-  return view.adaptiveTarget(shell.state, { targetDurationMs, key, nthreads });
+  return view.adaptiveTarget(shell.state, { targetDurationMs, key, nthreads, lang, jobs });
 }
 
 function workersToClose(shell: ShellContext, request: Request<"workers_to_close">): RpcReply {
   const { memory_ratio: memoryRatio, n, target, minimum, key, attribute = "address" } = request;
   if (key instanceof Uint8Array) throw new PythonNamedError("TypeError", view.pickledKey);
-  const closing = view.workersToClose(shell.state, { memoryRatio, n, target, minimum, key });
+  const options = { memoryRatio, n, target, minimum, key, lang: request.lang, jobs: request.jobs };
+  const closing = view.workersToClose(shell.state, options);
   return closing.map((worker) => worker[attribute]);
 }
 

@@ -361,6 +361,8 @@ export class TaskPrefix {
   size = 0;
   /** Live tasks by the code of their state. */
   states: number[] = new Array<number>(8).fill(0);
+  /** Tasks that are ready and that no worker has, by their language. */
+  readonly unplaced: Map<string | undefined, number> = new Map();
   /** Tasks made since there was none. */
   made = 0;
   /** Failures since then, of tasks that nobody wants any more too. */

@@ -98,6 +98,9 @@ export function listReady(turn: Turn, task: Task): void {
 export const isActive = (state: TaskStateName): boolean =>
   state === "waiting" || state === "processing" || state === "queued" || state === "no-worker";
 
+export const isUnplaced = (state: TaskStateName): boolean =>
+  state === "queued" || state === "no-worker";
+
 export const isNeeded = (task: Task): boolean => task.waiters > 0 || task.whoWants !== null;
 
 /** The task no longer waits for its dependencies; its state has changed already. */
@@ -115,6 +118,10 @@ export function changeState(state: EngineState, task: Task, to: TaskStateName): 
   count(state, prefix, codeOf(task.state), -1);
   count(state, prefix, codeOf(to), 1);
   if (to === "erred") prefix.failed += 1;
+  if (isUnplaced(to) !== isUnplaced(task.state)) {
+    const { lang } = task.constraint.spec;
+    prefix.unplaced.set(lang, (prefix.unplaced.get(lang) ?? 0) + (isUnplaced(to) ? 1 : -1));
+  }
   task.state = to;
 }
 

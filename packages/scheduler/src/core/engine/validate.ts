@@ -15,13 +15,14 @@ import {
 import { bucketOf } from "./open-workers.js";
 import { bytesOf, isCrowded } from "./processing.js";
 import type { EngineState } from "./state.js";
-import { isActive, isNeeded } from "./task-states.js";
+import { isActive, isNeeded, isUnplaced } from "./task-states.js";
 import type { FullState } from "./turn.js";
 
 /** @throws ProgramError naming what does not fit together */
 export function validate(state: FullState): void {
   for (const task of state.tasks.values()) validateTask(state, task);
   validateCounts(state);
+  validateUnplaced(state);
   for (const worker of state.workers.values()) validateWorker(state, worker);
   validateClients(state);
   validateQueues(state);
@@ -223,6 +224,18 @@ function validateCounts(state: EngineState): void {
       const count = ofPrefix.get(prefix)?.[code] ?? 0;
       assert(count === prefix.states[code], `${prefix.name}: its counter of ${name} is off`);
     }
+  }
+}
+
+function validateUnplaced(state: EngineState): void {
+  const left = new Map(Array.from(state.prefixes.values(), (one) => [one, new Map(one.unplaced)]));
+  for (const { group, constraint, state: name } of state.tasks.values()) {
+    if (!isUnplaced(name)) continue;
+    const counts = left.get(group.prefix);
+    counts?.set(constraint.spec.lang, (counts.get(constraint.spec.lang) ?? 0) - 1);
+  }
+  for (const [{ name }, counts] of left) {
+    for (const count of counts.values()) assert(count === 0, `${name}: its unplaced tasks are off`);
   }
 }
 

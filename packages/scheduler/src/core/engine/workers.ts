@@ -241,7 +241,7 @@ function tellOthers(turn: Turn, worker: WorkerState): void {
   for (const other of turn.state.workers.values()) toWorker(turn, other, message);
 }
 
-type Way = Pick<Retirement, "close" | "remove" | "drain" | "untaken" | "own">;
+type Way = Pick<Retirement, "close" | "remove" | "drain" | "untaken" | "own" | "together">;
 
 export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void {
   const known = turn.state.retiring.get(worker);
@@ -281,18 +281,28 @@ function abandonRetirement(turn: Turn, worker: WorkerState): void {
 
 /** Asks for copies, and lets go of those whose results are safe; once at the end of a step. */
 export function retire(turn: Turn): void {
-  for (const retirement of [...turn.state.retiring.values()]) {
-    if (retirement.rescues.size > 0 && !rescue(turn, retirement)) {
-      if (retirement.untaken === "wait") continue;
-      if (retirement.untaken === "stay") {
-        stay(turn, retirement.worker);
-        continue;
-      }
-      retirement.rescues.clear();
+  const { retiring } = turn.state;
+  if (retiring.size === 0) return;
+  for (const retirement of retiring.values()) {
+    const { worker, rescues, untaken, together = [] } = retirement;
+    if (rescues.size === 0 || rescue(turn, retirement) || untaken === "wait") continue;
+    if (untaken === "drop") rescues.clear();
+    else {
+      stay(turn, worker);
+      for (const other of together) if (retiring.get(other)?.own === false) stay(turn, other);
     }
-    const isBusy = retirement.drain && retirement.worker.processing.size > 0;
-    if (retirement.rescues.size === 0 && !isBusy) leave(turn, retirement);
   }
+  for (const retirement of retiring.values()) {
+    const { worker, together = [worker] } = retirement;
+    if (together.every((one) => mayLeave(retiring.get(one)))) leave(turn, retirement);
+  }
+}
+
+/** @param retirement - undefined: it is over */
+function mayLeave(retirement: Retirement | undefined): boolean {
+  if (retirement === undefined) return true;
+  const { rescues, drain, worker } = retirement;
+  return rescues.size === 0 && !(drain && worker.processing.size > 0);
 }
 
 /** Asks others to copy; false if there is nobody who could. */

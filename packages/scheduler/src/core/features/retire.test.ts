@@ -103,3 +103,54 @@ it("forgets that when the map says so, or falls silent", () => {
   expect(adaptiveTarget(withMap(told, "time +5000"))).toBe(4);
   expect(adaptiveTarget(withMap(told, other, "time +4000", told, "time +4000"))).toBe(40);
 });
+
+it("counts the tasks of the language that is asked about, also under one name", () => {
+  const inPython = names("inc-1p", 200);
+  const state = withMap("client c2 python", `graph c2 ${inPython} python`);
+  const targets = (of: SchedulerState) =>
+    ["js", "py", undefined].map((lang) => adaptiveTarget(of, { lang }));
+  expect(targets(state)).toEqual([4, 20, 24]);
+  expect(targets(withMap("remaining c1 inc-1a 400 400 python"))).toEqual([4, 40, 40]);
+});
+
+const mixedJobs = [
+  "worker a name=7_0\nworker pa name=python-7_0-0 python",
+  "worker b name=7_1\nworker pb name=python-7_1-0 python",
+  "client c1 python",
+];
+
+it("keeps a job whose worker of Python is busy", () => {
+  const state = after(...mixedJobs, "graph c1 inc-1 python");
+  expect(adaptiveTarget(state, { key: "job", lang: "js" })).toBe(1);
+  expect(closing(state, { key: "job", lang: "js", n: 1 })).toEqual(["7_1"]);
+});
+
+it("neither chooses workers of others, nor wants more for what they run", () => {
+  const workers = "worker w1\nworker w2\nworker w3 name=7_0\nclient c1";
+  const own = { key: "job", jobs: ["7_0"], targetDurationMs: 1 } as const;
+  expect(closing(after(workers), { ...own, n: 1 })).toEqual(["7_0"]);
+  const wanted = (tasks: number) =>
+    adaptiveTarget(after(workers, `graph c1 ${names("inc", tasks)}`), own);
+  expect([2, 3, 20].map(wanted)).toEqual([0, 1, 18]);
+});
+
+const statuses = ({ workers }: SchedulerState) => Array.from(workers.values(), (one) => one.status);
+
+it("lets none of a job leave before the others, and none if one has to stay", () => {
+  const retire = "close=yes drain=yes together=yes";
+  const draining = [...mixedJobs, "graph c1 inc-1 python", `retire a pa ${retire}`];
+  const leaving = ["closing_gracefully", "closing_gracefully", "running", "running"];
+  expect(statuses(after(...draining))).toEqual(leaving);
+  expect(statuses(after(...draining, "finish pa inc-1"))).toEqual(leaving);
+  const handedOver = [...draining, "finish pa inc-1", "add-keys pb inc-1"];
+  expect(statuses(after(...handedOver))).toEqual(["running", "running"]);
+  expect(statuses(after(...handedOver, `retire b pb ${retire}`))).toEqual(["running", "running"]);
+});
+
+it("takes back what a draining worker of dask will never begin", () => {
+  const draining = [...mixedJobs, "graph c1 inc-1 python", "retire pa close=yes drain=yes"];
+  const busy = ({ workers }: SchedulerState) =>
+    [...workers.values()].flatMap(({ name, processing }) => (processing.size > 0 ? [name] : []));
+  expect(busy(after(...draining, "steal-response pa inc-1 ready"))).toEqual(["python-7_1-0"]);
+  expect(busy(after(...draining, "steal-response pa inc-1 executing"))).toEqual(["python-7_0-0"]);
+});

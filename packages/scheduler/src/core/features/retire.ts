@@ -1,12 +1,13 @@
 // How many workers the work at hand could use, which of them could go without loss, and the request that
 // they do. Nobody is started here. Corresponds to adaptive_target, workers_to_close and retire_workers of
 // dask's Scheduler.
-import { type ClientToScheduler, keySplit, taskKey } from "@acme/protocol";
+import { type ClientToScheduler, jobOfWorker, keySplit, taskKey } from "@acme/protocol";
 import { addTo } from "../engine/collections.js";
 import { flag, isSet, type WorkerState } from "../engine/model.js";
 import { named } from "../engine/open-workers.js";
 import { prefixDurationUs } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
+import { requestSteal } from "../engine/steal.js";
 import { announce, refuse, reply, type TurnWith, wakeBy } from "../engine/turn.js";
 import { beginRetirement } from "../engine/workers.js";
 import type { CoreRequest, RequestId } from "../events.js";
@@ -14,14 +15,15 @@ import { coreLimits } from "../limits.js";
 import { mayPark, type ParkedRetire, type Parking } from "./parked.js";
 import type { Shuffles } from "./shuffle-layout.js";
 import { isShuffling } from "./shuffle-runs.js";
-import { waitingCodes, workerIdentity } from "./status.js";
+import { workerIdentity } from "./status.js";
 
 /** What clients say of work that they send bit by bit, by its name; the oldest word first. */
 export type Remaining = Map<
   string,
-  { prefix: string; tasks: number; slots: number; untilMs: number }
+  { prefix: string; lang: string; tasks: number; slots: number; untilMs: number }
 >;
 
+type Workers = readonly WorkerState[];
 type Remembered = { shuffles: Shuffles; remaining: Remaining };
 type State = EngineState & Remembered;
 type Turn = TurnWith<Parking & Remembered>;
@@ -55,7 +57,22 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
   const remove = request.remove ?? true;
   const { drain = false, untaken = "stay" } = request;
   const way = { close, remove, drain, untaken, own: false };
-  for (const worker of workers) beginRetirement(turn, worker, way);
+  for (const together of grouped(workers, request.together ? "job" : "address")) {
+    for (const worker of together) {
+      beginRetirement(turn, worker, { ...way, together });
+      if (drain && worker.acme === 0) takeBackUnbegun(turn, worker);
+    }
+  }
+}
+
+/**
+ * A worker of dask that is closing begins nothing more, yet keeps what it has. What is stolen for a
+ * worker that takes no work is placed anew.
+ */
+function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
+  for (const task of worker.processing) {
+    if (task.processing?.steal === null) requestSteal(turn, task, worker);
+  }
 }
 
 /** A worker has left in good order, or it is lost, or stays. */
@@ -86,10 +103,18 @@ function holdsActor(worker: WorkerState): boolean {
   return false;
 }
 
-/** Workers with the same address, host or name; `job`: that one command started, see jobOf. */
+/** Workers with the same address, host or name; `job`: that one job or command started. */
 type WorkerGrouping = "address" | "host" | "name" | "job";
 
-export interface TargetOptions {
+/** Whom a question is about; default: all workers. */
+interface OwnWorkers {
+  /** Workers and tasks of other languages are not counted. */
+  lang?: string | undefined;
+  /** Workers of other jobs take work and data, but whoever asks can neither start nor end them. */
+  jobs?: readonly string[] | undefined;
+}
+
+export interface TargetOptions extends OwnWorkers {
   /** In how much time what is known of now should be done. */
   targetDurationMs?: number | undefined;
   key?: WorkerGrouping | undefined;
@@ -99,22 +124,26 @@ export interface TargetOptions {
 
 /** How many workers there should be. */
 export function adaptiveTarget(state: State, options: TargetOptions = {}): number {
-  const workers = staying(state);
-  const target = Math.max(wantedForWork(state, workers, options), wantedForData(workers));
-  if (target >= workers.length) return target;
-  return workers.length - workersToClose(state, { key: options.key }).length;
+  const { key, lang, jobs } = options;
+  const workers = speaking(staying(state), lang);
+  const own = inJobs(workers, jobs);
+  // Twice as many as there are when their memory is filling up.
+  const forData = isFillingUp(workers) ? own.length + workers.length : 0;
+  const target = Math.max(wantedForWork(state, { workers, own }, options), forData);
+  if (target >= own.length) return target;
+  return own.length - workersToClose(state, { key, lang, jobs }).length;
 }
 
 /** It holds for a short time only: nobody pays for workers whose client has died or hangs. */
 export function noteRemaining(
   { state, nowMs }: Turn,
-  { name, tasks, slots }: RemainingTasks,
+  { name, tasks, slots, lang = "js" }: RemainingTasks,
 ): void {
   const { remaining } = state;
   remaining.delete(name);
   if (tasks === 0 || remaining.size >= coreLimits.remainingNames) return;
   const untilMs = nowMs + coreLimits.remainingMs;
-  remaining.set(name, { prefix: keySplit(taskKey(name)), tasks, slots, untilMs });
+  remaining.set(name, { prefix: keySplit(taskKey(name)), lang, tasks, slots, untilMs });
 }
 
 export function expireRemaining(turn: Turn): void {
@@ -134,7 +163,7 @@ export const pickledKey =
   "key is a pickled Python function, which would have to run inside the scheduler, and this one " +
   'runs no Python. Name the grouping instead: key="host", "name" or "job".';
 
-export interface CloseOptions {
+export interface CloseOptions extends OwnWorkers {
   /** Those that stay have room for so many times the data; default 2 unless `n` or `target`. */
   memoryRatio?: number | undefined;
   /** So many workers go, busy or not, ... */
@@ -148,13 +177,14 @@ export interface CloseOptions {
 
 /** Workers that can go, in groups that go as a whole; the first ones are missed least. */
 export function workersToClose(state: State, options: CloseOptions = {}): WorkerState[] {
-  const workers = staying(state);
+  const all = staying(state);
+  const workers = speaking(all, options.lang);
   const going = Math.max(0, options.n ?? 0);
   const { target: least = workers.length - going, minimum = 0 } = options;
   const isCounted = options.n !== undefined || options.target !== undefined;
   const { memoryRatio = isCounted ? null : 2 } = options;
   if (!isCounted && workers.every(({ processing }) => processing.size > 0)) return [];
-  const groups = groupsOf(workers, options.key ?? "address").filter(
+  const groups = groupsOf(inJobs(all, options.jobs), options.key ?? "address").filter(
     (group) => !group.workers.some((worker) => isShuffling(state, worker)),
   );
   const heldBytes = sum(workers, (worker) => worker.heldBytes);
@@ -162,12 +192,13 @@ export function workersToClose(state: State, options: CloseOptions = {}): Worker
   const closing: WorkerState[] = [];
   for (const group of groups) {
     if (!isCounted && group.isBusy) break;
-    const left = workers.length - closing.length - group.workers.length;
+    const leaving = speaking(group.workers, options.lang);
+    const left = workers.length - closing.length - leaving.length;
     if (left < minimum) break;
-    room.leave(group.workers);
+    room.leave(leaving);
     const hasRoom = memoryRatio !== null && room.has(memoryRatio * heldBytes);
     if (!hasRoom && !(isCounted && left >= least)) break;
-    closing.push(...group.workers);
+    closing.push(...leaving);
   }
   return closing;
 }
@@ -176,68 +207,94 @@ export function workersToClose(state: State, options: CloseOptions = {}): Worker
 const staying = ({ workers, retiring }: State): WorkerState[] =>
   [...workers.values()].filter((worker) => !worker.leaving && !retiring.has(worker));
 
-function wantedForWork(
-  state: State,
-  workers: readonly WorkerState[],
-  { targetDurationMs = coreLimits.adaptiveTargetMs, nthreads }: TargetOptions,
-): number {
-  const { tasks: waiting, workUs } = waitingWork(state);
-  const occupancyUs = sum(workers, (worker) => worker.occupancyUs);
-  const running = sum(workers, ({ processing }) => processing.size);
-  const threadsForTime = Math.ceil((occupancyUs + workUs) / (targetDurationMs * 1000));
-  // A few long tasks have no use for many threads.
-  const threadsForKnown = Math.min(threadsForTime, waiting + running);
-  // No sum: what clients tell of includes tasks that are here.
-  const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetDurationMs));
-  const threadsEach =
-    workers.length === 0 ? (nthreads ?? 1) : sum(workers, (one) => one.nthreads) / workers.length;
-  const wanted = Math.ceil(threads / Math.max(1, threadsEach));
-  return waiting > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+/** Undefined stands for any language. */
+const agree = (a: string | undefined, b: string | undefined): boolean => (a ?? b) === (b ?? a);
+
+const speaking = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
+  workers.filter((worker) => agree(worker.lang, lang));
+
+function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
+  if (jobs === undefined) return workers;
+  const names = new Set(jobs);
+  return workers.filter((worker) => names.has(groupName(worker, "job")));
 }
 
-function threadsForRemaining({ remaining, prefixes }: State, targetDurationMs: number): number {
+function wantedForWork(
+  state: State,
+  { workers, own }: { readonly workers: Workers; readonly own: Workers },
+  { targetDurationMs = coreLimits.adaptiveTargetMs, nthreads, lang }: TargetOptions,
+): number {
+  const targetUs = targetDurationMs * 1000;
+  const waiting = waitingWork(state, lang);
+  const placed = placedWork(workers, new Set(own));
+  const threadsForTime = Math.ceil((placed.workUs + waiting.workUs) / targetUs);
+  // A few long tasks have no use for many threads.
+  const threadsForKnown = Math.min(threadsForTime, waiting.tasks + placed.tasks);
+  // No sum: what clients tell of includes tasks that are here.
+  const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetUs, lang));
+  const threadsEach =
+    own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
+  const wanted = Math.ceil(threads / Math.max(1, threadsEach));
+  return waiting.tasks > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+}
+
+function threadsForRemaining(state: State, targetUs: number, asked: OwnWorkers["lang"]): number {
   let threads = 0;
-  for (const { prefix, tasks, slots } of remaining.values()) {
-    const known = prefixes.get(prefix);
+  for (const { prefix, lang, tasks, slots } of state.remaining.values()) {
+    const known = state.prefixes.get(prefix);
     const workUs = known === undefined ? 0 : tasks * prefixDurationUs(known);
-    if (workUs > 0) threads += Math.min(slots, workUs / (targetDurationMs * 1000));
+    if (workUs > 0 && agree(lang, asked)) threads += Math.min(slots, workUs / targetUs);
   }
   return threads;
 }
 
-/** Of tasks that nobody has yet: from counts that are kept, so that no task is looked at. */
-function waitingWork(state: State): { tasks: number; workUs: number } {
-  let tasks = 0;
-  let workUs = 0;
-  for (const prefix of state.prefixes.values()) {
-    const count = sum(waitingCodes, (code) => prefix.states[code] as number);
-    if (count === 0) continue;
-    tasks += count;
-    workUs += count * prefixDurationUs(prefix);
-  }
-  return { tasks, workUs };
+interface Work {
+  tasks: number;
+  workUs: number;
 }
 
-/** Twice as many as there are when their memory is filling up. */
-function wantedForData(workers: readonly WorkerState[]): number {
+/** Of tasks that nobody has yet: from counts that are kept, so that no task is looked at. */
+function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
+  const work = { tasks: 0, workUs: 0 };
+  for (const prefix of state.prefixes.values()) {
+    for (const [lang, tasks] of prefix.unplaced) {
+      if (!agree(lang, asked)) continue;
+      work.tasks += tasks;
+      work.workUs += tasks * prefixDurationUs(prefix);
+    }
+  }
+  return work;
+}
+
+/** Of tasks that workers have. What those of others run needs no worker more. */
+function placedWork(workers: Workers, own: ReadonlySet<WorkerState>): Work {
+  const work = { tasks: 0, workUs: 0 };
+  for (const worker of workers) {
+    const { processing, nthreads, occupancyUs } = worker;
+    const tasks = processing.size - (own.has(worker) ? 0 : nthreads);
+    if (tasks <= 0) continue;
+    work.tasks += tasks;
+    work.workUs += occupancyUs * (tasks / processing.size);
+  }
+  return work;
+}
+
+function isFillingUp(workers: Workers): boolean {
   const heldBytes = sum(workers, (worker) => worker.heldBytes);
-  const isFull = !new Room(workers).has(heldBytes / coreLimits.adaptiveMemoryShare);
-  return isFull ? 2 * workers.length : 0;
+  return !new Room(workers).has(heldBytes / coreLimits.adaptiveMemoryShare);
 }
 
 interface Group {
-  readonly workers: readonly WorkerState[];
+  readonly workers: Workers;
   readonly isBusy: boolean;
   /** Seconds until it could be gone: its work, and moving what it holds. */
   readonly costS: number;
 }
 
 /** Those that are missed least come first. */
-function groupsOf(workers: readonly WorkerState[], key: WorkerGrouping): Group[] {
-  const members = new Map<string, WorkerState[]>();
-  for (const worker of workers) addTo(members, groupName(worker, key), worker);
+function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
   const groups: Group[] = [];
-  for (const group of members.values()) {
+  for (const group of grouped(workers, key)) {
     // What has seceded may have started the very work that others are needed for.
     if (group.some(({ longRunning }) => longRunning > 0)) continue;
     groups.push({
@@ -249,23 +306,26 @@ function groupsOf(workers: readonly WorkerState[], key: WorkerGrouping): Group[]
   return groups.sort((a, b) => Number(a.isBusy) - Number(b.isBusy) || a.costS - b.costS);
 }
 
-function groupName(worker: WorkerState, key: WorkerGrouping): string {
-  return key === "job" ? jobOf(String(worker.name)) : String(worker[key]);
+function grouped(workers: Workers, key: WorkerGrouping): Iterable<Workers> {
+  const members = new Map<string, WorkerState[]>();
+  for (const worker of workers) addTo(members, groupName(worker, key), worker);
+  return members.values();
 }
 
-/** Workers that one command started share its name, each with a number behind it. */
-const jobOf = (name: string): string => name.replace(/-\d+$/, "");
+function groupName(worker: WorkerState, key: WorkerGrouping): string {
+  return key === "job" ? jobOfWorker(String(worker.name)) : String(worker[key]);
+}
 
 /** What workers may hold in all; one without a limit has room for anything. */
 class Room {
   #limitBytes = 0;
   #unlimited = 0;
 
-  constructor(workers: readonly WorkerState[]) {
+  constructor(workers: Workers) {
     this.#count(workers, 1);
   }
 
-  leave(workers: readonly WorkerState[]): void {
+  leave(workers: Workers): void {
     this.#count(workers, -1);
   }
 
@@ -273,7 +333,7 @@ class Room {
     return this.#unlimited > 0 || this.#limitBytes >= bytes;
   }
 
-  #count(workers: readonly WorkerState[], by: 1 | -1): void {
+  #count(workers: Workers, by: 1 | -1): void {
     for (const { memoryLimitBytes } of workers) {
       if (memoryLimitBytes === null || memoryLimitBytes === 0) this.#unlimited += by;
       else this.#limitBytes += by * memoryLimitBytes;

@@ -232,14 +232,11 @@ export function workerSights(state: EngineState, since?: string): WorkerSights {
   return { version, workers, next_task };
 }
 
-/** Of tasks that nobody has yet. */
-export const waitingCodes = (["queued", "no-worker"] as const).map(codeOf);
-
 /** 0 if nothing waits. Of functions that never ended yet, what they have taken so far counts. */
 function nextTaskUs({ prefixes }: EngineState): number {
   let shortestUs = Number.POSITIVE_INFINITY;
-  for (const { states, durationUs, runningUs } of prefixes.values()) {
-    if (waitingCodes.every((code) => states[code] === 0)) continue;
+  for (const { unplaced, durationUs, runningUs } of prefixes.values()) {
+    if ([...unplaced.values()].every((count) => count === 0)) continue;
     shortestUs = Math.min(shortestUs, durationUs < 0 ? runningUs : durationUs);
   }
   return Number.isFinite(shortestUs) ? shortestUs : 0;
