@@ -1,5 +1,5 @@
 // What heartbeats say of shuffles reaches the status, and nothing else a worker may say does.
-import { Pickled, type WorkerAddress } from "@acme/protocol";
+import { Pickled, taskKey, type WorkerAddress } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../scenarios/run.js";
 import { step } from "../engine/step.js";
@@ -9,19 +9,17 @@ import { status } from "./status.js";
 
 const p1 = "tcp://p1:1" as WorkerAddress;
 
-function shuffling() {
-  const { world } = play(
-    [
-      "worker p1 python\nworker p2 python\nclient c1 python",
-      "graph c1 python t[2] shuffle-barrier-s(t-0,t-1) u[2](shuffle-barrier-s) want=u-0,u-1",
-      "shuffle-create s t-0 p1",
-      "plan 2 p1",
-    ]
-      .map((one) => `${one}\n----\n`)
-      .join("\n"),
-  );
-  return world.state;
+function after(...commands: string[]) {
+  const all = ["worker p1 python\nworker p2 python\nclient c1 python", ...commands];
+  return play(all.map((one) => `${one}\n----\n`).join("\n")).world.state;
 }
+
+const shuffling = () =>
+  after(
+    "graph c1 python t[2] shuffle-barrier-s(t-0,t-1) u[2](shuffle-barrier-s) want=u-0,u-1",
+    "shuffle-create s t-0 p1",
+    "plan 2 p1",
+  );
 
 function beat(state: ReturnType<typeof shuffling>, extensions: unknown): void {
   const request = {
@@ -66,4 +64,22 @@ it("closes a worker that has a part in a shuffle after all others, if at all", (
 it("hands the run spec on as it came", () => {
   const state = shuffling();
   expect(state.shuffles.active.get("s")?.runSpec).toBeInstanceOf(Pickled);
+});
+
+const behindAlias = "graph c1 python x t(x) shuffle-barrier-s(t) u(shuffle-barrier-s)";
+
+it.each([
+  ["runs", []],
+  ["has ended", ["finish p1 x"]],
+])("a transfer behind an alias that %s is made again for the next run", (_, more) => {
+  const begun = [`${behindAlias} want=u`, "shuffle-create s x p1", "plan 2 p1 p2", ...more];
+  const before = after(...begun).tasks.get(taskKey("x"));
+  const again = after(...begun, "lose p2").tasks.get(taskKey("x"));
+  expect(again?.state).toBe("processing");
+  expect(again?.runId).toBeGreaterThan(before?.runId as number);
+});
+
+it("an input that a client holds is not made again", () => {
+  const begun = [`${behindAlias} want=u,x`, "finish p1 x", "shuffle-create s t p1", "plan 2 p1 p2"];
+  expect(after(...begun, "lose p2").tasks.get(taskKey("x"))?.state).toBe("memory");
 });

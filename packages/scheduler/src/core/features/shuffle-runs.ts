@@ -3,8 +3,8 @@
 // needed the shuffle starts from its inputs, all of it. Corresponds to barrier, transition and
 // _restart_shuffle of dask's shuffle plugin.
 import { taskKey, type WorkerAddress } from "@acme/protocol";
-import { each } from "../engine/collections.js";
-import type { Task, TaskStateName, WorkerState } from "../engine/model.js";
+import { each, sizeOf } from "../engine/collections.js";
+import { flag, isSet, type Task, type TaskStateName, type WorkerState } from "../engine/model.js";
 import { setRestrictions } from "../engine/restrictions.js";
 import { isNeeded, recommend } from "../engine/task-states.js";
 import { runTransitions } from "../engine/transitions.js";
@@ -231,8 +231,23 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
   log(turn, { level: "warn", event: "shuffle-restarted", text });
   for (const output of each(barrier.dependents)) recommend(turn, output, "released");
   recommend(turn, barrier, "released");
-  for (const input of each(barrier.dependencies)) recommend(turn, input, "released");
+  for (const input of each(barrier.dependencies)) {
+    recommend(turn, input, "released");
+    const fused = behindAlias(input);
+    if (fused !== null) recommend(turn, fused, "released");
+  }
   runTransitions(turn);
+}
+
+/**
+ * dask fuses a transfer with what comes before it, and leaves an alias in its place. Only Python can
+ * tell an alias; whatever else has that shape is computed once more without need.
+ */
+function behindAlias({ dependencies }: Task): Task | null {
+  if (sizeOf(dependencies) !== 1) return null;
+  const [only] = each(dependencies);
+  if (only === undefined || only.spec === null || isSet(only, flag.lostDependencies)) return null;
+  return only.whoWants === null && sizeOf(only.dependents) === 1 ? only : null;
 }
 
 /** Takes the `extensions` of a heartbeat. */
