@@ -1,5 +1,5 @@
 // Jobs with workers of Python beside ours: they come for work that they can do, and leave without loss.
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -23,17 +23,21 @@ def nap(seconds, ledger):
   "nap",
 );
 
+function newFolder() {
+  const folder = mkdtempSync(join(tmpdir(), "acme-python-jobs-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  return folder;
+}
+
 async function start(options: JobQueueOptions = {}) {
+  const ledger = join(newFolder(), "ledger");
   const small = { cores: 1, memory: "400 MB", logLevel: "silent" } as const;
   const cluster = await LocalJobCluster.start({ ...small, ...options });
   const client = await Client.connect(cluster);
-  const folder = mkdtempSync(join(tmpdir(), "acme-python-jobs-"));
   onTestFinished(async () => {
     await client.close();
     await cluster.close();
-    rmSync(folder, { recursive: true });
   });
-  const ledger = join(folder, "ledger");
   const begun = () => (existsSync(ledger) ? readFileSync(ledger).length : 0);
   const live = () => cluster.jobs().flatMap(({ phase, name }) => (phase === "over" ? [] : [name]));
   return { cluster, client, ledger, begun, live };
@@ -101,4 +105,23 @@ it("jobs without Python are not started for its calls", async () => {
   expect(cluster.jobs()).toEqual([]);
   expect(await client.submit(() => 1, []).result()).toBe(1);
   await waiting.cancel();
+});
+
+it("jobs whose prologue starts Python workers come for its calls, and stay while they run", async (context) => {
+  const executable = pythonFor(context);
+  const address = join(newFolder(), "address");
+  const worker = "-m distributed.cli.dask_worker --nthreads 1 --no-dashboard --host 127.0.0.1";
+  const { cluster, client, ledger, begun, live } = await start({
+    security: false,
+    host: "127.0.0.1",
+    jobScriptPrologue: [`'${executable}' ${worker} "$(cat '${address}')" &`],
+  });
+  writeFileSync(address, cluster.schedulerAddress);
+  cluster.adapt({ ...eager, maximumJobs: 3 });
+  const future = client.submit(nap, [2, ledger]);
+  await expect.poll(begun, patient).toBe(1);
+  await future.result();
+  expect([cluster.jobs().length, begun()]).toEqual([1, 1]);
+  future.release();
+  await expect.poll(live, patient).toEqual([]);
 });

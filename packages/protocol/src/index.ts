@@ -63,6 +63,7 @@ export {
   isOldDask,
   type NannyRequest,
   nannyRequest,
+  type OwnWorkers,
   oldestDask,
   type SchedulerRequest,
   schedulerRequest,

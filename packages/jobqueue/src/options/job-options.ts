@@ -156,3 +156,16 @@ export const threadsPerWorker = (job: ResolvedJob): number =>
 /** Cores that one task may use: those asked for, shared out among all that run at once. */
 export const coresPerTask = (job: ResolvedJob): number =>
   Math.max(1, Math.floor((job.jobCpu ?? job.cores) / (job.processes * threadsPerWorker(job))));
+
+/** The Python workers that one job more would bring. */
+interface ExpectedPython extends Pick<PythonJob, "workers" | "threadsPerWorker"> {
+  /** Their names tell their job; if not, any Python worker may be of this cluster. */
+  readonly areNamed: boolean;
+}
+
+/** A prologue may start anything: its Python workers are taken to be as many and as large as ours. */
+export function expectedPython(job: ResolvedJob): ExpectedPython | null {
+  if (job.python !== null) return { ...job.python, areNamed: true };
+  if (job.prologue.length === 0) return null;
+  return { workers: job.processes, threadsPerWorker: threadsPerWorker(job), areNamed: false };
+}

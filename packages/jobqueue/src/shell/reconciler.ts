@@ -26,7 +26,7 @@ import {
   SubmitError,
   WorkersNotStartedError,
 } from "../errors.js";
-import { type ResolvedJob, threadsPerWorker } from "../options/job-options.js";
+import { expectedPython, type ResolvedJob, threadsPerWorker } from "../options/job-options.js";
 import { type CommandRunner, isTooMany, QueuePoll } from "./commands.js";
 import { readTail } from "./job-logs.js";
 import { JobNews } from "./job-news.js";
@@ -88,7 +88,7 @@ export class Reconciler {
     this.#poll = new QueuePoll(options.driver, options.commands);
     const { processes, requeue: requeues, walltimeMs } = options.job;
     const { tag, others, limits } = options;
-    const shape = { processes, pythonProcesses: options.job.python?.workers };
+    const shape = { processes, pythonProcesses: expectedPython(options.job)?.workers };
     this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits });
     const { name: cluster, job, feed } = options;
     const jobs = () => view.jobs(this.#state);
@@ -218,14 +218,12 @@ export class Reconciler {
 
   /** All in one request, so that nobody hands over to one that leaves as well. */
   async #retire(retirements: ReconcileOutbox["retire"], untaken: Untaken): Promise<void> {
-    const { feed, job, onLog } = this.#options;
-    // A job ends with our workers, whatever those of Python are doing.
-    const together = job.python !== null;
+    const { feed, onLog } = this.#options;
     const workers = retirements.flatMap((one) => one.workers);
     const withinMs = Math.max(...retirements.map((one) => one.withinMs));
     let staying: ReadonlySet<string> = new Set(workers);
     try {
-      staying = await feed.retire(workers, { timeoutMs: withinMs, untaken, together });
+      staying = await feed.retire(workers, { timeoutMs: withinMs, untaken });
     } catch (error) {
       onLog({ level: "warn", text: `workers were not retired: ${(error as Error).message}` });
     }
@@ -254,11 +252,11 @@ export class Reconciler {
   async #askWish(targetDurationMs: number): Promise<void> {
     const { feed, job } = this.#options;
     const jobs = view.refs(this.#state).map(slotName);
+    const python = expectedPython(job);
+    const ofPython = { lang: "py", ...(python?.areNamed && { jobs }) };
     const asked = Promise.all([
       feed.wish(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
-      job.python === null
-        ? 0
-        : feed.wish(targetDurationMs, job.python.threadsPerWorker, { lang: "py", jobs }),
+      python === null ? 0 : feed.wish(targetDurationMs, python.threadsPerWorker, ofPython),
     ]);
     // While the scheduler is busy the cluster stays as it is.
     const [workers, pythonWorkers] = await asked.catch(() => [null, 0] as const);

@@ -1,23 +1,15 @@
 // What the scheduler knows of the workers of jobs, and the request that lets some of them leave.
 // Talks to the scheduler; decides nothing.
 import { RpcPool, type Security } from "@acme/comm";
-import { jobOfWorker, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
+import { jobOfWorker, type OwnWorkers, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
 import type { Forecast, Untaken, WorkerSight } from "../core/index.js";
 import { shellLimits } from "./limits.js";
-
-/** The workers of one language in the jobs of a cluster, which may share its scheduler with others. */
-interface OwnWorkers {
-  readonly lang: "js" | "py";
-  readonly jobs: readonly string[];
-}
 
 interface RetireOptions {
   readonly timeoutMs: number;
   /** What becomes of those whose results nobody can take. */
   readonly untaken: Untaken;
-  /** None leaves before the others of its job. */
-  readonly together: boolean;
 }
 
 export class WorkerFeed {
@@ -75,15 +67,16 @@ export class WorkerFeed {
   }
 
   /**
-   * Resolves when what they run has ended and what they hold is handed over.
+   * Resolves when what they run has ended and what they hold is handed over. Those of a job leave
+   * together: it would go on with a part of its workers, or end under those of Python.
    *
    * @returns those that could not leave
    */
   async retire(
     workers: readonly string[],
-    { timeoutMs, untaken, together }: RetireOptions,
+    { timeoutMs, untaken }: RetireOptions,
   ): Promise<ReadonlySet<string>> {
-    const way = { close_workers: true, remove: true, drain: true, untaken, together };
+    const way = { close_workers: true, remove: true, drain: true, untaken, together: true };
     const request = { op: "retire_workers", workers, ...way };
     const retired = (await this.#pool.call(this.#address(), request, { timeoutMs })) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));

@@ -457,6 +457,15 @@ export const extensionOps = Object.keys(extensionRequests) as readonly Extension
 const scheduler = { ...operations, ...schedulerRequests, ...extensionRequests };
 
 export type SchedulerRequest = MessageOf<typeof scheduler>;
+/**
+ * Whom a cluster's question is about; default: all workers. Those of another `lang` are not counted,
+ * nor are its tasks. Those outside `jobs` take work and data, but it can neither start nor end them.
+ */
+export type OwnWorkers = {
+  [K in keyof typeof ownWorkers]?:
+    | Extract<SchedulerRequest, { op: "adaptive_target" }>[K]
+    | undefined;
+};
 export type WorkerRequest = MessageOf<typeof worker>;
 export type NannyRequest = MessageOf<typeof nanny>;
 export const schedulerRequest = messageReader(scheduler);

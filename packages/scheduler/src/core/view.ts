@@ -227,18 +227,18 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
 export function counters(state: SchedulerState): Readonly<SchedulerState["counters"]> {
   return state.counters;
 }
-export { keyNamed, taskDetails, workerDetails } from "./features/details.js";
-export { dump, explain } from "./features/explain.js";
-export { graphView } from "./features/graph-view.js";
-export { historyOf } from "./features/history.js";
-export { getMetadata } from "./features/metadata.js";
 export {
   adaptiveTarget,
   type CloseOptions,
   pickledKey,
   type TargetOptions,
   workersToClose,
-} from "./features/retire.js";
+} from "./features/adaptive.js";
+export { keyNamed, taskDetails, workerDetails } from "./features/details.js";
+export { dump, explain } from "./features/explain.js";
+export { graphView } from "./features/graph-view.js";
+export { historyOf } from "./features/history.js";
+export { getMetadata } from "./features/metadata.js";
 export {
   allWorkers,
   identity,

@@ -247,8 +247,8 @@ export interface Retirement {
   remove: boolean;
   /** It asked for it itself: no way back when nobody can take its results. */
   own: boolean;
-  /** Those with whom it leaves or stays: the end of one would be the end of their job. */
-  together?: readonly WorkerState[] | undefined;
+  /** Those with whom it leaves or stays, itself among them: the workers of a job. */
+  together: readonly WorkerState[];
 }
 
 /** Values of an earlier scheduler's time, which no graph has named yet. */

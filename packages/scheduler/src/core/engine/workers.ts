@@ -172,6 +172,7 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
       drain: false,
       untaken: "drop",
       own: true,
+      together: [worker],
     });
     return;
   }
@@ -284,7 +285,7 @@ export function retire(turn: Turn): void {
   const { retiring } = turn.state;
   if (retiring.size === 0) return;
   for (const retirement of retiring.values()) {
-    const { worker, rescues, untaken, together = [] } = retirement;
+    const { worker, rescues, untaken, together } = retirement;
     if (rescues.size === 0 || rescue(turn, retirement) || untaken === "wait") continue;
     if (untaken === "drop") rescues.clear();
     else {
@@ -293,8 +294,7 @@ export function retire(turn: Turn): void {
     }
   }
   for (const retirement of retiring.values()) {
-    const { worker, together = [worker] } = retirement;
-    if (together.every((one) => mayLeave(retiring.get(one)))) leave(turn, retirement);
+    if (retirement.together.every((one) => mayLeave(retiring.get(one)))) leave(turn, retirement);
   }
 }
 

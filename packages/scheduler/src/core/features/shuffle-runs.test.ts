@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { play } from "../../scenarios/run.js";
 import { step } from "../engine/step.js";
 import { newOutbox } from "../outbox.js";
-import { workersToClose } from "./retire.js";
+import { workersToClose } from "./adaptive.js";
 import { status } from "./status.js";
 
 const p1 = "tcp://p1:1" as WorkerAddress;

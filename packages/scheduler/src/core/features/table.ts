@@ -19,6 +19,7 @@ import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
 import type { SchedulerOptions } from "../limits.js";
 import type { CallAnswer } from "../outbox.js";
 import { Activities, noteActivity } from "./activities.js";
+import { expireRemaining, noteRemaining, type Remaining } from "./adaptive.js";
 import {
   acquireLease,
   acquireLocks,
@@ -82,13 +83,7 @@ import {
   restartTimedOut,
   restartWorkers,
 } from "./restart.js";
-import {
-  expireRemaining,
-  noteRemaining,
-  type Remaining,
-  retireWorkers,
-  workerRetired,
-} from "./retire.js";
+import { retireWorkers, workerRetired } from "./retire.js";
 import {
   Collected,
   collect,

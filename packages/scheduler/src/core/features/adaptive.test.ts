@@ -2,7 +2,7 @@
 // the jobs that they belong to.
 import { expect, it } from "vitest";
 import { play } from "../../scenarios/run.js";
-import { adaptiveTarget, workersToClose } from "./retire.js";
+import { adaptiveTarget, workersToClose } from "./adaptive.js";
 import type { SchedulerState } from "./table.js";
 
 function after(...commands: string[]): SchedulerState {
@@ -127,7 +127,7 @@ it("keeps a job whose worker of Python is busy", () => {
 
 it("neither chooses workers of others, nor wants more for what they run", () => {
   const workers = "worker w1\nworker w2\nworker w3 name=7_0\nclient c1";
-  const own = { key: "job", jobs: ["7_0"], targetDurationMs: 1 } as const;
+  const own = { key: "job" as const, jobs: ["7_0"], targetDurationMs: 1 };
   expect(closing(after(workers), { ...own, n: 1 })).toEqual(["7_0"]);
   const wanted = (tasks: number) =>
     adaptiveTarget(after(workers, `graph c1 ${names("inc", tasks)}`), own);
