@@ -18,6 +18,7 @@ export const programNames = [
   "pipeline",
   "optimise",
   "nested",
+  "loops",
 ] as const;
 
 export interface Found {

@@ -11,7 +11,7 @@ export class Unfolder {
   readonly #world: World;
   readonly #graphs: (readonly Task[])[] = [];
   /** Each scheduler counts its questions from one. */
-  readonly #abandoned = new WeakMap<SimProcess, Set<number>>();
+  readonly #open = new WeakMap<SimProcess, Map<number, QuestionOrder>>();
 
   constructor(world: World) {
     this.#world = world;
@@ -26,14 +26,15 @@ export class Unfolder {
   apply(out: Outbox, process: SimProcess, post: (event: SchedulerEvent) => void): void {
     const { random, plan } = this.#world;
     const isCalm = plan.mood === "calm";
-    const abandoned = this.#abandoned.get(process) ?? new Set();
-    this.#abandoned.set(process, abandoned);
-    for (const questionId of out.abandoned) abandoned.add(questionId);
+    const open = this.#open.get(process) ?? new Map();
+    this.#open.set(process, open);
+    for (const questionId of out.abandoned) open.delete(questionId);
     for (const order of out.questions) {
+      open.set(order.questionId, order);
       const isLate = !isCalm && random.chance(0.05);
       const afterMs = isLate ? random.between(2_000, 12_000) : random.skewed(1, 200);
       process.after(afterMs, () => {
-        if (!abandoned.has(order.questionId)) post(this.#answer(order));
+        if (open.get(order.questionId) === order) post(this.#answer(order));
       });
     }
     if (!out.asksHelper) return;
@@ -50,12 +51,17 @@ export class Unfolder {
     if (task.type !== "unfold") throw new Error("nobody shuffles here");
     if (!isCalm && random.chance(0.2))
       return { type: "question-failed", questionId, message: "died" };
-    if (!isCalm && random.chance(0.03)) {
-      return { type: "materialized", questionId, graph: { error: "cannot be opened" } };
-    }
-    const frame = task.message.expr_ser?.frames[0] as Uint8Array;
-    const tasks = this.#graphs[unpackNumbers(frame)[0] as number] as readonly Task[];
-    return { type: "materialized", questionId, graph: unfolded(tasks, random.shuffled(tasks)) };
+    const opened = ({ expr_ser }: typeof task.message) => {
+      if (!isCalm && random.chance(0.03)) return { error: "cannot be opened" };
+      const frame = expr_ser?.frames[0] as Uint8Array;
+      const tasks = this.#graphs[unpackNumbers(frame)[0] as number] as readonly Task[];
+      return unfolded(tasks, random.shuffled(tasks));
+    };
+    // Python may not come to all of them.
+    const { length } = task.behind;
+    const behind =
+      length === 0 ? [] : task.behind.slice(0, random.between(0, length + 1)).map(opened);
+    return { type: "materialized", questionId, graph: opened(task.message), behind };
   }
 }
 

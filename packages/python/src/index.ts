@@ -4,6 +4,7 @@ export { PickleFormatError, PythonError, PythonValueError, RunSpecError } from "
 export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
   type FoldedGraph,
+  firstAnswers,
   runFields,
   thinGraph,
   type UnfoldQuestion,

@@ -9,8 +9,10 @@ import { writePickle } from "./pickle/write-pickle.js";
 
 /** Names of the files in `texts/`, without suffix. */
 export type PythonTextName =
+  | "aside"
   | "calls"
   | "functions"
+  | "guard"
   | "helper"
   | "materialize"
   | "results"
@@ -71,13 +73,34 @@ export function runRequest(
     const filter =
       "__import__('logging').getLogger('distributed.worker')" +
       `.addFilter(lambda r: r.args != ('${functionName}',))`;
-    const text = programExpression(program, functionName, filter);
-    call = writePickle(pyCall("builtins", "eval", text)).bytes;
+    call = writePickle(programFunction(program, functionName, filter)).bytes;
     requested.set(functionName, call);
   }
   const kwargs = writePickle(new Map(keywords)).bytes;
   return { op: "run", function: call, kwargs, wait: true };
 }
+
+const functions = new Map<string, PickleNode>();
+
+/** A function of a program, in a pickle; a process that has run the program parses no text of it. */
+export function programFunction(
+  name: PythonTextName,
+  functionName: string,
+  once?: string,
+): PickleNode {
+  const id = `${name}.${functionName}`;
+  let node = functions.get(id);
+  if (node === undefined) {
+    const loaded = `getattr(__import__('sys').modules.get('${moduleOf(name)}'), '${functionName}', 0)`;
+    const names = new Map([["text", programExpression(name, functionName, once)]]);
+    node = pyCall("builtins", "eval", `${loaded} or eval(text)`, names);
+    functions.set(id, node);
+  }
+  return node;
+}
+
+const moduleOf = (name: PythonTextName): string =>
+  `_acme_${name}_${createHash("sha256").update(pythonText(name)).digest("hex").slice(0, 12)}`;
 
 /**
  * A Python program as one expression for `eval`, whose value is a function of it: no file of ours need be
@@ -86,10 +109,8 @@ export function runRequest(
  * @param once - evaluated when the program has run; gives None
  */
 function programExpression(name: PythonTextName, functionName: string, once = "None"): string {
-  const source = pythonText(name);
-  const program = JSON.stringify(source);
-  const version = createHash("sha256").update(source).digest("hex").slice(0, 12);
-  const module = `_acme_${name}_${version}`;
+  const program = JSON.stringify(pythonText(name));
+  const module = moduleOf(name);
   // Others find it when all of it is there, and all the same one.
   return (
     `(lambda known, make: (known.get('${module}') or known.setdefault('${module}', make())))(` +

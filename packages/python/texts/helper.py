@@ -11,8 +11,7 @@ def serve(wire, materialize):
     wire.answer(msgpack.packb({"versions": versions()}))
     while (request := wire.receive()) is not None:
         about, *frames = request
-        token = msgpack.unpackb(about).get("token")
-        wire.write(materialize.begin(frames) if token is None else materialize.more(token))
+        wire.write(materialize.reply(frames, **msgpack.unpackb(about)))
         if not materialize.unfoldings and memory() > MEMORY_BYTES:
             return
 

@@ -13,7 +13,6 @@ import pickle
 import random
 import struct
 import sys
-import threading
 import time
 import types
 from array import array
@@ -29,11 +28,12 @@ SLAB_TASKS = 4096
 BUFFER_BYTES = 16 << 10
 # A graph of which nobody asked for more in this time is dropped.
 IDLE_SECONDS = 600
+# Of several graphs none is begun after this time, since the first ones wait.
+SEVERAL_SECONDS = 0.1
 
 unfoldings = {}
 # Nobody who asks for more of a graph of an earlier process may get another one's.
 tokens = itertools.count(random.getrandbits(48))
-lock = threading.Lock()
 
 
 def join(pieces):
@@ -41,6 +41,27 @@ def join(pieces):
     sizes = [memoryview(piece).nbytes for piece in pieces]
     head = struct.pack(f"<I{len(sizes)}Q", len(sizes), *sizes)
     return b"".join([head, *pieces])
+
+
+LACKS = join([msgpack.packb({"lacks": True})])
+
+
+def reply(frames=None, token=None, counts=None):
+    """The answer to any question."""
+    if token is not None:
+        return more(token)
+    return begin(frames) if counts is None else begin_several(iter(frames), counts)
+
+
+def begin_several(frames, counts):
+    """First answers for graphs of so many frames each, joined: for one at least."""
+    until = time.monotonic() + SEVERAL_SECONDS
+    answers = []
+    for count in counts:
+        answers.append(begin(list(itertools.islice(frames, count))))
+        if answers[-1] is LACKS or time.monotonic() > until:
+            break
+    return join(answers)
 
 
 def begin(frames):
@@ -61,7 +82,7 @@ def begin(frames):
 
 def answer(pieces, hollow):
     """What was made of bytes that are not here is worth nothing."""
-    return join([msgpack.packb({"lacks": True})] if hollow.was_read() else pieces)
+    return LACKS if hollow.was_read() else join(pieces)
 
 
 def more(token):
@@ -469,32 +490,3 @@ def failure(error):
         "exception": about["exception"].data,
         "traceback": getattr(about["traceback"], "data", None),
     }
-
-
-async def acme_unfold(frames=None, token=None):
-    """One answer, made in a thread so that the worker's loop goes on."""
-    import asyncio
-    from concurrent.futures import ThreadPoolExecutor
-
-    global executor, busy
-    with lock:
-        if executor is None:
-            executor = ThreadPoolExecutor(1, thread_name_prefix="acme-graphs")
-        busy += 1
-        mine = executor
-    loop = asyncio.get_running_loop()
-    try:
-        if token is None:
-            return await loop.run_in_executor(mine, begin, frames)
-        return await loop.run_in_executor(mine, more, token)
-    finally:
-        with lock:
-            busy -= 1
-            if busy == 0:
-                # In somebody's own process the thread must not outlive the worker.
-                mine.shutdown(wait=False)
-                executor = None
-
-
-executor = None
-busy = 0

@@ -61,10 +61,14 @@ it("finds what a function imports that came by its code", () => {
   ]);
 });
 
-it("leaves other builtin types to Python", () => {
+it("guards a task whose reading may fail, and no other", () => {
   const other = Buffer.from(ownFunction);
   other.write("ListType", other.indexOf("CodeType"), "latin1");
-  expect(quickUnfold({ ...graphOf(other), keys: ["f-1"] })).toBeNull();
+  const isGuarded = (pickle: Uint8Array) => {
+    const { slabs } = quickUnfold(graphOf(pickle, { keys: ["f-1"] }))!.graph;
+    return Buffer.from(slabs[0]!.bytes).includes("_acme_guard");
+  };
+  expect([other, ownFunction].map(isGuarded)).toEqual([true, false]);
 });
 
 it("reads annotations of plain values, and leaves others to Python", () => {
@@ -95,7 +99,7 @@ it("survives any byte that is changed", () => {
   }
 });
 
-it("leaves to Python what is made by calls of a user's own", () => {
+it("leaves to Python a task of a user's own class", () => {
   // The same length, so that all else stays as it was.
   const own = Buffer.from(recorded);
   own.write("mine._task_spec", own.indexOf("dask._task_spec"), "latin1");

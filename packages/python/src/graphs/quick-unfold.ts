@@ -12,6 +12,7 @@ import {
 import { pythonLimits } from "../limits.js";
 import {
   type PickleNode,
+  PyBuffer,
   PyFloat,
   PyFrozenSet,
   PyGlobal,
@@ -19,6 +20,8 @@ import {
   PyTuple,
 } from "../pickle/nodes.js";
 import { readPickle } from "../pickle/read-pickle.js";
+import { writePickle } from "../pickle/write-pickle.js";
+import { programFunction } from "../python-programs.js";
 import { keyOfNode } from "../specs/run-spec.js";
 import type { FoldedGraph } from "./unfold-question.js";
 import type { UnfoldedGraph } from "./unfolded-graph.js";
@@ -58,10 +61,11 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
     const annotations = annotationsOf(graph.annotations);
     const tree = readPickle(pickle, buffers);
     const facts = factsOf(tree);
-    const names = importsOf(tree);
-    if (annotations === null || facts === null || names === null) return null;
+    if (annotations === null || facts === null) return null;
     if (facts.key !== taskKey(keys[0])) return null;
-    const spec = new Pickled({ "pickled-obj": task }, buffers);
+    const { names, mayFail } = importsOf(tree);
+    const read = mayFail ? guarded(facts.keyNode, task, buffers) : task;
+    const spec = new Pickled({ "pickled-obj": read }, buffers);
     return { graph: unfolded(facts, spec, annotations), names };
   } catch (error) {
     if (isAcmeError(error)) return null;
@@ -85,11 +89,19 @@ function cutOut(pickle: Uint8Array): Uint8Array | null {
   return Buffer.concat([head.subarray(0, 2), bytes.subarray(headBytes, end), Buffer.from(".")]);
 }
 
+/** The same task, with the same buffers; or one that fails, if it cannot be read. */
+function guarded(key: PickleNode, task: Uint8Array, buffers: readonly Uint8Array[]): Uint8Array {
+  const args = [key, task, buffers.map((bytes) => new PyBuffer(bytes))];
+  const call = new PyObject("call", programFunction("guard", "read"), args);
+  return writePickle(call, { outOfBandBytes: 0 }).bytes;
+}
+
 const startsWith = (bytes: Buffer, at: number, text: Uint8Array): boolean =>
   bytes.subarray(at, at + text.byteLength).equals(text);
 
 interface TaskFacts {
   readonly key: TaskKey;
+  readonly keyNode: PickleNode;
   readonly dependencies: TaskKey[];
   readonly isProducer: boolean;
 }
@@ -104,7 +116,12 @@ function factsOf(expression: PickleNode): TaskFacts | null {
   const key = state[keyField];
   if (state.length !== stateLength || key === undefined) return null;
   if (typeof isProducer !== "boolean" || !(dependencies instanceof PyFrozenSet)) return null;
-  return { key: keyOfNode(key), dependencies: dependencies.items.map(keyOfNode), isProducer };
+  return {
+    key: keyOfNode(key),
+    keyNode: key,
+    dependencies: dependencies.items.map(keyOfNode),
+    isProducer,
+  };
 }
 
 function unfolded(
@@ -162,7 +179,7 @@ function plainItems(items: readonly PickleNode[]): unknown[] | undefined {
 
 const cloudpickle = "cloudpickle.cloudpickle";
 
-/** What may be called while such a pickle is read: nothing that a user wrote. */
+/** Calls in a pickle that succeed wherever their names are found: nothing that a user wrote. */
 const tame = new Set([
   "dask._expr:Expr._reconstruct",
   `${cloudpickle}:_make_function`,
@@ -184,7 +201,7 @@ const isTame = (name: string): boolean => tame.has(name) || /^dask\._task_spec:\
 
 const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
 
-/** What is called, with all that Python has to agree with; null: only Python can judge it. */
+/** What is called, with all that Python has to agree with; null: it may fail. */
 function callableName({ callable, maker, args }: PyObject): string | null {
   if (maker?.is(cloudpickle, "subimport")) return `${String(args[0])}:`;
   if (maker !== undefined) return isTame(nameOf(maker)) ? nameOf(maker) : null;
@@ -200,9 +217,10 @@ function callableName({ callable, maker, args }: PyObject): string | null {
  * Everything that reading a pickle makes Python import, as `module:name`.
  *
  * @param tree - what the pickle says
- * @returns null: something in it is made by calls that only Python can judge
+ * @returns also whether calls in it may fail although all these are found
  */
-function importsOf(tree: PickleNode): Set<string> | null {
+function importsOf(tree: PickleNode): { names: Set<string>; mayFail: boolean } {
+  let mayFail = false;
   const names = new Set<string>();
   const seen = new Set<object>();
   const open: unknown[] = [tree];
@@ -215,12 +233,12 @@ function importsOf(tree: PickleNode): Set<string> | null {
     else if (node instanceof PyObject) {
       const { callable, args, kwargs, state: own, items, entries } = node;
       const name = callableName(node);
-      if (name === null) return null;
-      names.add(name);
+      if (name === null) mayFail = true;
+      else names.add(name);
       open.push(callable, ...args, kwargs, own, items, entries);
     } else if (node instanceof Map) open.push(...node.keys(), ...node.values());
     else if (node instanceof PyTuple || node instanceof PyFrozenSet) open.push(...node.items);
     else if (Array.isArray(node) || node instanceof Set) open.push(...node);
   }
-  return names;
+  return { names, mayFail };
 }

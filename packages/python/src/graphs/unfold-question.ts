@@ -7,7 +7,9 @@ import {
   smallFrameBytes,
   type WireKey,
 } from "@acme/protocol";
-import { type RunFields, runRequest } from "../python-programs.js";
+import type { PickleNode } from "../pickle/nodes.js";
+import { splitPieces } from "../processes/python-child.js";
+import { programFunction, type RunFields, runRequest } from "../python-programs.js";
 
 /** What of a client's `update-graph` decides what its tasks are. */
 export interface FoldedGraph {
@@ -17,9 +19,10 @@ export interface FoldedGraph {
   readonly annotations?: unknown;
 }
 
-/** The first question about a graph, or one for more of it. */
+/** The first question about a graph, or about several of `counts` frames each; or one for more of one. */
 export type UnfoldQuestion =
-  { readonly frames: readonly Uint8Array[] } | { readonly token: number };
+  | { readonly frames: readonly Uint8Array[]; readonly counts?: readonly number[] }
+  | { readonly token: number };
 
 /**
  * The first question about a graph; nothing that was received is copied.
@@ -28,17 +31,42 @@ export type UnfoldQuestion =
  *   told their sizes, and its answer names what of them belongs to which task
  */
 export function unfoldQuestion(graph: FoldedGraph, isWhole: boolean): UnfoldQuestion {
+  return { frames: framesOf(graph, isWhole) };
+}
+
+/**
+ * The first answers about several graphs, for one question.
+ *
+ * @param isWhole - as for {@link unfoldQuestion}
+ * @returns one for each graph that Python has come to, in their order
+ * @example
+ * ```ts
+ * const helper = new PythonHelper("python3");
+ * const begin = (graphs: FoldedGraph[]) => firstAnswers(graphs, false, (one) => helper.ask(one));
+ * ```
+ */
+export async function firstAnswers(
+  graphs: readonly FoldedGraph[],
+  isWhole: boolean,
+  ask: (question: UnfoldQuestion) => Promise<Uint8Array>,
+): Promise<Uint8Array[]> {
+  const each = graphs.map((graph) => framesOf(graph, isWhole));
+  const frames = each.flat();
+  // One alone may be large, and to join answers is to copy them.
+  if (each.length === 1) return [await ask({ frames })];
+  return splitPieces(await ask({ frames, counts: each.map(({ length }) => length) }));
+}
+
+function framesOf(graph: FoldedGraph, isWhole: boolean): Uint8Array[] {
   const { expr_ser, keys, internal_priority, annotations } = graph;
   const missing = isWhole ? new Map<number, number>() : sizesOfLarge(expr_ser);
-  return {
-    frames: encodeMessage({
-      expr_ser: without(expr_ser, missing) ?? null,
-      missing,
-      keys,
-      internal_priority: internal_priority ?? null,
-      annotations: annotations ?? null,
-    } as object),
-  };
+  return encodeMessage({
+    expr_ser: without(expr_ser, missing) ?? null,
+    missing,
+    keys,
+    internal_priority: internal_priority ?? null,
+    annotations: annotations ?? null,
+  } as object);
 }
 
 /** Large buffers of a pickled graph, by their places. */
@@ -62,8 +90,11 @@ function without(
 }
 
 /** The same question as a request that an unmodified dask worker answers. */
-export const runFields = (question: UnfoldQuestion): RunFields =>
-  runRequest("materialize", "acme_unfold", new Map(Object.entries(question)));
+export function runFields(question: UnfoldQuestion): RunFields {
+  const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
+  keywords.set("reply", programFunction("materialize", "reply"));
+  return runRequest("aside", "acme_unfold", keywords);
+}
 
 const frame = 0x95;
 const headBytes = 2;

@@ -161,10 +161,9 @@ export class PythonProcess {
 
   /** Asks after all that was asked before. @throws PythonError if the process ends over it */
   ask(question: UnfoldQuestion): Promise<Uint8Array> {
-    const token = "token" in question ? question.token : null;
-    const frames = "frames" in question ? question.frames : [];
+    const { frames, ...about } = { frames: [], ...question };
     const answer = this.#next(pythonLimits.helperAnswerMs);
-    this.#child.write([...encodeMessage({ token }), ...frames]);
+    this.#child.write([...encodeMessage(about), ...frames]);
     return answer;
   }
 

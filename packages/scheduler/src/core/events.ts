@@ -72,7 +72,7 @@ export type FeatureEvent =
   | { type: "watched"; watchId: number; wish: WatchWish }
   | { type: "unwatched"; watchId: number }
   /** Answers to questions: a graph as its tasks or why it has none, and the layout of a shuffle. */
-  | { type: "materialized"; questionId: number; graph: PythonGraph | UnfoldFailure }
+  | { type: "materialized"; questionId: number; graph: Unfolded; behind?: readonly Unfolded[] }
   | { type: "shuffle-planned"; questionId: number; layout: PlannedShuffle | { error: string } }
   /** Whoever was asked could not do it; somebody else may. */
   | { type: "question-failed"; questionId: number; message: string }
@@ -124,11 +124,15 @@ type StateRequest = Extract<
 >;
 
 export type UpdateGraph = Extract<ClientToScheduler, { op: "update-graph" }> & {
-  /** A graph of Python that could be read on its way in. */
-  unfolded?: PythonGraph;
+  /** A graph of Python that could be read on its way in, or was unfolded with one before it. */
+  unfolded?: Unfolded | undefined;
+  /** It went along with another, and whoever was asked failed: perhaps of this one. */
+  isSuspicious?: boolean;
   /** Something in it is beyond a limit, or no such thing: what to tell who wants its keys. */
   refused?: string;
 };
+
+export type Unfolded = PythonGraph | UnfoldFailure;
 
 /** Why a graph of Python could not be unfolded; an exception of Python's goes to the client as it is. */
 export interface UnfoldFailure {

@@ -170,6 +170,8 @@ export const coreLimits = Object.freeze({
   questionWorkers: 4,
   /** Bytes up to which a graph is small: whoever died meanwhile has hardly died of it. */
   smallGraphBytes: MiB,
+  /** Messages behind a graph among which others are sought that can be unfolded with it. */
+  messagesBehind: 128,
   /** Memory that unfolding takes for each byte of a pickle: copies of it, and its values, which may be short. */
   unfoldedBytesPerByte: 16,
   /** Share of its memory limit above which a worker is given no graph. */
@@ -180,6 +182,9 @@ export const coreLimits = Object.freeze({
   questionGraceMs: 1_000,
   /** Workers compared to find one with little to do. */
   questionCandidates: 16,
+  /** Heartbeats that a busy worker may miss before an idle one is asked instead, and how often. */
+  questionHeartbeats: 3,
+  questionMoves: 4,
   /** Depth of `set_metadata` paths. */
   metadataDepth: 64,
   /** Bytes of all that `set_metadata` has stored, its keys included. */

@@ -123,6 +123,8 @@ export type QuestionTask =
       readonly type: "unfold";
       readonly client: ClientId;
       readonly message: UpdateGraph;
+      /** Small graphs that wait behind it, and may be unfolded at the same time. */
+      readonly behind: readonly UpdateGraph[];
       /** Release of dask that the client runs; null: it did not say. */
       readonly dask: string | null;
     }

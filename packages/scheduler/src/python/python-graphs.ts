@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { Serialized } from "@acme/protocol";
 import {
+  firstAnswers,
   layoutFields,
   PythonHelper,
   pythonException,
@@ -17,15 +18,15 @@ import {
   UnfoldedReader,
   type UnfoldFailure,
   type UnfoldQuestion,
-  unfoldQuestion,
 } from "@acme/python";
 import type { PlannedShuffle, PlanShuffle } from "../core/index.js";
 import type { UploadedFile } from "../shell/newcomers.js";
-import type { Lacks, PythonSide, PythonSideParts, UnfoldOrder } from "../shell/python-side.js";
+import type { PythonSide, PythonSideParts, UnfoldOrder } from "../shell/python-side.js";
 import { unfoldLimits } from "./limits.js";
 import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
 
-type Outcome = UnfoldedGraph | UnfoldFailure | Lacks;
+type Outcome = UnfoldedGraph | UnfoldFailure;
+type Ask = (question: UnfoldQuestion) => Promise<Uint8Array>;
 type Message = Parameters<PythonSide["quick"]>[0];
 
 /**
@@ -85,22 +86,21 @@ class PythonGraphs {
     return null;
   }
 
-  async unfold({ message, at, isWhole }: UnfoldOrder, signal: AbortSignal): Promise<Outcome> {
-    const reader = new UnfoldedReader(message.expr_ser?.frames);
-    let next = unfoldQuestion(message, isWhole);
-    for (;;) {
-      const answer = await (at === null
-        ? this.#helper.ask(next, signal)
-        : this.#askWorker(at, next, signal));
-      const taken = reader.take(answer);
-      if ("token" in taken) {
-        next = taken;
-        continue;
-      }
+  async unfold({ messages, at, isWhole }: UnfoldOrder, signal: AbortSignal): Promise<Outcome[]> {
+    const ask: Ask = (question) =>
+      at === null ? this.#helper.ask(question, signal) : this.#askWorker(at, question, signal);
+    const answers = await firstAnswers(messages, isWhole, ask);
+    const outcomes: Outcome[] = [];
+    for (const message of messages) {
+      const answer = answers.shift();
+      if (answer === undefined) break;
+      const outcome = await readOn(message, answer, ask);
+      if ("lacks" in outcome) break;
       const names = this.#unknown.get(message);
-      if (names !== undefined && "keys" in taken) this.#known.learn(names);
-      return taken;
+      if (names !== undefined && "keys" in outcome) this.#known.learn(names);
+      outcomes.push(outcome);
     }
+    return outcomes;
   }
 
   async helperDask(): Promise<string> {
@@ -122,6 +122,13 @@ class PythonGraphs {
     const timeoutMs = unfoldLimits.answerMs;
     return bytesOfRun(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }
+}
+
+async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
+  const reader = new UnfoldedReader(message.expr_ser?.frames);
+  let taken = reader.take(firstAnswer);
+  while ("token" in taken) taken = reader.take(await ask(taken));
+  return taken;
 }
 
 // What Python has imported before, so that a graph without other names need not be shown to it first:

@@ -65,15 +65,10 @@ export interface PythonFunctions {
 type Unfolder = WorkerAddress | null;
 
 export interface UnfoldOrder {
-  readonly message: UpdateGraph;
+  readonly messages: readonly UpdateGraph[];
   readonly at: Unfolder;
-  /** With its large buffers; else Python is told their sizes only. */
+  /** With their large buffers; else Python is told their sizes only. */
   readonly isWhole: boolean;
-}
-
-/** Python needs the large buffers too. */
-export interface Lacks {
-  readonly lacks: true;
 }
 
 /** Asks those whom the core has chosen; every failure to answer rejects with an AcmeError. */
@@ -84,7 +79,8 @@ export interface PythonSide {
    * message become buffers of it.
    */
   quick(message: UpdateGraph): PythonGraph | null;
-  unfold(order: UnfoldOrder, signal: AbortSignal): Promise<PythonGraph | UnfoldFailure | Lacks>;
+  /** Of as many graphs as Python has come to; none: it needs the large buffers of the first. */
+  unfold(order: UnfoldOrder, signal: AbortSignal): Promise<(PythonGraph | UnfoldFailure)[]>;
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,

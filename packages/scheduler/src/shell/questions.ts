@@ -51,9 +51,10 @@ export class Questions {
       return failed(questionId, "this scheduler was started without Python");
     try {
       if (task.type === "unfold") {
-        const graph = await python.unfold({ message: task.message, at, isWhole }, signal);
-        if ("lacks" in graph) return { type: "question-lacks", questionId };
-        return { type: "materialized", questionId, graph };
+        const messages = [task.message, ...task.behind];
+        const [graph, ...behind] = await python.unfold({ messages, at, isWhole }, signal);
+        if (graph === undefined) return { type: "question-lacks", questionId };
+        return { type: "materialized", questionId, graph, behind };
       }
       const layout = await python.layOut(task.plan, at as WorkerAddress, signal);
       return { type: "shuffle-planned", questionId, layout };

@@ -21,22 +21,46 @@ import type { RunSpecs } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { runTransitions } from "../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../engine/turn.js";
-import type { Annotations, PythonGraph, SpecSlab, UnfoldFailure, UpdateGraph } from "../events.js";
+import type {
+  Annotations,
+  PythonGraph,
+  SpecSlab,
+  Unfolded,
+  UnfoldFailure,
+  UpdateGraph,
+} from "../events.js";
 import { coreLimits } from "../limits.js";
 import type { QuestionTask } from "../outbox.js";
+import { graphBytes } from "./python-candidates.js";
 import { abandonQuestion, beginQuestion, type Questions } from "./python-work.js";
 
 type Turn = TurnWith<{ questions: Questions }>;
 
-/** Hands a graph of Python out to be unfolded, unless it could be read on its way in. */
+/** Hands a graph of Python out to be unfolded, unless that is done. */
 export function receivePythonGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
   if (message.unfolded !== undefined) {
     applyPythonGraph(turn, client, message, message.unfolded);
     return;
   }
   const { id, dask } = client;
-  const questionId = beginQuestion(turn, { type: "unfold", client: id, message, dask });
+  const behind = graphsBehind(client, message);
+  const questionId = beginQuestion(turn, { type: "unfold", client: id, message, behind, dask });
   client.pending.unshift({ type: "blocked", by: questionId });
+}
+
+/** A question costs Python more than a small graph does. All together they are a small one still. */
+function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
+  const behind: UpdateGraph[] = [];
+  let bytes = graphBytes(first);
+  for (const one of pending.slice(0, coreLimits.messagesBehind)) {
+    if (one.type !== "message" || one.message.op !== "update-graph") continue;
+    const message: UpdateGraph = one.message;
+    if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
+    bytes += graphBytes(message);
+    if (bytes > coreLimits.smallGraphBytes || message.isSuspicious) break;
+    behind.push(message);
+  }
+  return behind;
 }
 
 /** Nobody wants the graph any more that this client waits for. */
@@ -48,16 +72,16 @@ export function abandonUnfolding(turn: Turn, { pending: [head] }: ClientState): 
 export function materialized(
   turn: Turn,
   questionId: number,
-  { client: id, message }: Extract<QuestionTask, { type: "unfold" }>,
-  graph: PythonGraph | UnfoldFailure,
+  { client: id, message, behind }: Extract<QuestionTask, { type: "unfold" }>,
+  [graph, ...further]: readonly [Unfolded, ...Unfolded[]],
 ): void {
   const client = turn.state.clients.get(id);
   const head = client?.pending[0];
   if (client === undefined || head?.type !== "blocked" || head.by !== questionId) return;
   client.pending.shift();
   stimulate(turn, "update-graph");
-  if ("error" in graph) refusePythonGraph(turn, client, message, graph);
-  else applyPythonGraph(turn, client, message, graph);
+  applyPythonGraph(turn, client, message, graph);
+  for (const [at, other] of behind.entries()) other.unfolded = further[at];
   turn.state.backlog.add(client);
 }
 
@@ -65,8 +89,12 @@ function applyPythonGraph(
   turn: Turn,
   client: ClientState,
   message: UpdateGraph,
-  graph: PythonGraph,
+  graph: Unfolded,
 ): void {
+  if ("error" in graph) {
+    refusePythonGraph(turn, client, message, graph);
+    return;
+  }
   const wanted = new Set(message.keys.map((key) => taskKey(key)));
   const { keyLength } = fieldLimits;
   if (graph.keys.some(({ length }) => length > keyLength)) {
@@ -90,6 +118,8 @@ function applyPythonGraph(
     cancelAll(turn, client, message.keys, wanted);
     return;
   }
+  // Its size was not known when its turn came, and others may be unfolded already.
+  turn.keysLeft -= graph.keys.length * coreLimits.pythonTaskKeys;
   applyPlan(turn, client, message.keys, () => planPythonGraph(graph, isDesired, message));
 }
 

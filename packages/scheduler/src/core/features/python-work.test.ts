@@ -174,3 +174,46 @@ it("gives up what its client has left", () => {
   expect(out.abandoned).toEqual([1]);
   expect(hasWork(world.state)).toBe(false);
 });
+
+/** The first of these graphs is being unfolded; the length of each tells it from the others. */
+function withGraphs(...sizes: number[]) {
+  const world = new World({ helper: null, isHelperFirst: false });
+  world.worker(2, "2026.8.0");
+  world.worker(3, "2026.8.0");
+  for (const bytes of sizes) world.submit(bytes);
+  return world;
+}
+
+const sent = ({ questions }: Outbox) =>
+  questions
+    .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.behind] : []))
+    .map(({ expr_ser }) => expr_ser?.frames[0]?.length);
+
+const refused = (questionId: number, ...errors: string[]) => {
+  const [graph = { error: "no" }, ...behind] = errors.map((error) => ({ error }));
+  return { type: "materialized", questionId, graph, behind } as const;
+};
+
+it("has small graphs that wait unfolded together, and asks again for those that were not", () => {
+  const world = withGraphs(1, 2, 3, 4, 5, MiB, 6);
+  expect(sent(world.step(refused(1)))).toEqual([2, 3, 4, 5]);
+  const out = world.step(refused(2, "second", "third"));
+  expect(JSON.stringify(out.log)).toMatch(/second.*third/);
+  expect(sent(out)).toEqual([4, 5]);
+  expect(sent(world.step({ type: "question-lacks", questionId: 3 }))).toEqual([4]);
+});
+
+it("sends graphs one by one after somebody has died over them", () => {
+  const world = withGraphs(1, 2, 3, 4);
+  world.step(refused(1));
+  expect(sent(world.step({ type: "question-failed", questionId: 2, message: "died" }))).toEqual([
+    2,
+  ]);
+  expect(sent(world.step(refused(2)))).toEqual([3]);
+});
+
+it("leaves a graph to a silent worker that has no task", () => {
+  const world = withGraphs(1);
+  world.nowMs += 20_000;
+  expect(asked(world.step())).toEqual([]);
+});

@@ -1,31 +1,32 @@
 // Who does what only Python can do: a worker of the client's release, or the process beside the
-// scheduler; another one when the first could not, and nobody when all have failed. A worker that runs out
-// of memory is ended with everything it holds, so none gets more than it can take. What is done with
+// scheduler; another one when the first could not, and nobody when all have failed. What is done with
 // the answers is not known here.
-import { assert, smallFrameBytes } from "@acme/protocol";
-import { addTo } from "../engine/collections.js";
+import { assert } from "@acme/protocol";
 import type { WorkerState } from "../engine/model.js";
 import { log, type TurnWith, wakeBy } from "../engine/turn.js";
-import type { FeatureEvent } from "../events.js";
+import { heartbeatIntervalS } from "../engine/workers.js";
+import type { FeatureEvent, UpdateGraph } from "../events.js";
 import { coreLimits, type PythonSettings } from "../limits.js";
 import type { QuestionTask } from "../outbox.js";
-import { processMemory } from "./memory.js";
+import {
+  type Asked,
+  bytesFor,
+  helper,
+  idleBeside,
+  isLarge,
+  isTooLarge,
+  leastBusy,
+} from "./python-candidates.js";
 
 type Turn = TurnWith<{ questions: Questions }>;
 
-/** The process beside the scheduler, where a worker could stand. */
-const helper = "helper";
-
-interface Question {
+interface Question extends Asked {
   readonly id: number;
-  readonly task: QuestionTask;
-  /** Large buffers of the graph go along: whoever unfolded it first has looked for them. */
-  isWhole: boolean;
-  /** Who is at it; null: nobody yet. */
-  doer: WorkerState | typeof helper | null;
+  /** When its doer was asked. */
+  askedMs: number;
+  /** How often it was taken from a worker that had fallen silent. */
+  moves: number;
   helperFailures: number;
-  /** Workers that could not do it; one that comes back is another one. */
-  failed: Set<WorkerState>;
   /** When the last one failed. */
   failedAtMs: number;
   /** What the last one said. */
@@ -57,6 +58,8 @@ export class Questions {
   waiting: Set<Question> = new Set();
   /** When to look at them next, unless something changes before. */
   nextLookMs = 0;
+  /** When to look next whether those who are at one are silent. */
+  nextListenMs = 0;
   /** Null: there is none. */
   helper: Helper | null;
   /** Workers that run Python, by their release of dask; who was asked last stands last. */
@@ -93,6 +96,8 @@ export function beginQuestion(turn: Turn, task: QuestionTask): number {
     task,
     isWhole: false,
     doer: null,
+    askedMs: 0,
+    moves: 0,
     helperFailures: 0,
     failed: new Set(),
     failedAtMs: 0,
@@ -130,6 +135,8 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
   question.doer = null;
   question.failedAtMs = turn.nowMs;
   question.lastError = message;
+  // One that kills must not do so with each graph before it.
+  for (const other of goAlone(question)) other.isSuspicious = true;
   if (doer === helper) {
     question.helperFailures += 1;
     // It has died, perhaps for good.
@@ -149,7 +156,16 @@ export function questionLacks(turn: Turn, { questionId: id }: Pick<Failed, "ques
   if (question === undefined || question.doer === null) return;
   question.doer = null;
   question.isWhole = true;
+  goAlone(question);
   if (!assign(turn, question)) letWait(turn, question);
+}
+
+/** @returns the graphs that went along so far */
+function goAlone(question: Question): readonly UpdateGraph[] {
+  const { task } = question;
+  if (task.type !== "unfold") return [];
+  question.task = { ...task, behind: [] };
+  return task.behind;
 }
 
 /** The process beside the scheduler said which dask it has, or there is no such process. */
@@ -170,6 +186,7 @@ export function tendQuestions(turn: Turn): GivenUp[] {
   const known = questions.helper;
   // To start it takes a second, which nobody should wait for.
   if (known?.isFirst === true && known.dask === null && known.problem === null) askHelper(turn);
+  if (questions.open.size > questions.waiting.size) relieveSilent(turn);
   if (questions.waiting.size === 0) return [];
   if (questions.nextLookMs > turn.nowMs && !turn.workersChanged) {
     wakeBy(turn, questions.nextLookMs);
@@ -193,6 +210,31 @@ export function tendQuestions(turn: Turn): GivenUp[] {
   wakeBy(turn, questions.nextLookMs);
   return givenUp;
 }
+
+/** A task that holds Python's global lock keeps its worker from answering, maybe for hours. */
+function relieveSilent(turn: Turn): void {
+  const { questions } = turn.state;
+  if (turn.nowMs >= questions.nextListenMs) {
+    questions.nextListenMs = turn.nowMs + heartbeatMs(turn);
+    for (const question of questions.open.values()) relieve(turn, question);
+  }
+  wakeBy(turn, questions.nextListenMs);
+}
+
+function relieve(turn: Turn, question: Question): void {
+  const { doer, askedMs, moves } = question;
+  // Who has no task is silent over the question itself, as any other would be.
+  if (doer === null || doer === helper || doer.processing.size === 0) return;
+  const heartbeats = (turn.nowMs - Math.max(askedMs, doer.lastSeenMs)) / heartbeatMs(turn);
+  if (heartbeats < coreLimits.questionHeartbeats || moves >= coreLimits.questionMoves) return;
+  const idle = idleBeside(turn.state.questions, question, doer);
+  if (idle === null) return;
+  question.moves += 1;
+  turn.out.abandoned.push(question.id);
+  hand(turn, question, idle);
+}
+
+const heartbeatMs = ({ state }: Turn): number => heartbeatIntervalS(state.workers.size) * 1000;
 
 export function joinQuestions({ state }: Turn, worker: WorkerState): void {
   if (!runsPython(worker)) return;
@@ -224,7 +266,7 @@ function waitsUntil(turn: Turn, question: Question): number {
   if (question.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
   if (known?.isAsked && mayHelp(question)) return Number.POSITIVE_INFINITY;
   if (failuresOf(question) > 0) return waitsAfterFailure(turn, question);
-  if (isTooLarge(turn.state, question)) return turn.nowMs;
+  if (isTooLarge(turn.state.questions, question)) return turn.nowMs;
   if (question.giveUpAtMs === Number.POSITIVE_INFINITY) {
     question.giveUpAtMs = turn.nowMs + coreLimits.questionWaitMs;
     const text = `a graph of a Python client waits. ${whyNot(turn, question)}`;
@@ -257,13 +299,15 @@ function assign(turn: Turn, question: Question): boolean {
   if (first && helps(turn, question)) return hand(turn, question, helper);
   // It is worth waiting for whoever was chosen to do this.
   if (first && questions.helper?.isAsked && mayHelp(question)) return false;
-  const worker = isTooRisky(turn, question) ? null : leastBusy(turn, question);
+  const worker = isTooRisky(turn, question) ? null : leastBusy(questions, question);
   if (worker !== null) return hand(turn, question, worker);
   return !first && helps(turn, question) && hand(turn, question, helper);
 }
 
 function hand(turn: Turn, question: Question, doer: WorkerState | typeof helper): true {
   question.doer = doer;
+  question.askedMs = turn.nowMs;
+  wakeBy(turn, turn.nowMs + heartbeatMs(turn));
   if (doer !== helper) {
     const same = turn.state.questions.workers.get(doer.versions.dask ?? "");
     same?.delete(doer);
@@ -302,64 +346,6 @@ function forgetHelper(known: Helper | null): void {
   if (known !== null) Object.assign(known, { dask: null, problem: null, askAtMs: 0 });
 }
 
-/** What each worker is at that only Python can do. */
-type AtWork = ReadonlyMap<unknown, readonly Question[]>;
-
-function atWork({ open }: Questions): AtWork {
-  const found = new Map<unknown, Question[]>();
-  for (const question of open.values()) addTo(found, question.doer, question);
-  return found;
-}
-
-/** A worker that has not failed at it, of the same dask if there is one. */
-function leastBusy({ state }: Turn, question: Question): WorkerState | null {
-  const { workers } = state.questions;
-  const wanted = question.task.type === "unfold" ? question.task.dask : null;
-  const same = wanted === null ? undefined : workers.get(wanted);
-  const busy = atWork(state.questions);
-  const found = same === undefined ? null : leastBusyOf(same, question, busy);
-  if (found !== null) return found;
-  let best: WorkerState | null = null;
-  for (const others of workers.values()) {
-    const one = others === same ? null : leastBusyOf(others, question, busy);
-    if (one !== null && (best === null || isBusier(best, one, busy))) best = one;
-  }
-  return best;
-}
-
-/** Of a few; who was asked last is looked at last. */
-function leastBusyOf(
-  workers: ReadonlySet<WorkerState>,
-  question: Question,
-  busy: AtWork,
-): WorkerState | null {
-  let best: WorkerState | null = null;
-  let looks = coreLimits.questionCandidates;
-  const bytes = bytesFor(question);
-  for (const worker of workers) {
-    if (question.failed.has(worker) || !hasRoom(worker, bytes, busy)) continue;
-    if (worker.status !== "init" && (best === null || isBusier(best, worker, busy))) best = worker;
-    looks -= 1;
-    if (looks === 0) break;
-  }
-  return best;
-}
-
-function isBusier(one: WorkerState, other: WorkerState, busy: AtWork): boolean {
-  const more = (busy.get(one)?.length ?? 0) - (busy.get(other)?.length ?? 0);
-  if (more !== 0) return more > 0;
-  return one.processing.size * other.nthreads > other.processing.size * one.nthreads;
-}
-
-/** There are workers, and none of them will ever have the memory. */
-function isTooLarge({ questions }: Turn["state"], question: Question): boolean {
-  const bytes = bytesFor(question);
-  for (const workers of questions.workers.values()) {
-    for (const worker of workers) if (couldTake(worker, bytes)) return false;
-  }
-  return questions.workers.size > 0;
-}
-
 function whyNot({ state }: Turn, question: Question): string {
   const { task, lastError } = question;
   const failures = failuresOf(question);
@@ -393,40 +379,10 @@ function whyNot({ state }: Turn, question: Question): string {
   );
 }
 
-/** Bytes that are sent for it: large buffers of a graph stay here, unless they are asked for. */
-function bytesFor({ task, isWhole }: Question): number {
-  if (task.type !== "unfold") return 0;
-  let bytes = 0;
-  for (const [at, { byteLength }] of (task.message.expr_ser?.frames ?? []).entries()) {
-    if (isWhole || at === 0 || byteLength <= smallFrameBytes) bytes += byteLength;
-  }
-  return bytes;
-}
-
-/** Whether a worker has the memory now. Of small graphs nobody notices any. */
-function hasRoom(worker: WorkerState, bytes: number, busy: AtWork): boolean {
-  if (bytes <= coreLimits.smallGraphBytes) return true;
-  const atHand = (busy.get(worker) ?? []).reduce((sum, question) => sum + bytesFor(question), 0);
-  return roomOf(worker) - processMemory(worker).process >= taken(bytes + atHand);
-}
-
-/** Whether it would have the memory if it held nothing. */
-const couldTake = (worker: WorkerState, bytes: number): boolean =>
-  bytes <= coreLimits.smallGraphBytes || roomOf(worker) >= taken(bytes);
-
 /** A worker was lost over it, and the next might be. */
 function isTooRisky({ state }: Turn, question: Question): boolean {
   const allowed = Math.max(coreLimits.questionWorkers, state.settings.allowedFailures + 1);
   return question.failed.size >= (isLarge(question) ? 1 : allowed);
-}
-
-const isLarge = (question: Question): boolean => bytesFor(question) > coreLimits.smallGraphBytes;
-
-const taken = (bytes: number): number => bytes * coreLimits.unfoldedBytesPerByte;
-
-function roomOf({ memoryLimitBytes }: WorkerState): number {
-  if (memoryLimitBytes === null || memoryLimitBytes === 0) return Number.POSITIVE_INFINITY;
-  return memoryLimitBytes * coreLimits.unfoldMemoryShare;
 }
 
 const sizeText = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;

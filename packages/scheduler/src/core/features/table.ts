@@ -261,9 +261,9 @@ const events: Events = {
     callAnswered(turn, callId, { failure: message, answered }),
   watched: watch,
   unwatched: unwatch,
-  materialized(turn, { questionId, graph }) {
+  materialized(turn, { questionId, graph, behind = [] }) {
     const task = endQuestion(turn, questionId);
-    if (task?.type === "unfold") materialized(turn, questionId, task, graph);
+    if (task?.type === "unfold") materialized(turn, questionId, task, [graph, ...behind]);
   },
   "shuffle-planned"(turn, { questionId, layout }) {
     const task = endQuestion(turn, questionId);
@@ -280,7 +280,7 @@ const events: Events = {
 /** Gives out what only Python can do, and gives up what nobody can. */
 function giveUpQuestions(turn: Turn): void {
   for (const { id, task, error } of tendQuestions(turn)) {
-    if (task.type === "unfold") materialized(turn, id, task, { error });
+    if (task.type === "unfold") materialized(turn, id, task, [{ error }]);
     else shufflePlanned(turn, task.plan.planId, { error });
   }
 }

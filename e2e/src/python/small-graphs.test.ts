@@ -1,0 +1,105 @@
+// Loops of `submit` and `compute` of a Python client: each graph has its own outcome although few are
+// unfolded one by one, and none waits for a worker that cannot answer.
+import { expect, it } from "vitest";
+import { pythonSite } from "./site.js";
+
+const head = `
+import ctypes, dataclasses, os, pathlib, sys, time
+import dask, numpy
+from distributed import Client, wait
+
+def opened(n, packer):
+    if n < 0 and os.getpid() != packer:
+        raise ValueError(f"spoilt {n}")
+    return Box(n, packer)
+
+class Box:
+    def __init__(self, n, packer=os.getpid()):
+        self.n, self.packer = n, packer
+
+    def __reduce__(self):
+        return opened, (self.n, self.packer)
+
+def count_questions(dask_worker):
+    run, dask_worker.questions = dask_worker.handlers["run"], 0
+    def counted(comm, function, **rest):
+        dask_worker.questions += b"acme_unfold" in function
+        return run(comm, function, **rest)
+    dask_worker.handlers["run"] = counted
+
+def outcome(future):
+    error = future.exception(timeout=30)
+    return future.result() if error is None else f"{type(error).__name__} {error.__cause__}"
+
+client = Client(timeout="20s")
+client.run(count_questions)
+questions = lambda: sum(client.run(lambda dask_worker: dask_worker.questions).values())
+`;
+
+const submits = `${head}
+@dataclasses.dataclass
+class Run:
+    box: Box
+    path: pathlib.Path
+    data: numpy.ndarray
+
+async def call(run, before):
+    run.data += 1
+    return f"{run.box.n} {run.path} {run.data.sum()} {before}"
+
+before = client.scatter("x")
+for n in [1, 2, -3, 4]:
+    print(outcome(client.submit(call, Run(Box(n), pathlib.Path("a"), numpy.full(50_000, n)), before)))
+    if n == 1:
+        first = questions()
+print(questions() - first)
+`;
+
+const computes = `${head}
+lazy = lambda n: dask.delayed(lambda box: box.n)(dask.delayed(lambda box: box)(Box(n)))
+futures = [client.compute(lazy(-n if n % 100 == 7 else n)) for n in range(300)]
+wide = client.map(abs, range(5_000), priority=-1)
+total = client.compute(dask.delayed(sum)([*futures[:7], wide[0]]))
+print([found for n, found in enumerate(map(outcome, futures)) if found != n], total.result())
+print(wide[-1].result(), questions() < 150)
+`;
+
+const locked = `${head}
+def hold(seconds, mark):
+    pathlib.Path(mark).touch()
+    ctypes.PyDLL(None).sleep(seconds)
+
+slow, other = client.nthreads()
+client.submit(hold, 0, sys.argv[1]).result()
+marks = [sys.argv[1] + end for end in "ab"]
+long = client.submit(hold, 8, marks[0], workers=slow)
+# With more tasks the other one seems busier.
+short = [client.submit(hold, seconds, marks[1], workers=other) for seconds in (1, 0)]
+while not all(map(os.path.exists, marks)):
+    time.sleep(0.01)
+began = time.monotonic()
+print(client.gather(client.map(abs, [-1, -2], workers=other)), time.monotonic() - began < 6)
+`;
+
+it("a loop of submit asks Python once, and an argument that cannot be read fails its task alone", async (context) => {
+  await using site = await pythonSite(context, { python: "none" });
+  await site.startWorkers(1, { nanny: false });
+  const lines = ["1 a 100000 x", "2 a 150000 x", "RuntimeError spoilt -3", "4 a 250000 x", "0"];
+  expect((await site.run(submits)).split("\n")).toEqual(lines);
+});
+
+it.for(["none", "own"] as const)(
+  "graphs that are unfolded together fail one by one (helper: %s)",
+  async (python, context) => {
+    await using site = await pythonSite(context, { python });
+    await site.startWorkers(1, { nanny: false });
+    const errors = [7, 107, 207].map((n) => `'RuntimeError spoilt -${n}'`);
+    expect(await site.run(computes)).toBe(`[${errors.join(", ")}] 21\n4999 True`);
+  },
+);
+
+it("a graph does not wait for a worker whose task holds Python's global lock", async (context) => {
+  await using site = await pythonSite(context, { python: "none" });
+  await site.startWorkers(2, { nanny: false });
+  expect(await site.run(locked, [site.home.file("begun")])).toBe("[1, 2] True");
+});
