@@ -68,10 +68,12 @@ export const flag = Object.freeze({
   nested: 2048,
   /** Queued, and meant for the worker that got one of its siblings. */
   earmarked: 4096,
+  /** dask's loose restrictions: it goes to the workers that it names, and others may steal it. */
+  loose: 8192,
 });
 
 /** Four bits above the flags hold the recommended state while a step works through its list. */
-export const recommendationShift = 13;
+export const recommendationShift = 14;
 
 /** Where a task runs, from dispatch until it leaves `processing`. */
 export interface Processing {

@@ -45,7 +45,7 @@ export function place(turn: Turn): void {
   placeAlone(turn);
 }
 
-const neverQueued = flag.actor | flag.unqueueable;
+const neverQueued = flag.actor | flag.unqueueable | flag.loose;
 
 /** Whether a task may wait on the scheduler: holding it back costs nothing. */
 function isQueueable(turn: Turn, task: Task): boolean {

@@ -52,6 +52,8 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
     turn.state,
     workers === null ? spec : { ...spec, workers: [...workers] },
   );
+  // The output of a shuffle can run nowhere else.
+  task.flags &= ~flag.loose;
   const before = task.constraint;
   if (next === before) return;
   task.constraint = next;

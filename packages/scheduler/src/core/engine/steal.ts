@@ -13,7 +13,7 @@ import {
   type Task,
   type WorkerState,
 } from "./model.js";
-import { isRunning, validWorkers } from "./open-workers.js";
+import { fits, isRunning, validWorkers } from "./open-workers.js";
 import {
   backlogUs,
   durationUs,
@@ -88,6 +88,11 @@ function stealFor(
   return asked;
 }
 
+const maySteal = ({ state }: Turn, task: Task, thief: WorkerState): boolean =>
+  isSet(task, flag.loose)
+    ? fits(task.constraint.spec, thief)
+    : validWorkers(state, task.constraint).has(thief);
+
 function isWorthMoving(
   turn: Turn,
   task: Task,
@@ -95,7 +100,7 @@ function isWorthMoving(
   thief: WorkerState,
 ): boolean {
   const state = turn.state;
-  if (!validWorkers(state, task.constraint).has(thief)) return false;
+  if (!maySteal(turn, task, thief)) return false;
   if (thief.busySlots + slotsOf(task) > thief.nthreads) return false;
   if (thief.claimed.size > 0 && !isFreeFor(thief, task)) return false;
   const fetchUs = transferUs(state, task, thief);
@@ -180,7 +185,7 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
 
 function move(turn: Turn, task: Task, thief: WorkerState): void {
   const canRun = isRunning(thief) && thief.link >= 0 && thief.reservedFor === null;
-  if (!canRun || !validWorkers(turn.state, task.constraint).has(thief)) {
+  if (!canRun || !maySteal(turn, task, thief)) {
     recommend(turn, task, "released");
     runTransitions(turn);
     return;

@@ -242,12 +242,13 @@ export function planPythonGraph(
       return javascript?.[index] === 1 ? inJs : constraint;
     },
     fill(task, index) {
-      const { retries, userPriority, annotations } = demandOf(index);
+      const { constraint, retries, userPriority, annotations } = demandOf(index);
       giveSpec(task, index);
       task.retries = retries;
       task.userPriority = userPriority ?? priorityOf(user_priority ?? 0, task);
       const isActor = actors === true ? isDesired[index] === 1 : named?.has(task.key);
       if (isActor) task.flags |= flag.actor;
+      if (constraint.workers && constraint.allow_other_workers) task.flags |= flag.loose;
       if (producers?.[index] === 1) task.flags |= flag.dataProducer;
       if (annotations !== null) rareOf(task).annotations = annotations;
     },
