@@ -19,6 +19,7 @@ export const programNames = [
   "optimise",
   "nested",
   "loops",
+  "inputs",
 ] as const;
 
 export interface Found {

@@ -58,3 +58,37 @@ it("are handed on without anybody looking into them", { timeout: 300_000 }, asyn
     ].join("\n"),
   );
 });
+
+const tiles = `
+import dask.array as da
+import dask.dataframe as dd
+import numpy as np
+import pandas as pd
+from distributed import Client
+
+def both(pair):
+    one, other = pair.values()
+    assert one is other and one.flags.aligned and one.flags.writeable
+    return one
+
+client = Client(timeout="20s")
+numbers = np.arange(6_000_000).reshape(2_000, 3_000)
+print(np.array_equal((da.from_array(numbers, chunks=700) + 1).compute(), numbers + 1))
+for dtype in ["f4", "c16", "?", ">i4", "M8[s]", "U3", "i2,f8", "O"]:
+    whole = numbers[:100].astype(dtype)
+    parts = [whole[:, 5:1_500], whole.T[::2], whole.T, whole[:3, :3], np.ma.array(whole[:, ::2])]
+    for some in [parts[:-1], parts]:
+        back = client.gather(client.map(both, [{1: one, 2: one} for one in some], pure=False))
+        assert all(type(a) is type(b) and np.array_equal(a, b) for a, b in zip(back, some)), dtype
+print(dd.from_pandas(pd.DataFrame({"a": numbers[:400].ravel()}), 6).a.sum().compute())
+`;
+
+it.for(["none", "own"] as const)(
+  "so are tiles of an array, and what Python looks into arrives whole (helper: %s)",
+  { timeout: 300_000 },
+  async (python, context) => {
+    await using site = await pythonSite(context, { python });
+    await site.startWorkers(2, { args: ["--memory-limit", "800MB"] });
+    expect(await site.run(tiles)).toBe("True\n719999400000");
+  },
+);

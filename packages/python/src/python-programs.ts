@@ -14,6 +14,7 @@ export type PythonTextName =
   | "functions"
   | "guard"
   | "helper"
+  | "hollow"
   | "materialize"
   | "results"
   | "shuffle"
@@ -48,10 +49,10 @@ const textFile = (name: PythonTextName): URL => {
 };
 
 /** Fields of dask's request `run`, by which a worker calls a function once. */
-export interface RunFields {
+export interface RunFields<Keywords = Uint8Array> {
   readonly op: "run";
   readonly function: Uint8Array;
-  readonly kwargs: Uint8Array;
+  readonly kwargs: Keywords;
   readonly wait: true;
 }
 
@@ -63,22 +64,23 @@ const requested = new Map<string, Uint8Array>();
  * @param functionName - no user's function may have this name: the worker logs each that it is asked
  *   to run, which users may be shown, and what they did not ask for is left out
  */
-export function runRequest(
+export function runRequest<Keywords>(
   program: PythonTextName,
   functionName: string,
-  keywords: ReadonlyMap<string, PickleNode>,
-): RunFields {
+  kwargs: Keywords,
+): RunFields<Keywords> {
   let call = requested.get(functionName);
   if (call === undefined) {
-    const filter =
-      "__import__('logging').getLogger('distributed.worker')" +
-      `.addFilter(lambda r: r.args != ('${functionName}',))`;
-    call = writePickle(programFunction(program, functionName, filter)).bytes;
+    call = writePickle(programFunction(program, functionName, unlogged(functionName))).bytes;
     requested.set(functionName, call);
   }
-  const kwargs = writePickle(new Map(keywords)).bytes;
   return { op: "run", function: call, kwargs, wait: true };
 }
+
+/** For whatever runs a program first: keeps requests for this function out of the worker's log. */
+export const unlogged = (functionName: string): string =>
+  "__import__('logging').getLogger('distributed.worker')" +
+  `.addFilter(lambda r: r.args != ('${functionName}',))`;
 
 const functions = new Map<string, PickleNode>();
 

@@ -29,7 +29,7 @@ export interface PlacedShuffle {
 /** The question as fields of a `run` request. */
 export function layoutFields({ barrier, runId, workers, aligned }: UnplacedShuffle): RunFields {
   const frames = encodeMessage({ barrier, workers, aligned, run_id: runId } as object);
-  return runRequest("shuffle", "acme_lay_out", new Map([["frames", frames]]));
+  return runRequest("shuffle", "acme_lay_out", writePickle(new Map([["frames", frames]])).bytes);
 }
 
 /**

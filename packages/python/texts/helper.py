@@ -6,12 +6,12 @@ import sys
 MEMORY_BYTES = 4 << 30
 
 
-def serve(wire, materialize):
+def serve(wire, materialize, hollow):
     msgpack = materialize.msgpack
     wire.answer(msgpack.packb({"versions": versions()}))
     while (request := wire.receive()) is not None:
         about, *frames = request
-        wire.write(materialize.reply(frames, **msgpack.unpackb(about)))
+        wire.write(materialize.reply(hollow.Hollow, frames, **msgpack.unpackb(about)))
         if not materialize.unfoldings and memory() > MEMORY_BYTES:
             return
 

@@ -1,18 +1,14 @@
 # Unfolds the graph of a client into tasks, each pickled by itself, for a scheduler that has no Python.
 # Runs wherever user code may run: in a Dask worker, or in a process beside the scheduler. Must not
 # know how its answers travel: they are bytes, made of pieces (`join`), the first one msgpack.
-# Large buffers stay where the graph came from: `Hollow` stands for them.
-import bisect
-import ctypes
+# Large buffers stay where the graph came from: a `Hollow` of hollow.py stands for them.
 import functools
 import io
 import itertools
-import mmap
 import operator
 import pickle
 import random
 import struct
-import sys
 import time
 import types
 from array import array
@@ -46,32 +42,33 @@ def join(pieces):
 LACKS = join([msgpack.packb({"lacks": True})])
 
 
-def reply(frames=None, token=None, counts=None):
+def reply(Hollow, frames=None, token=None, counts=None):
     """The answer to any question."""
     if token is not None:
         return more(token)
-    return begin(frames) if counts is None else begin_several(iter(frames), counts)
+    if counts is None:
+        return begin(frames, Hollow())
+    return begin_several(iter(frames), counts, Hollow)
 
 
-def begin_several(frames, counts):
+def begin_several(frames, counts, Hollow):
     """First answers for graphs of so many frames each, joined: for one at least."""
     until = time.monotonic() + SEVERAL_SECONDS
     answers = []
     for count in counts:
-        answers.append(begin(list(itertools.islice(frames, count))))
+        answers.append(begin(list(itertools.islice(frames, count)), Hollow()))
         if answers[-1] is LACKS or time.monotonic() > until:
             break
     return join(answers)
 
 
-def begin(frames):
+def begin(frames, hollow):
     """The first answer for a graph: all but its run specs, and as many of those as fit."""
     drop_idle()
-    hollow = Hollow()
     try:
         unfolding = Unfolding(*unfold(frames, hollow), hollow)
         pieces = [unfolding.columns(), *unfolding.slab()]
-        if not unfolding.done:
+        if not unfolding.done and not hollow.was_read():
             unfoldings[unfolding.token] = unfolding
     except Exception as error:
         # It may be about what only stands for a text.
@@ -95,7 +92,7 @@ def more(token):
     except Exception as error:
         unfoldings.pop(token, None)
         pieces = [msgpack.packb(failure(error))]
-    if unfolding.done:
+    if unfolding.done or unfolding.hollow.was_read():
         unfoldings.pop(token, None)
     return answer(pieces, unfolding.hollow)
 
@@ -107,126 +104,21 @@ def drop_idle():
             unfoldings.pop(token, None)
 
 
-class Hollow:
-    """Memory in place of large buffers: of their size, but none is taken while nobody reads it.
-
-    To unfold a graph is to move its arrays about, not to look into them. Whether somebody has all
-    the same is known from the pages, since the system gives one to whoever reads.
-    """
-
-    def __init__(self):
-        # Address, place among the buffers, memory; in the order of their addresses.
-        self.parts = []
-        self.is_possible = True
-        self.stand_ins = 0
-
-    def fill(self, buffers, sizes):
-        """Puts memory where `sizes`, by the place among the buffers, says that one is missing."""
-        try:
-            for at, size in sizes.items():
-                flags = mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS | getattr(mmap, "MAP_NORESERVE", 0)
-                buffers[at] = memory = mmap.mmap(-1, size, flags=flags)
-                self.parts.append((address_of(memory), at, memory))
-        except Exception:
-            # Not every system has such memory.
-            self.is_possible = False
-            raise
-        self.parts.sort(key=operator.itemgetter(0))
-
-    def place(self, raw):
-        """Where bytes would be found in what is missing: buffer, start, length; None: they are here."""
-        address = address_of(raw) if self.parts else 0
-        found = bisect.bisect_right(self.parts, address, key=operator.itemgetter(0)) - 1
-        if found < 0:
-            return None
-        start, at, memory = self.parts[found]
-        return [at, address - start, raw.nbytes] if address - start < len(memory) else None
-
-    def stands_for(self, kind, buffer):
-        """A text or bytes by the buffer they are in: themselves if that is here."""
-        if type(buffer) is not mmap.mmap:
-            return kind(buffer, *ENCODING[kind])
-        self.stand_ins += 1
-        return StandIn(self, kind, buffer)
-
-    def was_read(self):
-        return not self.is_possible or any(is_touched(at, memory) for at, _, memory in self.parts)
-
-
-ENCODING = {bytes: (), str: ("utf-8", "surrogatepass")}
-
-
-class StandIn:
-    """In place of a long text or bytes; becomes them where the task is unpickled."""
-
-    def __init__(self, hollow, kind, memory):
-        self._parts = hollow, kind, memory
-
-    @property
-    def __class__(self):
-        return self._parts[1]
-
-    def __reduce_ex__(self, protocol):
-        _, kind, memory = self._parts
-        return kind, (pickle.PickleBuffer(memory), *ENCODING[kind])
-
-
-def refuse(stand_in, *args, **kwargs):
-    hollow = stand_in._parts[0]
-    hollow.is_possible = False
-    raise TypeError("these bytes are not here")
-
-
-for name in {*dir(bytes), *dir(str)} - {*dir(object)} | {"__eq__", "__hash__", "__repr__"}:
-    setattr(StandIn, name, refuse)
-
-
-def is_touched(start, memory):
-    pages = (ctypes.c_ubyte * -(-len(memory) // mmap.PAGESIZE))()
-    size = ctypes.c_size_t(len(memory))
-    return ctypes.CDLL(None).mincore(ctypes.c_void_p(start), size, pages) != 0 or any(pages)
-
-
-def address_of(buffer):
-    view = PyBuffer()
-    ctypes.pythonapi.PyObject_GetBuffer(ctypes.py_object(buffer), ctypes.byref(view), 0)
-    try:
-        return view.buf
-    finally:
-        ctypes.pythonapi.PyBuffer_Release(ctypes.byref(view))
-
-
-class PyBuffer(ctypes.Structure):
-    """CPython's `Py_buffer`; what follows the address is not looked at."""
-
-    _fields_ = [("buf", ctypes.c_void_p), ("others", ctypes.c_void_p * 15)]
-
-
 def unfold(frames, hollow):
     """What dask's scheduler does with a graph before it looks at its own state."""
     from dask._expr import LLGExpr
     from dask._task_spec import convert_legacy_graph
     from distributed.protocol.core import loads
-    from distributed.protocol.serialize import deserialize
 
     message = loads(frames, deserialize=False)
-    payload = message["expr_ser"]
-    payload.frames = list(payload.frames)
-    hollow.fill(payload.frames, message.get("missing") or {})
-    kept = types.ModuleType("_acme_kept")
-    kept.bytes = lambda at: hollow.stands_for(bytes, payload.frames[at])
-    kept.str = lambda at: hollow.stands_for(str, payload.frames[at])
-    sys.modules[kept.__name__] = kept
     try:
-        expression = deserialize(payload.header, payload.frames)
+        expression = hollow.open(message["expr_ser"], message.get("missing") or {})
     except Exception as error:
         raise RuntimeError(
             "Error during deserialization of the task graph. This frequently occurs if the "
             "workers (or the scheduler's Python) and the client have different environments: "
             "install the same packages there."
         ) from error
-    finally:
-        del sys.modules[kept.__name__]
     by_type = {}
     graph = convert_legacy_graph(expression.__dask_graph__())
     for name, values in expression.__dask_annotations__().items():
@@ -349,19 +241,20 @@ class Unfolding:
         self.used = time.monotonic()
         offsets = array("I", [0])
         parts = []
-        size = 0
+        size = fresh_size = 0
         fresh = []
         buffers_of = {}
-        while self.left > 0 and size < SLAB_BYTES and len(offsets) <= SLAB_TASKS:
+        while self.left > 0 and size + fresh_size < SLAB_BYTES and len(offsets) <= SLAB_TASKS:
             pickled, large = self.pickler.pickled(next(self.specs))
             self.left -= 1
             if large:
+                before = len(fresh)
                 buffers_of[len(offsets) - 1] = [self.number(raw, fresh) for raw in large]
+                fresh_size += sum(raw.nbytes for raw in fresh[before:])
             header = header_of(pickled, len(large))
             parts += header
             size += sum(map(len, header))
             offsets.append(size)
-        size += sum(raw.nbytes for raw in fresh)
         about = {"done": self.done, "buffers_of": buffers_of}
         return [msgpack.packb(about), offsets.tobytes(), b"".join(parts), *fresh]
 

@@ -1,15 +1,10 @@
 // What to ask Python so that it unfolds a graph: frames for whoever speaks to it directly, and the
 // fields of dask's request `run`. Opens nothing.
-import {
-  encodeMessage,
-  type Pickled,
-  Serialized,
-  smallFrameBytes,
-  type WireKey,
-} from "@acme/protocol";
-import type { PickleNode } from "../pickle/nodes.js";
+import { encodeMessage, Pickled, Serialized, smallFrameBytes, type WireKey } from "@acme/protocol";
+import { type PickleNode, PyBuffer, PyObject } from "../pickle/nodes.js";
+import { writePickle } from "../pickle/write-pickle.js";
 import { splitPieces } from "../processes/python-child.js";
-import { programFunction, type RunFields, runRequest } from "../python-programs.js";
+import { programFunction, type RunFields, runRequest, unlogged } from "../python-programs.js";
 
 /** What of a client's `update-graph` decides what its tasks are. */
 export interface FoldedGraph {
@@ -89,11 +84,19 @@ function without(
   return new Serialized(folded.headerBytes, frames);
 }
 
-/** The same question as a request that an unmodified dask worker answers. */
-export function runFields(question: UnfoldQuestion): RunFields {
+/** The same question as a request that an unmodified dask worker answers; large frames are not copied. */
+export function runFields(question: UnfoldQuestion): RunFields<Pickled> {
   const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
-  keywords.set("reply", programFunction("materialize", "reply"));
-  return runRequest("aside", "acme_unfold", keywords);
+  if ("frames" in question)
+    keywords.set(
+      "frames",
+      question.frames.map((one) => new PyBuffer(one)),
+    );
+  keywords.set("Hollow", programFunction("hollow", "Hollow"));
+  const Ticket = programFunction("aside", "Ticket", unlogged("acme_unfold"));
+  const ticket = new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
+  const { bytes, buffers } = writePickle(ticket, { outOfBandBytes: smallFrameBytes });
+  return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
 }
 
 const frame = 0x95;

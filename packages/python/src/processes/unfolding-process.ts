@@ -138,7 +138,7 @@ export class PythonProcess {
     this.#executable = executable;
     this.#child = new PythonChild({
       executable,
-      programs: ["helper", "materialize"],
+      programs: ["helper", "materialize", "hollow"],
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
       onEnd: (why) => this.#over(why),
