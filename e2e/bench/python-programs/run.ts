@@ -12,7 +12,7 @@ const programMs = 900_000;
 
 /** In the order in which they are run and shown. */
 export const programNames = [
-  "array",
+  "arrays",
   "dataframe",
   "bag",
   "pipeline",
