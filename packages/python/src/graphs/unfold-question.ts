@@ -87,11 +87,8 @@ function without(
 /** The same question as a request that an unmodified dask worker answers; large frames are not copied. */
 export function runFields(question: UnfoldQuestion): RunFields<Pickled> {
   const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
-  if ("frames" in question)
-    keywords.set(
-      "frames",
-      question.frames.map((one) => new PyBuffer(one)),
-    );
+  const frames = "frames" in question ? question.frames.map((one) => new PyBuffer(one)) : null;
+  keywords.set("frames", frames);
   keywords.set("Hollow", programFunction("hollow", "Hollow"));
   const Ticket = programFunction("aside", "Ticket", unlogged("acme_unfold"));
   const ticket = new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
