@@ -1,7 +1,10 @@
 // Loops of `submit` and `compute` of a Python client: each graph has its own outcome although few are
 // unfolded one by one, and none waits for a worker that cannot answer.
+
+import { runFields, UnfoldedReader } from "@acme/python";
+import { execa } from "execa";
 import { expect, it } from "vitest";
-import { pythonSite } from "./site.js";
+import { pythonFor, pythonSite } from "./site.js";
 
 const head = `
 import ctypes, dataclasses, os, pathlib, sys, time
@@ -102,4 +105,19 @@ it("a graph does not wait for a worker whose task holds Python's global lock", a
   await using site = await pythonSite(context, { python: "none" });
   await site.startWorkers(2, { nanny: false });
   expect(await site.run(locked, [site.home.file("begun")])).toBe("[1, 2] True");
+});
+
+const answering = `
+import asyncio, sys
+from distributed.worker import run
+
+function, kwargs = map(bytes.fromhex, sys.stdin.read().split())
+print(asyncio.run(run(None, None, function, kwargs=kwargs))["result"].data.hex())
+`;
+
+it("a worker answers a question that is all bytes too", async (context) => {
+  const { function: called, kwargs } = runFields({ token: 1 });
+  const input = [called, kwargs].map((bytes) => Buffer.from(bytes).toString("hex")).join(" ");
+  const { stdout } = await execa(pythonFor(context), ["-c", answering], { input });
+  expect(() => new UnfoldedReader().take(Buffer.from(stdout, "hex"))).toThrow("has forgotten");
 });

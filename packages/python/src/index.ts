@@ -9,6 +9,7 @@ export {
   thinGraph,
   type UnfoldQuestion,
   unfoldQuestion,
+  unfoldRequest,
 } from "./graphs/unfold-question.js";
 export {
   type SpecSlab,

@@ -26,7 +26,7 @@ class Ticket(bytearray):
 
 async def acme_unfold(ticket):
     global executor, busy
-    answer = tickets[ticket].answer
+    answer = (ticket if isinstance(ticket, Ticket) else tickets[ticket]).answer
     with lock:
         if executor is None:
             executor = ThreadPoolExecutor(1, thread_name_prefix="acme-graphs")

@@ -85,15 +85,22 @@ function without(
 }
 
 /** The same question as a request that an unmodified dask worker answers; large frames are not copied. */
-export function runFields(question: UnfoldQuestion): RunFields<Pickled> {
+export function unfoldRequest(question: UnfoldQuestion): RunFields<Pickled> {
+  const { bytes, buffers } = writePickle(ticketOf(question), { outOfBandBytes: smallFrameBytes });
+  return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
+}
+
+/** As {@link unfoldRequest}, for programs that expect plain bytes: all frames are copied into them. */
+export const runFields = (question: UnfoldQuestion): RunFields =>
+  runRequest("aside", "acme_unfold", writePickle(new Map([["ticket", ticketOf(question)]])).bytes);
+
+function ticketOf(question: UnfoldQuestion): PickleNode {
   const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
   const frames = "frames" in question ? question.frames.map((one) => new PyBuffer(one)) : null;
   keywords.set("frames", frames);
   keywords.set("Hollow", programFunction("hollow", "Hollow"));
   const Ticket = programFunction("aside", "Ticket", unlogged("acme_unfold"));
-  const ticket = new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
-  const { bytes, buffers } = writePickle(ticket, { outOfBandBytes: smallFrameBytes });
-  return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
+  return new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
 }
 
 const frame = 0x95;

@@ -11,13 +11,13 @@ import {
   pythonException,
   quickUnfold,
   readLayout,
-  runFields,
   standardWorkerPlugins,
   thinGraph,
   type UnfoldedGraph,
   UnfoldedReader,
   type UnfoldFailure,
   type UnfoldQuestion,
+  unfoldRequest,
 } from "@acme/python";
 import type { PlannedShuffle, PlanShuffle } from "../core/index.js";
 import type { UploadedFile } from "../shell/newcomers.js";
@@ -118,7 +118,7 @@ class PythonGraphs {
     question: UnfoldQuestion,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
-    const request = { ...runFields(question) };
+    const request = { ...unfoldRequest(question) };
     const timeoutMs = unfoldLimits.answerMs;
     return bytesOfRun(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }
