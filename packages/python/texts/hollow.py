@@ -9,7 +9,7 @@ import pickle
 import sys
 import types
 
-# Bytes that can be sent in the time in which `ArrayUnpickler` reads one.
+# `ArrayUnpickler` is slow: it is used only if so many bytes are missing for each that it reads.
 SLOW_READING = 32
 
 
