@@ -15,6 +15,11 @@ export const coreLimits = Object.freeze({
   inFlightPerSlotMs: 10,
   /** A task known to be shorter may have the next one wait behind it, so that no slot is idle. */
   nextInFlightMs: 100,
+  /** Work that may follow from what one slot holds, and later tasks that are looked at to tell it. */
+  followingPerSlotMs: 40,
+  followingLooks: 8,
+  /** One of unknown length that waits for others too counts if it comes within so many tasks. */
+  followingReach: 64,
   /** Tasks that one slot may hold under way, however short they are. */
   inFlightPerSlot: 128,
   /** Bytes of their arguments and functions; two short tasks may have more. */
@@ -30,6 +35,9 @@ export const coreLimits = Object.freeze({
   /** While more are queued, a worker gets short ones together until it has as much to do. */
   manyQueued: 256,
   togetherMs: 2.5,
+  /** Tasks may be queued whose inputs are no larger than this together, if so many wait for each. */
+  handleBytes: 1e5,
+  handleWaiters: 8,
   /** Queued tasks whose results meet in one task go to one worker, if they are at most so many, … */
   siblings: 32,
   /** … meet within so many steps, of which none is needed by more than so many tasks, … */

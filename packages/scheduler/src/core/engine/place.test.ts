@@ -2,7 +2,8 @@
 // wait, one to each otherwise; and nobody is idle for long where that was wrong.
 import { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
-import { firstShares, timeToFinish } from "../../fixtures/crowd.js";
+import { firstShares } from "../../fixtures/crowd.js";
+import { timedRun } from "../../fixtures/timed-run.js";
 
 const named = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${name}-${i}`);
@@ -46,9 +47,10 @@ it("gives every worker its share of a few, and of those that take longer", () =>
 });
 
 it("puts no longer task behind short ones while workers are idle", () => {
-  const keys = Array.from({ length: 500 }, (_, i) => `${i % 2 === 0 ? "f" : "g"}-${i}`);
-  const crowd = { workers: 500, keys, expectedMs: { f: 0.01, g: 20 } };
-  const tookMs = timeToFinish(crowd, (key) => (key.startsWith("g") ? 20 : 0.01));
+  const tasks = Array.from({ length: 500 }, (_, i) =>
+    i % 2 === 0 ? { name: "f", ms: 0.01 } : { name: "g", ms: 20 },
+  );
+  const { tookMs } = timedRun(tasks, { workers: 500 }, { f: 0.01, g: 20 });
   expect(tookMs).toBeLessThan(25);
 });
 
@@ -57,6 +59,6 @@ it.each([
   { tasks: 400, tookMs: 10_000, mostMs: 10_500 },
   { tasks: 1_000, tookMs: 80, mostMs: 500 },
 ])("spreads $tasks tasks over 400 workers that take $tookMs ms all of a sudden", (given) => {
-  const crowd = { workers: 400, keys: named("f", given.tasks), expectedMs: { f: 0.01 } };
-  expect(timeToFinish(crowd, () => given.tookMs)).toBeLessThan(given.mostMs);
+  const tasks = Array.from({ length: given.tasks }, () => ({ name: "f", ms: given.tookMs }));
+  expect(timedRun(tasks, { workers: 400 }, { f: 0.01 }).tookMs).toBeLessThan(given.mostMs);
 });

@@ -22,6 +22,7 @@ import {
   backlogUs,
   bytesToFetch,
   fetchUs,
+  isKnown,
   loadUs,
   specBytes,
   specBytesMax,
@@ -51,7 +52,7 @@ const neverQueued = flag.actor | flag.unqueueable | flag.loose;
 function isQueueable(turn: Turn, task: Task): boolean {
   if (isSet(task, neverQueued)) return false;
   if (task.dependencies === null || isSet(task, flag.dataProducer)) return true;
-  return isRootish(turn.state, task.group);
+  return isRootish(turn.state, task.group) || mayLoad(turn.state, task);
 }
 
 /** Whether a task has to wait here after all, for any worker: this one has no memory for its arguments. */
@@ -288,6 +289,22 @@ function isRootish(state: EngineState, group: TaskGroup): boolean {
   let before = 0;
   for (const one of group.dependencies) before += one.size;
   return before < 5;
+}
+
+/**
+ * Whether a task may be one of many that make much of little, as those do that read the blocks of a few
+ * opened files. Sent all at once, they would fill the workers before any result is used.
+ */
+function mayLoad(state: EngineState, task: Task): boolean {
+  const { size, prefix } = task.group;
+  if (size <= 2 * state.totalThreads || task.waiters === 0) return false;
+  if (isKnown(task) && prefix.resultBytes < coreLimits.largeInputBytes) return false;
+  let bytes = 0;
+  for (const input of each(task.dependencies)) {
+    bytes += bytesToFetch(input);
+    if (input.waiters < coreLimits.handleWaiters || bytes > coreLimits.handleBytes) return false;
+  }
+  return true;
 }
 
 /** The worker for a task, or null if nobody may run it now. */

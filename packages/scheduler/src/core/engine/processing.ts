@@ -3,7 +3,7 @@
 // added here is taken back exactly. Durations are moving averages per prefix, as dask keeps them.
 import { assert } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { each, has } from "./collections.js";
+import { each, firstOf, has, sizeOf } from "./collections.js";
 import {
   flag,
   isNative,
@@ -212,6 +212,31 @@ export function prefixDurationUs(prefix: TaskPrefix): number {
   return prefix.unknownUs;
 }
 
+/**
+ * The work that a task brings to its worker beyond its own: what follows from it mostly runs there, and
+ * before others of its kind. A task that waits for several inputs counts in part for each.
+ *
+ * @param looks - at so many tasks; of more dependents than that, one stands for all
+ */
+export function followingUs(task: Task, looks: number = coreLimits.followingLooks): number {
+  if (task.waiters === 0 || looks < 1) return 0;
+  const count = sizeOf(task.dependents);
+  if (count === 1 || count > looks) {
+    return task.waiters * shareUs(task, firstOf(task.dependents) as Task, looks);
+  }
+  let us = 0;
+  for (const next of each(task.dependents)) us += shareUs(task, next, looks / count);
+  return us;
+}
+
+function shareUs(task: Task, next: Task, looks: number): number {
+  if (next.state !== "waiting" || next.constraint !== task.constraint) return 0;
+  // Behind a barrier, a guess would hold back all short tasks before it could be corrected.
+  const isFar = next.waitingOn > 1 && next.order - task.order > coreLimits.followingReach;
+  if (isFar && !isKnown(next)) return 0;
+  return Math.floor((durationUs(next) + followingUs(next, looks - 1)) / sizeOf(next.dependencies));
+}
+
 /** Share of the budget of work under way: a task of unknown duration is a full slot. */
 export const loadUs = (task: Task): number => slotsOf(task) * slotLoadUs(task);
 
@@ -223,7 +248,9 @@ function slotLoadUs(task: Task): number {
   // What follows from a task is to go before others of its kind, and so must not find many ahead.
   const countedUs = task.dependents === null ? share * known : known;
   const forSizeUs = (slotUs * specBytes(task)) / coreLimits.inFlightPerSlotBytes;
-  return Math.min(slotUs / 2, Math.ceil(Math.max(share * leastLoadUs, countedUs, forSizeUs)));
+  const forFollowingUs = (slotUs * followingUs(task)) / (coreLimits.followingPerSlotMs * 1000);
+  const mostUs = Math.max(share * leastLoadUs, countedUs, forSizeUs, forFollowingUs);
+  return Math.min(slotUs / 2, Math.ceil(mostUs));
 }
 
 /** What a task of our clients takes along to a worker: its arguments, and its share of its template. */

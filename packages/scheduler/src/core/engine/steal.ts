@@ -18,6 +18,7 @@ import {
   backlogUs,
   durationUs,
   endProcessing,
+  followingUs,
   isKnown,
   loadUs,
   slotsOf,
@@ -74,9 +75,11 @@ function stealFor(
   let budgetUs = (thief.nthreads - thief.busySlots) * coreLimits.inFlightPerSlotMs * 1000;
   let asked = 0;
   for (const victim of victims) {
-    for (const task of candidates(victim.worker)) {
+    for (const candidate of victim.candidates) {
       if (asked >= most || budgetUs <= 0) return asked;
-      if (!isWorthMoving(turn, task, victim, thief)) continue;
+      const { task } = candidate;
+      if (task.processing?.steal !== null || !isWorthMoving(turn, candidate, victim, thief))
+        continue;
       requestSteal(turn, task, thief);
       // Behind a task that takes too long, no estimate is believed: one for each free thread.
       budgetUs -= victim.isOverdue ? coreLimits.inFlightPerSlotMs * 1000 : loadUs(task);
@@ -95,10 +98,11 @@ const maySteal = ({ state }: Turn, task: Task, thief: WorkerState): boolean =>
 
 function isWorthMoving(
   turn: Turn,
-  task: Task,
+  candidate: Candidate,
   { worker: victim, workUs, isOverdue }: Victim,
   thief: WorkerState,
 ): boolean {
+  const { task, computeUs } = candidate;
   const state = turn.state;
   if (!maySteal(turn, task, thief)) return false;
   if (thief.busySlots + slotsOf(task) > thief.nthreads) return false;
@@ -106,10 +110,8 @@ function isWorthMoving(
   const fetchUs = transferUs(state, task, thief);
   // What has taken too long may take as long again: still less than fetching much elsewhere.
   if (isOverdue) return fetchUs <= busyForMs(turn, victim) * 1000;
-  const computeUs = durationUs(task);
-  if (isKnown(task) && computeUs < coreLimits.stealMinMs * 1000) return false;
   if (fetchUs > computeUs) {
-    return backlogUs(thief, task) + fetchUs <= waitUs(turn, task, victim);
+    return backlogUs(thief, task) + fetchUs <= waitUs(turn, candidate, victim);
   }
   const onThiefUs = computeUs + fetchUs;
   const onVictimUs = computeUs + transferUs(state, task, victim);
@@ -123,16 +125,8 @@ function isWorthMoving(
  * How long a task has yet to wait for its victim. What was assumed for fetching when its tasks were
  * sent does not count: a worker fetches for all of them at once, and may be done with that.
  */
-function waitUs(turn: Turn, task: Task, victim: WorkerState): number {
-  let aheadUs = 0;
-  let sentAtMs = turn.nowMs;
-  for (const { processing } of victim.processing) {
-    if (processing === task.processing) {
-      sentAtMs = processing?.sentAtMs ?? sentAtMs;
-      break;
-    }
-    if (processing !== null && !processing.longRunning) aheadUs += processing.durationUs;
-  }
+function waitUs(turn: Turn, { task, aheadUs }: Candidate, victim: WorkerState): number {
+  const { sentAtMs } = task.processing as Processing;
   const leftUs = transferUs(turn.state, task, victim) - (turn.nowMs - sentAtMs) * 1000;
   const forScarceUs = (takenShare(victim, task) - 1) * durationUs(task);
   return Math.max(aheadUs / victim.nthreads, forScarceUs) + Math.max(0, leftUs);
@@ -227,6 +221,16 @@ interface Victim {
   /** What it has yet to do, by what is known now: when the tasks were sent, it may have been less. */
   readonly workUs: number;
   readonly isOverdue: boolean;
+  readonly candidates: readonly Candidate[];
+}
+
+/** A task that has probably not started: it stands behind as many as can run at once. */
+interface Candidate {
+  readonly task: Task;
+  /** The work that moves with it: its own, and what follows from it. */
+  readonly computeUs: number;
+  /** The same of the tasks before it. */
+  readonly aheadUs: number;
 }
 
 /** A few crowded workers that may have something worth moving, the most loaded first. */
@@ -237,44 +241,40 @@ function victimsOf(turn: Turn, lang: string): readonly Victim[] {
   for (const worker of takeSome(crowded, coreLimits.crowdedPerPass)) {
     crowded.add(worker);
     if (worker.lang !== lang || found.length >= coreLimits.victimsPerPass) continue;
-    const isOverdue = overdueAtMs(worker) <= turn.nowMs;
-    const workUs = workOf(worker);
-    const hasEnough = isOverdue || workUs >= coreLimits.stealMinMs * 1000;
-    if (hasEnough) found.push({ worker, workUs, isOverdue });
+    const victim = asVictim(turn, worker);
+    if (victim.candidates.length > 0) found.push(victim);
   }
   return found.sort((a, b) => b.workUs / b.worker.nthreads - a.workUs / a.worker.nthreads);
 }
 
-function workOf(worker: WorkerState): number {
-  let us = worker.occupancyUs;
-  let looked = 0;
+function asVictim(turn: Turn, worker: WorkerState): Victim {
+  const isOverdue = overdueAtMs(worker) <= turn.nowMs;
+  const used = worker.claimed.size === 0 ? null : new Map<string, number>();
+  const candidates: Candidate[] = [];
+  let workUs = worker.occupancyUs;
+  let aheadUs = 0;
+  let threads = worker.nthreads;
+  let looks: number = coreLimits.stealCandidates;
   for (const task of worker.processing) {
-    if (looked >= coreLimits.stealCandidates) break;
-    looked += 1;
-    const { processing } = task;
-    if (processing === null || processing.longRunning) continue;
-    us += Math.max(0, durationUs(task) - processing.durationUs);
+    if (looks === 0) break;
+    const processing = task.processing as Processing;
+    const mayRun = processing.slots <= threads && !processing.stalled;
+    const runs = mayRun && (used === null || take(worker, task, used));
+    if (processing.longRunning) continue;
+    const computeUs = durationUs(task) + followingUs(task);
+    if (runs) threads -= processing.slots;
+    else looks -= 1;
+    if (!runs && mayMove(task, computeUs, isOverdue)) candidates.push({ task, computeUs, aheadUs });
+    workUs += Math.max(0, computeUs - processing.durationUs);
+    aheadUs += computeUs;
   }
-  return us;
+  return { worker, workUs, isOverdue, candidates };
 }
 
-/** Tasks of a victim that have probably not started: those behind as many as can run at once. */
-function* candidates(victim: WorkerState): IterableIterator<Task> {
-  const used = victim.claimed.size === 0 ? null : new Map<string, number>();
-  let running = victim.nthreads;
-  let looked = 0;
-  for (const task of victim.processing) {
-    const processing = task.processing;
-    if (processing === null) continue;
-    const mayRun = processing.slots <= running && !processing.stalled;
-    const runs = mayRun && (used === null || take(victim, task, used));
-    if (runs) running -= processing.slots;
-    if (runs || processing.longRunning) continue;
-    looked += 1;
-    if (looked > coreLimits.stealCandidates) return;
-    if (processing.steal !== null || processing.started) continue;
-    if (!isSet(task, flag.actor | flag.suspect)) yield task;
-  }
+function mayMove(task: Task, computeUs: number, isOverdue: boolean): boolean {
+  const { steal, started } = task.processing as Processing;
+  if (steal !== null || started || isSet(task, flag.actor | flag.suspect)) return false;
+  return isOverdue || !isKnown(task) || computeUs >= coreLimits.stealMinMs * 1000;
 }
 
 /** The task that a worker has had longest, of those that occupy it. */
