@@ -5,10 +5,11 @@ import { type ComputeOptions, computeNames } from "./client-options.js";
 import { Delayed } from "./delayed.js";
 import { Future } from "./future.js";
 import { freshKeys } from "./graph/call-keys.js";
+import type { NameRemote } from "./graph/references.js";
 import { packDelayed, packTaskGraph, type TaskGraph } from "./graph/task-graph.js";
 import { isPlainObject } from "./plain-object.js";
 import type { Session } from "./shell/session.js";
-import { nameFutures, submitBatches } from "./shell/submit.js";
+import { submitBatches } from "./shell/submit.js";
 
 /** A future for each call, or an object of them for a graph. @throws ArgumentError */
 export function computeGraph(
@@ -29,8 +30,7 @@ export function computeGraph(
   const wanted = options.keys ?? Object.keys(graph);
   const desired = new Set(wanted.map(taskKey));
   const keys = wanted.map((key) => onCluster(taskKey(key)));
-  const name = nameFutures(session);
-  const futures = submitGraph(session, keys, options, () =>
+  const futures = submitGraph(session, keys, options, (name) =>
     packTaskGraph(graph, desired, name, { ...options, onCluster }),
   );
   return Object.fromEntries(wanted.map((key, index) => [key, futures[index] as Future]));
@@ -48,8 +48,7 @@ function computeCalls(
   }
   const onCluster = keysOnCluster(options);
   const keys = roots.map((root) => onCluster(root.key));
-  const name = nameFutures(session);
-  return submitGraph(session, keys, options, () => packDelayed(roots, name, onCluster));
+  return submitGraph(session, keys, options, (name) => packDelayed(roots, name, onCluster));
 }
 
 const keysOnCluster = ({ pure }: ComputeOptions): ((key: TaskKey) => TaskKey) =>
@@ -59,7 +58,7 @@ function submitGraph(
   session: Session,
   keys: readonly TaskKey[],
   options: ComputeOptions,
-  pack: () => ReturnType<typeof packDelayed>,
+  pack: (name: NameRemote) => ReturnType<typeof packDelayed>,
 ): Future[] {
   if (keys.length === 0) return [];
   const submission = submitBatches(session, keys.length, keys, options, pack);

@@ -19,6 +19,8 @@ class Hold {
   readonly submission: Submission;
   readonly index: number;
   released = false;
+  /** Submissions that have it among their arguments and have not left yet. */
+  loans = 0;
 
   constructor(session: Session, submission: Submission, index: number) {
     this.session = session;
@@ -33,9 +35,45 @@ class Hold {
   release(): void {
     if (this.released) return;
     this.released = true;
+    this.letGoIfUnused();
+  }
+
+  letGoIfUnused(): void {
+    if (!this.released || this.loans > 0) return;
     const { record } = this;
     if (record !== undefined) this.session.release(record);
     else this.submission.releasedEarly.push(this.index);
+  }
+}
+
+/**
+ * The futures among the arguments of one submission. Packing takes a while, and a release that reached the
+ * scheduler before the calls would cancel them.
+ */
+export class Loans {
+  #holds: Set<Hold> | undefined;
+  #hasEnded = false;
+
+  /** @returns false if it was released before it was first asked for */
+  take(hold: Hold): boolean {
+    if (this.#holds?.has(hold)) return true;
+    if (hold.released) return false;
+    // One part of a graph has failed, and others are still being packed.
+    if (this.#hasEnded) return true;
+    this.#holds ??= new Set();
+    this.#holds.add(hold);
+    hold.loans += 1;
+    return true;
+  }
+
+  /** The calls have left, or never will. */
+  end(): void {
+    for (const hold of this.#holds ?? []) {
+      hold.loans -= 1;
+      hold.letGoIfUnused();
+    }
+    this.#holds = undefined;
+    this.#hasEnded = true;
   }
 }
 
@@ -168,7 +206,11 @@ export class Future<T = unknown> extends RemoteValue {
     session.fired.add(submission, index);
   }
 
-  /** Says that this handle is not needed any more. The last one lets the cluster free the value. */
+  /**
+   * Says that this handle is not needed any more. The last one lets the cluster free the value, once the
+   * tasks that were given it are done. A `ParallelMap` sends its calls bit by bit: keep its futures until
+   * it has ended.
+   */
   release(): void {
     forgotten.unregister(this.#hold);
     this.#hold.release();
@@ -195,12 +237,13 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /** @internal Its key for use as an argument, or what has to end before it has one. */
-  keyFor(session: Session): string | Promise<void> {
+  keyFor(session: Session, loans?: Loans): string | Promise<void> {
     const { submission, released } = this.#hold;
     if (this.#hold.session !== session) {
       throw new FutureUseError(`${this.describe()} belongs to another client: gather it first`);
     }
-    if (released) throw new FutureUseError(`${this.describe()} was released and cannot be used`);
+    const isUsable = loans?.take(this.#hold) ?? !released;
+    if (!isUsable) throw new FutureUseError(`${this.describe()} was released and cannot be used`);
     if (submission.hasFailed) throw submission.failure;
     return this.#key !== undefined && submission.isNamed ? this.#key : submission.named;
   }

@@ -54,7 +54,13 @@ async function packForTeam(
   name: NameRemote,
   makeTemplate: MakeTemplate,
 ): Promise<PackedCalls> {
-  const snapshot = name.snapshot ?? new Snapshot((each) => each instanceof RemoteValue);
+  const isRemote = (value: unknown) => {
+    if (!(value instanceof RemoteValue)) return false;
+    // Asked for now, a future may be released while the function is packed.
+    void name(value);
+    return true;
+  };
+  const snapshot = name.snapshot ?? new Snapshot(isRemote);
   const calls = snapshot.take(given);
   const fn = await onTeam(given.fn, ranks, snapshot);
   const names = Object.assign((value: RemoteValue) => name(value), { ...name, snapshot });

@@ -4,7 +4,7 @@
 import { onAbort, Timer } from "@acme/comm";
 import { isAcmeError, type TaskKey } from "@acme/protocol";
 import { CallTimeoutError, FutureUseError, TooManyPendingError } from "../errors.js";
-import { Future } from "../future.js";
+import { Future, Loans } from "../future.js";
 import type { CallBatch, CallsToPack, PackedTemplate, PackedValue } from "../graph/call-batch.js";
 import { contentKeys } from "../graph/call-keys.js";
 import { packCalls } from "../graph/pack.js";
@@ -17,9 +17,9 @@ import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
 /** How futures inside arguments are named for tasks of this session. */
-export function nameFutures(session: Session): NameRemote {
+export function nameFutures(session: Session, loans?: Loans): NameRemote {
   const name = (value: RemoteValue) => {
-    if (value instanceof Future) return value.keyFor(session);
+    if (value instanceof Future) return value.keyFor(session, loans);
     if (value instanceof SourceReference) return session.sources.keyOf(value.facts);
     throw new FutureUseError(
       `${value.describe()} has no meaning here: compute it with the graph it belongs to`,
@@ -36,10 +36,10 @@ export function submitCalls(
   keys: readonly TaskKey[] | null,
   options: TaskOptions & CallLimits,
 ): Submission {
-  return submitBatches(session, calls.rows.length, keys, options, async () => {
+  return submitBatches(session, calls.rows.length, keys, options, async (name) => {
     void lookForTeams(session, options.ranks);
     const made = options.ranks === undefined ? calls : { ...calls, ranks: options.ranks };
-    const { template, items, warnings } = await packCalls(made, nameFutures(session));
+    const { template, items, warnings } = await packCalls(made, name);
     for (const { code, message } of warnings) session.warnOnce(code, message);
     return [batchOf(template, items, keys ?? contentKeys(template, items), options)];
   });
@@ -63,7 +63,7 @@ export function submitBatches(
   count: number,
   keys: readonly TaskKey[] | null,
   limits: CallLimits & Pick<TaskOptions, "signal">,
-  pack: () => Promise<readonly CallBatch[]>,
+  pack: (name: NameRemote) => Promise<readonly CallBatch[]>,
 ): Submission {
   const { maxPending = session.maxPending } = limits;
   session.assertOpen();
@@ -72,12 +72,14 @@ export function submitBatches(
     throw new TooManyPendingError(session.pending, maxPending);
   }
   const submission = new Submission(keys);
+  const loans = new Loans();
   session.packing += count;
   void submission.done.then(() => {
     session.packing -= count;
+    loans.end();
   });
   endEarly(session, submission, limits);
-  pack().then(
+  pack(nameFutures(session, loans)).then(
     (batches) => {
       const named = keys ?? batches.flatMap((batch) => batch.keys);
       try {
