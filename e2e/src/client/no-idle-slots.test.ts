@@ -125,3 +125,17 @@ test("a restart with a time limit ends although the scheduler is stopped", async
   scheduler.kill("SIGSTOP");
   await expect(client.restart({ timeoutMs: 100 })).rejects.toMatchObject({ code: "RPC_TIMEOUT" });
 }, 60_000);
+
+test("quick tasks are shared out if their inputs take long to read", async () => {
+  const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
+  const workers = [...(await client.ncores()).keys()].slice(0, 1);
+  const table = (id: number) => Array.from({ length: 100_000 }, (_, i) => ({ id, i }));
+  const tables = client.map(table, [[1, 2, 3, 4, 5]], { workers });
+  const look = (_: unknown) => process.pid;
+  for (const _ of [1, 2]) await client.gather(client.map(look, [tables], { workers }));
+
+  const inputs = Array.from({ length: 100 }, (_, i) => tables[i % 5]!);
+  const pids = await client.gather(client.map(look, [inputs]));
+  const onFirst = pids.filter((pid) => pid === pids[0]).length;
+  expect(Math.min(onFirst, 100 - onFirst)).toBeGreaterThan(20);
+});

@@ -225,6 +225,8 @@ export class TaskRunner {
     const { command, inputs } = run;
     const { orderId, template: number, key } = command;
     const values = inputs.length === 0 ? noValues : await decodeInputs(inputs);
+    // Each task pays for its copies, so they count as its time; a function is loaded only once.
+    const inputsMs = inputs.length === 0 ? 0 : this.#nowMs() - run.startMs;
     const resolveRef = (name: string) => inputOf(values, name, key);
     const prepared =
       number === noTemplate
@@ -234,7 +236,7 @@ export class TaskRunner {
         : this.#nativeCall(run, resolveRef);
     const call = isThenable(prepared) ? await prepared : prepared;
     if (this.#isCancelled(run)) throw new Error("cancelled before it began");
-    run.startMs = this.#nowMs();
+    run.startMs = this.#nowMs() - inputsMs;
     run.called = true;
     const returned = resolved(call(), () => this.#isCancelled(run));
     const value: unknown = isThenable(returned) ? await returned : returned;
