@@ -297,10 +297,13 @@ function isRootish(state: EngineState, group: TaskGroup): boolean {
  */
 function mayLoad(state: EngineState, task: Task): boolean {
   const { size, prefix } = task.group;
-  if (size <= 2 * state.totalThreads || task.waiters === 0) return false;
+  const few = 2 * state.totalThreads;
+  if (size <= few || task.waiters === 0) return false;
   if (isKnown(task) && prefix.resultBytes < coreLimits.largeInputBytes) return false;
   let bytes = 0;
   for (const input of each(task.dependencies)) {
+    // Each may be copied to every worker, and Python tells no true size of a user's own class.
+    if (input.group.size > few) return false;
     bytes += bytesToFetch(input);
     if (input.waiters < coreLimits.handleWaiters || bytes > coreLimits.handleBytes) return false;
   }
