@@ -78,7 +78,7 @@ export const coreLimits = Object.freeze({
   overdueMinMs: 100,
   /** A task has stalled when its inputs are as overdue, and have taken at least this long. */
   stalledMinMs: 1_000,
-  /** Known tasks shorter than this are not worth moving. */
+  /** Known tasks shorter than this are not worth moving, until they have waited for `overdueMinMs`. */
   stealMinMs: 5,
   /** For so long after a worker registered, its runs go on if somebody wants them. */
   formerRunsMs: 60_000,

@@ -76,3 +76,19 @@ describe.each([
     expect(run(graph(true)).time).toBeLessThan(1.1 * run(graph(false)).time);
   });
 });
+
+describe("a map whose tasks have all been tiny so far", () => {
+  /** While many are queued, the first 125 go to one worker. */
+  const tookMs = (msOf: (i: number) => number) => {
+    const tasks = times(400, (i) => ({ name: "f", ms: msOf(i) || 0.01 }));
+    return timedRun(tasks, { workers: 4 }, { f: 0.01 }).tookMs;
+  };
+
+  it("has all tasks taken from behind a long one, not a few now and then", () => {
+    expect(tookMs((i) => (i === 0 || i === 120 ? 5_000 : 0))).toBeLessThan(5_300);
+  });
+
+  it("is shared out if some take longer, though none is ever overdue", () => {
+    expect(tookMs((i) => (i < 125 && i % 10 === 0 ? 80 : 0))).toBeLessThan(600);
+  });
+});

@@ -241,7 +241,7 @@ export class WorkerState {
   leaving = false;
   /** A suspect that gets this worker to itself. */
   reservedFor: Task | null = null;
-  /** When a task last ended here, or left. */
+  /** When a task last ended here, or left without being stolen. */
   endedAtMs = 0;
   /** Its entry in the heap of workers to look at; Infinity: none. */
   overdueAtMs = Number.POSITIVE_INFINITY;

@@ -159,6 +159,7 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
   if (task === undefined || processing === null || processing.worker !== victim) return;
   if (processing.steal === null || processing.steal.stimulusId !== message.stimulus_id) return;
   const { thief } = processing.steal;
+  const { endedAtMs } = victim;
   processing.steal = null;
   thief.stealsComing -= 1;
   switch (message.state) {
@@ -166,6 +167,8 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
     case "constrained":
     case "waiting":
       move(turn, task, thief);
+      // It is still at the same task, and as overdue as it was.
+      victim.endedAtMs = endedAtMs;
       return;
     case "released":
     case null:
@@ -264,17 +267,19 @@ function asVictim(turn: Turn, worker: WorkerState): Victim {
     const computeUs = durationUs(task) + followingUs(task);
     if (runs) threads -= processing.slots;
     else looks -= 1;
-    if (!runs && mayMove(task, computeUs, isOverdue)) candidates.push({ task, computeUs, aheadUs });
+    const isLate = isOverdue || turn.nowMs - processing.sentAtMs >= coreLimits.overdueMinMs;
+    if (!runs && mayMove(task, computeUs, isLate)) candidates.push({ task, computeUs, aheadUs });
     workUs += Math.max(0, computeUs - processing.durationUs);
     aheadUs += computeUs;
   }
   return { worker, workUs, isOverdue, candidates };
 }
 
-function mayMove(task: Task, computeUs: number, isOverdue: boolean): boolean {
+/** @param isLate - it is held up: short tasks are then not all as short as the last ones were */
+function mayMove(task: Task, computeUs: number, isLate: boolean): boolean {
   const { steal, started } = task.processing as Processing;
   if (steal !== null || started || isSet(task, flag.actor | flag.suspect)) return false;
-  return isOverdue || !isKnown(task) || computeUs >= coreLimits.stealMinMs * 1000;
+  return isLate || !isKnown(task) || computeUs >= coreLimits.stealMinMs * 1000;
 }
 
 /** The task that a worker has had longest, of those that occupy it. */
