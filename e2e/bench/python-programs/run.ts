@@ -20,6 +20,7 @@ export const programNames = [
   "nested",
   "loops",
   "inputs",
+  "uneven",
 ] as const;
 
 export interface Found {
