@@ -128,6 +128,7 @@ test("a restart with a time limit ends although the scheduler is stopped", async
 
 test("quick tasks are shared out if their inputs take long to read", async () => {
   const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
+  await client.waitForWorkers(2, { timeoutMs });
   const workers = [...(await client.ncores()).keys()].slice(0, 1);
   const table = (id: number) => Array.from({ length: 100_000 }, (_, i) => ({ id, i }));
   const tables = client.map(table, [[1, 2, 3, 4, 5]], { workers });

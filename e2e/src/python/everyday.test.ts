@@ -151,6 +151,48 @@ if __name__ == "__main__":
     client.close()
 `;
 
+const names = `
+import os, time
+import dask
+from distributed import Client, wait
+
+if __name__ == "__main__":
+    client = Client(timeout="20s")
+    address, = (a for a, w in client.scheduler_info()["workers"].items() if w["name"] == 7)
+    bare = address.split("//")[1]
+    host, port = bare.split(":")
+    for name in [7, bare, (host, int(port))]:
+        futures = client.map(abs, range(4), pure=False, workers=[name])
+        for direct in [False, True]:
+            futures += client.scatter([1, 2], hash=False, workers=[name], direct=direct, timeout=5)
+        wait(futures, timeout=20)
+        asked = [*client.nthreads([name]), *client.has_what([name]), *client.processing([name])]
+        print({w for at in client.who_has(futures).values() for w in at} == {address}, asked == [address] * 3)
+    print(list(client.run(os.getpid, workers=[bare])) == [bare])
+    gone = address.replace(port, "1")
+    try:
+        client.run(os.getpid, workers=[gone])
+    except OSError as error:
+        print(gone in str(error))
+    print([type(x).__name__ for x in client.run(os.getpid, workers=[address, gone], on_error="return").values()])
+    print(list(client.run(os.getpid, workers=[address, gone], on_error="ignore")) == [address])
+    with dask.annotate(workers=[]):
+        anywhere = dask.delayed(abs)(-3)
+    print(client.compute(anywhere, optimize_graph=False).result(timeout=20))
+    print(len(client.get_scheduler_logs(n=0)) > 0)
+    client.close()
+`;
+
+it("knows a worker by a number, a bare address, or host and port; no names mean any worker", {
+  timeout: 300_000,
+}, async (context) => {
+  await using site = await pythonSite(context);
+  await site.startWorkers(1);
+  await site.startWorkers(1, { args: ["--name", "7"] });
+  const found = `${"True True\n".repeat(3)}True\nTrue\n['int', 'OSError']\nTrue\n3\nTrue`;
+  expect(await site.run(names)).toBe(found);
+});
+
 it("keeps values as they are, reports on performance, and fails alone beyond a limit", {
   timeout: 300_000,
 }, async (context) => {

@@ -12,7 +12,7 @@ export interface TaskOptions {
   readonly retries?: number | undefined;
   /** Higher runs first; default 0. */
   readonly priority?: number | undefined;
-  /** Addresses, names or hosts of the workers that may run it; default: all. */
+  /** Addresses, names or hosts of the workers that may run it; default, and with an empty list: all. */
   readonly workers?: string | readonly string[] | undefined;
   /** Others may run it when none of `workers` is there; default false. */
   readonly allowOtherWorkers?: boolean | undefined;

@@ -71,7 +71,7 @@ export {
   withdrawableOps,
   workerRequest,
 } from "./messages/requests.js";
-export type { MessageReader, Shape, UnknownOp } from "./messages/schema.js";
+export { type MessageReader, type Shape, type UnknownOp, workerNameOf } from "./messages/schema.js";
 export {
   type ClientToScheduler,
   clientToScheduler,

@@ -26,6 +26,7 @@ import {
   seconds,
   slotCount,
   text,
+  workerName,
 } from "./schema.js";
 import { workerStatus } from "./streams.js";
 
@@ -45,6 +46,7 @@ export function isOldDask(release: string): boolean {
 }
 
 const who = optional(name);
+const workers = optional(list(workerName));
 const timeout = optional(either(amount, name));
 const workerGrouping = literal("address", "host", "name", "job");
 
@@ -114,23 +116,23 @@ const schedulerRequests = {
   /** → [keys] */
   scatter: {
     data: mapOf(key, payload),
-    workers: optional(list(name)),
+    workers,
     client: name,
     broadcast: optional(either(bool, slotCount)),
     timeout,
   },
   who_has: { keys: optional(list(key)) },
-  has_what: { workers: optional(list(name)) },
+  has_what: { workers },
   /** → {key: bytes}; `summary`, the default: {prefix: bytes} */
   nbytes: { keys: optional(list(key)), summary: optional(bool) },
-  processing: { workers: optional(list(name)) },
-  ncores: { workers: optional(list(name)) },
+  processing: { workers },
+  ncores: { workers },
   /** `lang`, which is ours: only of workers that run this language. */
-  ncores_running: { workers: optional(list(name)), lang: optional(name) },
+  ncores_running: { workers, lang: optional(name) },
   /** → {address: reply} of a request that every worker answers. */
   broadcast: {
     msg: anything,
-    workers: optional(list(name)),
+    workers,
     hosts: optional(list(name)),
     nanny: optional(bool),
     on_error: optional(literal("raise", "return", "return_pickle", "ignore")),
@@ -142,7 +144,7 @@ const schedulerRequests = {
   unregister: { address: name, stimulus_id: optional(name) },
   /** → {address: identity of the retired worker} */
   retire_workers: {
-    workers: optional(list(name)),
+    workers,
     names: optional(list(either(name, number))),
     close_workers: optional(bool),
     remove: optional(bool),
@@ -180,7 +182,7 @@ const schedulerRequests = {
   },
   /** → {address: "OK" | "removed" | "timed out"} */
   restart_workers: {
-    workers: optional(list(name)),
+    workers,
     client: optional(name),
     timeout,
     wait_for_workers: optional(bool),
@@ -200,7 +202,7 @@ const schedulerRequests = {
   place_data: {
     nbytes: mapOf(key, byteCount),
     client: name,
-    workers: optional(list(name)),
+    workers,
     broadcast: optional(either(bool, slotCount)),
     except: optional(list(name)),
   },
@@ -259,7 +261,6 @@ const nanny = {
   get_logs: { n: optional(count) },
 };
 
-const workers = optional(list(name));
 const stimulus_id = optional(name);
 /** Seconds since the epoch, or a span of time before now such as `"10s"`. */
 const moment = optional(either(number, name));

@@ -259,6 +259,28 @@ export function either<A, B>(first: PlainField<A>, second: Field<B>): Field<A | 
   );
 }
 
+/**
+ * One text for each way in which Python names a worker: a text, a number (the names of dask's local
+ * workers), or a pair of host and port.
+ *
+ * @example
+ * ```ts
+ * workerNameOf(["10.0.0.1", 4000]); // "10.0.0.1:4000"
+ * ```
+ */
+export function workerNameOf(given: unknown): string {
+  if (!Array.isArray(given) || given.length !== 2) return String(given);
+  const [host = "", port] = given.map(String);
+  return host.includes(":") && !host.startsWith("[") ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+const anyWorkerName = either(name, either(integer, list(either(name, count))));
+
+/** A worker as a user names it; see {@link workerNameOf}. */
+export const workerName: Field<string> = shaped(anyWorkerName.shape, (value, path) =>
+  name(workerNameOf(anyWorkerName(value, path)), path),
+);
+
 /** The peer may send nil. */
 export function nullable<T>(field: Field<T>): Field<T | null> {
   return shaped<T | null>({ type: "nullable", of: field.shape }, (value, path) =>

@@ -155,7 +155,8 @@ export function notices(
   state: SchedulerState,
   count: number = coreLimits.noticesKept,
 ): readonly Notice[] {
-  return count === 0 ? [] : state.notices.slice(-count);
+  // 0 means all, as in dask.
+  return state.notices.slice(-count);
 }
 
 /** Runs that ended, as far as they are recorded. */

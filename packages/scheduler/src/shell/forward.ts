@@ -25,22 +25,31 @@ interface Wanted {
 
 const ourOps: ReadonlySet<string> = new Set(workerRequest.ops);
 
-/** {worker: address to ask} */
+/** {worker: address to ask}; null: it was named, and there is no such worker. */
+type Recipients = ReadonlyMap<string, string | null>;
+
 export function workersThatAnswer(
   { state }: Pick<ShellContext, "state">,
   op: string,
   { workers, hosts, nanny = false }: Wanted,
-): Map<string, string> {
-  const areNamed = workers !== undefined || hosts !== undefined;
-  const chosen = areNamed
-    ? view.named(state, [...(workers ?? []), ...(hosts ?? [])])
-    : [...state.workers.values()].filter(({ acme }) => acme === 0 || ourOps.has(op));
-  return new Map(
-    chosen.flatMap(({ address, nanny: itsNanny }): [string, string][] => {
-      if (!nanny) return [[address, address]];
-      return itsNanny === null ? [] : [[address, itsNanny]];
-    }),
-  );
+): Recipients {
+  const recipients = new Map<string, string | null>();
+  const add = (name: string, worker: { address: string; nanny: string | null }): void => {
+    const address = nanny ? worker.nanny : worker.address;
+    if (address !== null) recipients.set(name, address);
+  };
+  for (const name of workers ?? []) {
+    const found = view.named(state, [name]);
+    if (found.length === 0) recipients.set(name, null);
+    // The caller looks the answer up by the address as it wrote it.
+    for (const one of found) add(one.address.endsWith(`://${name}`) ? name : one.address, one);
+  }
+  const others =
+    workers === undefined && hosts === undefined
+      ? [...state.workers.values()].filter(({ acme }) => acme === 0 || ourOps.has(op))
+      : view.named(state, hosts ?? []);
+  for (const one of others) add(one.address, one);
+  return recipients;
 }
 
 /** Addresses of the workers that run Python. */
@@ -66,6 +75,19 @@ class ForwardError extends AcmeError {
   }
 }
 
+class UnknownWorkerError extends AcmeError {
+  readonly code = "UNKNOWN_WORKER";
+  /** Dask's scheduler tries to connect, and fails. */
+  readonly raises: PythonException = "OSError";
+
+  constructor(name: string) {
+    super(
+      `no worker is registered as ${JSON.stringify(name)}: ` +
+        "it has left, or has another address; client.nthreads() lists those that are there",
+    );
+  }
+}
+
 const remoteTextOf = (cause: unknown): string | undefined =>
   cause instanceof RpcError ? cause.remoteText : undefined;
 
@@ -84,13 +106,14 @@ export interface ForwardOptions {
 /** Asks all addresses at once. */
 export async function broadcast(
   request: unknown,
-  addresses: ReadonlyMap<string, string>,
+  addresses: Recipients,
   options: ForwardOptions,
 ): Promise<Map<string, WireValue>> {
   const { onError } = options;
   const answers = [...addresses].map(
     async ([name, address]): Promise<[string, WireValue] | null> => {
       try {
+        if (address === null) throw new UnknownWorkerError(name);
         return [name, await forward(request, address, options)];
       } catch (error) {
         if (onError === "raise") throw error;

@@ -21,6 +21,11 @@ import type { Turn } from "./turn.js";
 
 /** The constraint with this content. */
 export function internConstraint(state: EngineState, spec: Constraint["spec"]): Constraint {
+  if (spec.workers?.length === 0) {
+    // As in dask, naming no worker leaves the choice free.
+    const { workers: _, ...rest } = spec;
+    return internConstraint(state, rest);
+  }
   const id = constraintId(spec);
   let constraint = state.constraints.get(id);
   if (constraint === undefined) {

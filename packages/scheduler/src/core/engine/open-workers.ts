@@ -156,9 +156,13 @@ export function isNamed(spec: ConstraintSpec, worker: WorkerState): boolean {
   return (
     named.includes(worker.address) ||
     named.includes(worker.host) ||
-    named.includes(String(worker.name))
+    named.includes(String(worker.name)) ||
+    named.includes(hostAndPort(worker))
   );
 }
+
+/** An address may be written without its scheme, as in the examples of dask. */
+const hostAndPort = ({ address }: WorkerState): string => address.slice(address.indexOf("://") + 3);
 
 /** The workers that these addresses, names or hosts mean. */
 export function named(state: EngineState, names: readonly (string | number)[]): WorkerState[] {
@@ -171,6 +175,8 @@ export function named(state: EngineState, names: readonly (string | number)[]): 
     else hosts.add(text);
   }
   if (hosts.size === 0) return [...found];
-  for (const one of state.workers.values()) if (hosts.has(one.host)) found.add(one);
+  for (const one of state.workers.values()) {
+    if (hosts.has(one.host) || hosts.has(hostAndPort(one))) found.add(one);
+  }
   return [...found];
 }

@@ -11,6 +11,7 @@ import {
   type TaskKey,
   taskKey,
   type WireKey,
+  workerNameOf,
 } from "@acme/protocol";
 import { applyPlan, refuseGraph } from "../engine/apply-graph.js";
 import { undesire } from "../engine/desires.js";
@@ -248,7 +249,7 @@ export function planPythonGraph(
       task.userPriority = userPriority ?? priorityOf(user_priority ?? 0, task);
       const isActor = actors === true ? isDesired[index] === 1 : named?.has(task.key);
       if (isActor) task.flags |= flag.actor;
-      if (constraint.workers && constraint.allow_other_workers) task.flags |= flag.loose;
+      if (constraint.workers?.length && constraint.allow_other_workers) task.flags |= flag.loose;
       if (producers?.[index] === 1) task.flags |= flag.dataProducer;
       if (annotations !== null) rareOf(task).annotations = annotations;
     },
@@ -340,4 +341,4 @@ function withoutLanguage(asked: unknown): { lang?: string; resources: Map<string
 }
 
 const namesIn = (workers: unknown): string[] =>
-  (Array.isArray(workers) ? workers : [workers]).map(String);
+  (Array.isArray(workers) ? workers : [workers]).map(workerNameOf);
