@@ -6,9 +6,6 @@ import { decodeValue } from "@acme/serialize";
 import { BroadcastLostError } from "./errors.js";
 import { backendLimits } from "./limits.js";
 
-// Brings a broadcast value from the worker to one of its executors, which then keeps it. Loaded only
-// where something was broadcast.
-
 /** The task as the executor of a worker shows it. */
 interface RunningTask {
   readonly workerAddress: string;
@@ -38,10 +35,10 @@ async function ask(
   request: { readonly op: string; readonly [field: string]: unknown },
   acknowledge: boolean,
 ): Promise<Serialized | undefined> {
-  const timeoutMs = backendLimits.transferMs;
+  const stallMs = backendLimits.transferMs;
   try {
     const reply = (await pool?.call(address, request as never, {
-      timeoutMs,
+      stallMs,
       acknowledge,
     })) as WireMap;
     const data: unknown = reply.get("data");

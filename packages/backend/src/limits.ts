@@ -2,7 +2,7 @@
 // openBackend().
 
 export const backendLimits = Object.freeze({
-  /** For a broadcast value on its way to an executor. */
+  /** A broadcast value on its way to an executor is given up when no byte has moved for so long. */
   transferMs: 120_000,
   /** For all ranks to come, from the first one on; file systems show new files late. */
   meetMs: 60_000,

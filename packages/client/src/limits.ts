@@ -37,7 +37,7 @@ export const clientLimits = Object.freeze({
   workerSilenceMs: 60_000,
   /** How often the scheduler is asked whether it still has the workers that are waited for. */
   workerLookMs: 2_000,
-  /** For the values of one message to or from a worker. */
+  /** Values on their way to or from a worker are given up when no byte has moved for so long. */
   transferMs: 300_000,
   /** Young garbage is collected each time so many bytes went to or came from workers. */
   youngGarbageBytes: 16 * MiB,

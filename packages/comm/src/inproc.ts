@@ -99,6 +99,12 @@ class InprocTransport implements Transport {
   /** Nothing outside this process is waited for. */
   keepAlive(): void {}
 
+  // Messages take no time here, so all waiting is a stall.
+  onStall(stallMs: number, callback: () => void): () => void {
+    const timer = setTimeout(callback, stallMs);
+    return () => clearTimeout(timer);
+  }
+
   end(): void {
     this.peer?.endAfterInbox();
     this.#finish();

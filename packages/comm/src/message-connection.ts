@@ -149,6 +149,10 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.#applyPause();
   }
 
+  onStall(stallMs: number, callback: () => void): () => void {
+    return this.#transport.onStall(stallMs, callback);
+  }
+
   unref(): void {
     this.#transport.keepAlive(false);
   }

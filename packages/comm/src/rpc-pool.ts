@@ -80,8 +80,11 @@ export class RpcPool {
         if (withdraws && canSend) this.#withdraw(connection, deadline);
         else connection.abort(error.message);
       });
+      if (options.stallMs !== undefined) deadline.watch(connection, options.stallMs);
       const reply = await exchange(connection, frames, wantsReply);
       if (options.acknowledge && connection.isOpen && hasStatusOk(reply)) connection.send("OK");
+      // Before the connection is another call's, or closes under a limit of its own.
+      deadline.end();
       this.#free(address, connection);
       const failure = rpcErrorOf(reply, { address, op });
       if (failure !== undefined) throw failure;
@@ -408,23 +411,23 @@ class ConnectTurns {
   }
 }
 
-// The two ways a caller ends a call early, a time limit and a signal, as one thing: whatever the
+// The ways a caller ends a call early, time limits and a signal, as one thing: whatever the
 // call waits for at that moment is stopped.
 
 class CallDeadline {
   /** Why the call was ended, once it was. */
   error: AcmeError | undefined;
   readonly #stopListening: (() => void) | undefined;
+  readonly #late: (afterMs: number) => void;
+  #stopWatching: (() => void) | undefined;
   #timer: Timer | undefined;
   #stop: ((error: AcmeError) => void) | undefined;
 
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
     const abort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
-    if (timeoutMs !== undefined) {
-      const late = (): void => this.#fire(new RpcTimeoutError(address, op, timeoutMs));
-      this.#timer = new Timer(late, timeoutMs);
-    }
+    this.#late = (afterMs) => this.#fire(new RpcTimeoutError(address, op, afterMs));
+    if (timeoutMs !== undefined) this.#timer = new Timer(() => this.#late(timeoutMs), timeoutMs);
     if (signal?.aborted) abort();
     else if (signal) this.#stopListening = onAbort(signal, abort);
   }
@@ -433,6 +436,11 @@ class CallDeadline {
   stops(stop: (error: AcmeError) => void): void {
     this.#stop = stop;
     if (this.error !== undefined) stop(this.error);
+  }
+
+  /** It also passes when nothing moves on the connection for so long. */
+  watch(connection: Connection, stallMs: number): void {
+    this.#stopWatching = connection.onStall(stallMs, () => this.#late(stallMs));
   }
 
   /** It has passed, and the call gets so much more time. */
@@ -446,6 +454,8 @@ class CallDeadline {
     this.#stop = undefined;
     this.#timer?.clear();
     this.#stopListening?.();
+    this.#stopWatching?.();
+    this.#stopWatching = undefined;
   }
 
   #fire(error: AcmeError): void {

@@ -44,6 +44,8 @@ export interface ServeOptions {
 export interface CallOptions {
   /** From the call to the reply, waiting for a connection included; default: no limit. */
   timeoutMs?: number | undefined;
+  /** For values of any size over any link: it times out only when no byte has moved for so long. */
+  stallMs?: number | undefined;
   signal?: AbortSignal | undefined;
   /** Confirm a reply whose status is "OK" with a bare "OK", as dask's get_data wants. */
   acknowledge?: boolean | undefined;

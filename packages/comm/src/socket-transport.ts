@@ -83,6 +83,10 @@ export class SocketTransport implements Transport {
     this.#reader.resume(this.#socket);
   }
 
+  onStall(stallMs: number, callback: () => void): () => void {
+    return watchForStall(this.#socket, stallMs, callback);
+  }
+
   keepAlive(yes: boolean): void {
     if (yes) this.#socket.ref();
     else this.#socket.unref();
@@ -111,6 +115,12 @@ export class SocketTransport implements Transport {
     }
     return this.#reader.end();
   }
+}
+
+/** Node's own limit also sees one large write leave bit by bit, which no counter of a socket shows. */
+export function watchForStall(socket: Socket, stallMs: number, callback: () => void): () => void {
+  socket.setTimeout(stallMs, callback);
+  return () => void socket.setTimeout(0, callback);
 }
 
 function endAddress(scheme: Scheme, host: string | undefined, port: number | undefined): string {

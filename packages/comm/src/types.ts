@@ -131,6 +131,8 @@ export interface Connection {
   close(options?: { reason?: string | undefined }): Promise<CloseInfo>;
   /** Ends at once; what is queued is lost. */
   abort(reason?: string): void;
+  /** Calls back when no byte has come or gone for so long. Returns what ends the watch; one at a time. */
+  onStall(stallMs: number, callback: () => void): () => void;
 }
 
 // The seam between messages and bytes: what a connection needs of tcp, tls, ws or memory, and what
@@ -167,6 +169,8 @@ export interface Transport {
   resume(): void;
   /** Whether the process stays alive for it; at first it does. */
   keepAlive(yes: boolean): void;
+  /** See {@link Connection.onStall}. */
+  onStall(stallMs: number, callback: () => void): () => void;
   /**
    * Ends after what was written has left. A long queue may take its time; a peer that takes
    * nothing, or does not end in turn, is cut after the time limit.

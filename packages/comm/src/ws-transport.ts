@@ -16,7 +16,7 @@ import { type Address, formatAddress, type Scheme } from "./address.js";
 import { ConnectError, ConnectionClosedError } from "./errors.js";
 import { commLimits } from "./limits.js";
 import { tlsClientOptions } from "./security.js";
-import { socketOptions, writeInPieces } from "./socket-transport.js";
+import { socketOptions, watchForStall, writeInPieces } from "./socket-transport.js";
 import type {
   Accept,
   CommOptions,
@@ -104,6 +104,10 @@ export class WsTransport implements Transport {
 
   resume(): void {
     this.#ws.resume();
+  }
+
+  onStall(stallMs: number, callback: () => void): () => void {
+    return watchForStall(this.#socket, stallMs, callback);
   }
 
   keepAlive(yes: boolean): void {

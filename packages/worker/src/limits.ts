@@ -225,7 +225,7 @@ export const shellLimits = Object.freeze({
   /** First pause before connecting to the scheduler again; doubles up to the longest. */
   reconnectMinMs: 100,
   reconnectMaxMs: 1_000,
-  /** For one `get_data`; values may be large, so this is generous. */
+  /** A `get_data` has failed when no byte has moved for so long. */
   fetchTimeoutMs: 300_000,
   heartbeatTimeoutMs: 30_000,
   registerTimeoutMs: 30_000,

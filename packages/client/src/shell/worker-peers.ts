@@ -76,8 +76,8 @@ export class WorkerPeers {
     this.#underWay.set(address, (this.#underWay.get(address) ?? 0) + 1);
     this.#lookTimer ??= setInterval(() => void this.#look(), clientLimits.workerLookMs).unref();
     try {
-      const timeoutMs = clientLimits.transferMs;
-      return await this.#pool.call(address, request, { timeoutMs, acknowledge });
+      const stallMs = clientLimits.transferMs;
+      return await this.#pool.call(address, request, { stallMs, acknowledge });
     } catch (error) {
       if (!isAcmeError(error)) throw error;
       this.#forgetOldSilence();

@@ -227,9 +227,10 @@ export const coreLimits = Object.freeze({
   retireTimeoutMs: 24 * 3_600_000,
   /** Longest that a request may wait for workers, whatever it asks for. */
   timeoutMaxMs: 24 * 3_600_000,
+  /** For a worker to be there; the time that the values take to reach it does not count. */
   scatterTimeoutMs: 30_000,
-  /** For a worker to copy values from others, or to drop them, on request. */
-  copyTimeoutMs: 300_000,
+  /** For a worker to copy values from others, or to drop them, on request; one that is gone ends it at once. */
+  copyTimeoutMs: 24 * 3_600_000,
   /** Rounds in which a value is copied further and further, failed ones included. */
   replicateRounds: 40,
   /** dask's thresholds of a rebalance, as shares of a worker's memory limit. */

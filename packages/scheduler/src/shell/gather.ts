@@ -158,8 +158,8 @@ class Gathering {
     const asked = { op: "get_data", keys: keys.map(wireKey), who: null };
     const request = serializers === undefined ? asked : { ...asked, serializers };
     try {
-      const timeoutMs = this.#limits.transferTimeoutMs;
-      const reply = await pool.call(peer, request, { timeoutMs, acknowledge: true, signal });
+      const stallMs = this.#limits.transferTimeoutMs;
+      const reply = await pool.call(peer, request, { stallMs, acknowledge: true, signal });
       if (!(reply instanceof Map)) return "failed";
       if (reply.get("status") === "busy") return "busy";
       const data: unknown = reply.get("data");
@@ -240,7 +240,7 @@ export class Scattered {
     const data = new Map(keys.map((key) => [wireKey(key), values.get(key)] as const));
     try {
       const request = { op: "update_data", data };
-      const options = { timeoutMs: shellLimits.transferTimeoutMs };
+      const options = { stallMs: shellLimits.transferTimeoutMs };
       const reply = await this.#pool.call(worker, request, options);
       return reply instanceof Map && reply.get("status") === "OK";
     } catch (error) {

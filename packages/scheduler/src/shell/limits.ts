@@ -19,7 +19,7 @@ export const shellLimits = Object.freeze({
   gatherBusyMaxMs: 300_000,
   /** For the machine of a silent worker to accept a connection. */
   reachMs: 3_000,
-  /** For one `get_data` or `update_data`; values may be large, so this is generous. */
+  /** A `get_data` or `update_data` has failed when no byte has moved for so long. */
   transferTimeoutMs: 300_000,
   /** For a request that is passed on to workers (`broadcast`, `proxy`); one that is gone ends it at once. */
   forwardTimeoutMs: 24 * 3_600_000,

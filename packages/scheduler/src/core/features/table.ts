@@ -454,6 +454,8 @@ function tendParked(turn: Turn): void {
     if (parked.kind === "scatter" && (turn.workersChanged || parked.beginsMs > 0)) {
       beginScatter(turn, parked);
     }
+    // As in dask, the time limit of a scatter is only for a worker to be there.
+    if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.beginsMs > 0)) continue;
     if (parked.kind === "shuffle-barrier") {
       tendBarrier(turn, parked);
       continue;
