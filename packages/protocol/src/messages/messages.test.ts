@@ -98,7 +98,7 @@ describe("reading", () => {
     [{ op: "free-keys", keys: "a", stimulus_id: "s" }, "a list at keys"],
     [{ op: "free-keys", keys: ["a", null], stimulus_id: "s" }, "a task key at keys[1]"],
     [{ op: "free-keys", keys: ["a"] }, "a string at stimulus_id, got nothing"],
-    [{ op: "cancel-compute", key: "a", stimulus_id: "s", abort: 1 }, "a boolean at abort"],
+    [{ op: "cancel-compute", key: "a", stimulus_id: "s", abort: 2 }, "a boolean at abort"],
     [
       { op: "acquire-replicas", ...data(-1) },
       "an integer from 0 to 17592186044416 at nbytes value",

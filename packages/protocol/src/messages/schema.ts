@@ -107,10 +107,14 @@ export const text = plain<string>(
   "a string",
   (value) => typeof value === "string",
 );
-export const bool = plain<boolean>(
-  { type: "boolean" },
-  "a boolean",
-  (value) => typeof value === "boolean",
+
+/** Python passes on what its user wrote, which may be 0 or 1. */
+export const bool: PlainField<boolean> = Object.assign(
+  (value: unknown, path: string): boolean => {
+    if (typeof value === "boolean") return value;
+    return value === 0 || value === 1 ? value === 1 : refuse(path, "a boolean", value);
+  },
+  { is: (value: unknown) => typeof value === "boolean", shape: { type: "boolean" } as const },
 );
 
 /** Text that is remembered or logged: an address, an id, a topic. */
