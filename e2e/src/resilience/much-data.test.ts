@@ -182,6 +182,21 @@ it("keeps its connections while more than a gigabyte of arguments waits in them"
   expect(warnings.filter((text) => text.includes("queuedBytes"))).toEqual([]);
 });
 
+it("copies an array that a loop submits only when it has changed, and each task may write to it", async () => {
+  await using cluster = await LocalCluster.start(one);
+  await using client = await Client.connect(cluster);
+  const data = dataOf(0);
+  const takeLast = (own: Uint8Array) => own[own.length - 1]!++;
+  const before = process.memoryUsage().arrayBuffers;
+  const futures = rounds.map((i) => {
+    if (i === 50) data[data.length - 1] = 9;
+    return client.submit(takeLast, [data], { pure: false });
+  });
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(5 * data.length);
+  data.fill(7);
+  expect(await client.gather(futures)).toEqual(rounds.map((i) => (i < 50 ? 0 : 9)));
+});
+
 it("scatters more values than a call can have arguments", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1 });
   await using client = await Client.connect(cluster);

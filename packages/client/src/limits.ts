@@ -15,8 +15,10 @@ export const clientLimits = Object.freeze({
   graphUpdateTasks: 25_000,
   /** Keys that one message desires or releases, and that leave in one document. */
   keysPerMessage: 25_000,
-  /** Bytes of items and buffers in one graph update. */
+  /** Bytes of items and buffers that further calls add to the first of a graph update. */
   graphUpdateBytes: 64 * MiB,
+  /** A buffer of this size is compared with its last copy before another one is made. */
+  comparedBytes: 2 ** 16,
   /** Bytes that may wait to go to the scheduler: all that a program submits before it awaits anything. */
   queuedBytes: 2 ** 40,
   /** Bytes of graphs kept for a scheduler that takes the place of another; older ones are dropped. */

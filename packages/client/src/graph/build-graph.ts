@@ -10,13 +10,7 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
-import {
-  type CallBatch,
-  itemBytes,
-  type PackedTemplate,
-  type PackedValue,
-  packedBytes,
-} from "./call-batch.js";
+import { type CallBatch, itemBytes, type PackedTemplate, type PackedValue } from "./call-batch.js";
 import { SharedBuffers } from "./references.js";
 
 /**
@@ -163,27 +157,37 @@ export function planUpdates(batches: readonly CallBatch[]): GraphUpdates {
 
 function cut(batches: readonly CallBatch[]): CallBatch[][] {
   const parts: CallBatch[][] = [[]];
+  const buffers = new Set<Uint8Array>();
   let tasks = 0;
   let bytes = 0;
   for (const batch of batches) {
     let start = 0;
     for (let i = 0; i < batch.items.length; i++) {
-      const size = packedBytes(batch.items[i] as PackedValue);
-      const full =
-        tasks >= clientLimits.graphUpdateTasks || bytes + size > clientLimits.graphUpdateBytes;
-      if (full && tasks > 0) {
+      const item = batch.items[i] as PackedValue;
+      // The first goes whatever its size, and those that share its buffers go with it.
+      if (tasks > 0) bytes += bytesBeyond(buffers, item);
+      if (tasks >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
         parts.at(-1)?.push(...slice(batch, start, i));
         parts.push([]);
         start = i;
         tasks = 0;
         bytes = 0;
+        buffers.clear();
       }
       tasks += 1;
-      bytes += size;
+      for (let at = 1; at < item.frames.length; at++) buffers.add(item.frames[at] as Uint8Array);
     }
     parts.at(-1)?.push(...slice(batch, start, batch.items.length));
   }
   return parts;
+}
+
+/** What an item adds to an update that has these buffers already. */
+function bytesBeyond(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue): number {
+  let sum = 0;
+  for (const frame of frames)
+    if (buffers.size === 0 || !buffers.has(frame)) sum += frame.byteLength;
+  return sum;
 }
 
 function slice(batch: CallBatch, start: number, end: number): CallBatch[] {

@@ -3,6 +3,7 @@
 import { expectKind } from "@acme/protocol";
 import type { Snapshot } from "@acme/serialize";
 import { FutureUseError } from "../errors.js";
+import { clientLimits } from "../limits.js";
 import type { PackedValue } from "./call-batch.js";
 
 /** Anything that stands for a value which lives, or will live, on a worker. */
@@ -79,7 +80,7 @@ export class ReferenceNames {
   readonly ownBytes = (bytes: Uint8Array): Uint8Array =>
     this.waitFor.size > 0 || this.snapshot?.owns(bytes.buffer)
       ? bytes
-      : this.#copies.getOrMake(bytes, () => bytes.slice());
+      : this.#copies.getOrMake(bytes, () => copyOf(bytes));
 }
 
 /** For places where remote values make no sense. */
@@ -89,6 +90,26 @@ export const refuseRemote: NameRemote = (value) => {
 
 // Large buffers of many values. They are copied when a call is packed, because they belong to the
 // user, who may write to them afterwards; and each travels once, even when several calls share it.
+
+/**
+ * Only of this turn of the event loop, whose calls leave together. A later call costs the scheduler a copy
+ * of its own, and only a copy here makes V8 collect its future soon after the program has dropped it.
+ */
+let lastCopies: StretchMap<{ copy?: Uint8Array }> | undefined;
+
+/** A loop that submits the same array a thousand times has one copy of it, until it writes to it. */
+function copyOf(bytes: Uint8Array): Uint8Array {
+  if (bytes.byteLength < clientLimits.comparedBytes) return bytes.slice();
+  if (lastCopies === undefined) {
+    lastCopies = new StretchMap();
+    setImmediate(() => {
+      lastCopies = undefined;
+    });
+  }
+  const last = lastCopies.getOrMake(bytes, () => ({}));
+  if (last.copy === undefined || Buffer.compare(last.copy, bytes) !== 0) last.copy = bytes.slice();
+  return last.copy;
+}
 
 /** Finds the same stretch of memory again. */
 class StretchMap<T> {
@@ -116,7 +137,7 @@ export function withOwnBuffers<V extends PackedValue>(values: readonly V[]): V[]
   return values.map((value) => {
     if (value.frames.length === 1) return value;
     const copied = value.frames.map((frame, place) =>
-      place === 0 ? frame : copies.getOrMake(frame, () => frame.slice()),
+      place === 0 ? frame : copies.getOrMake(frame, () => copyOf(frame)),
     );
     return { ...value, frames: copied };
   });

@@ -29,11 +29,20 @@ test("a long map is cut, and no call is lost or doubled", () => {
   expect(read.map((call) => [call.key, call.document])).toEqual(calls);
 });
 
+function cutWith(buffers: Uint8Array[]) {
+  const items = buffers.map((buffer, i) => packed(`${i}`, [], [buffer]));
+  const batch = { ...batchOf([]), keys: items.map((_, i) => taskKey(`f-${i}`)), items };
+  return planUpdates([batch]).updates.map(({ graph }) => graph.keys.length);
+}
+
 test("many bytes are cut too", () => {
-  const buffer = new Uint8Array(clientLimits.graphUpdateBytes / 2 - 100);
-  const items = [1, 2, 3].map((i) => packed(`${i}`, [], [buffer]));
-  const batch = { ...batchOf([]), keys: ["a", "b", "c"].map(taskKey), items };
-  expect(planUpdates([batch]).updates.map((u) => u.graph.keys)).toEqual([["a", "b"], ["c"]]);
+  const half = () => new Uint8Array(clientLimits.graphUpdateBytes / 2 - 100);
+  expect(cutWith(Array.from({ length: 4 }, half))).toEqual([3, 1]);
+});
+
+test("calls that share a buffer stay together, however large it is", () => {
+  const [a, b] = [1, 2].map(() => new Uint8Array(2 * clientLimits.graphUpdateBytes));
+  expect(cutWith([a!, a!, a!, b!, b!])).toEqual([3, 2]);
 });
 
 test("what a later update needs is held until then", () => {

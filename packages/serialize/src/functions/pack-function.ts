@@ -135,7 +135,8 @@ function sizeWarning(
   if (bytes <= serializeLimits.captureWarnBytes) return undefined;
   const location = description?.kind === "source" ? description.located.location : undefined;
   const size = `${(bytes / 2 ** 20).toFixed(1)} MiB`;
-  const advice = "pass the data as an argument, or scatter it once and pass the future";
+  const advice =
+    "make the data an argument that the calls of a map share, or scatter it once and pass the future";
   if (bytes > serializeLimits.captureMaxBytes) {
     const limit = serializeLimits.captureMaxBytes / 2 ** 20;
     throw new FunctionShipError("CAPTURE_SIZE", {
