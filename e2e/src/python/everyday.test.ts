@@ -179,7 +179,8 @@ if __name__ == "__main__":
     with dask.annotate(workers=[]):
         anywhere = dask.delayed(abs)(-3)
     print(client.compute(anywhere, optimize_graph=False).result(timeout=20))
-    print(len(client.get_scheduler_logs(n=0)) > 0, len(client.run(os.getpid, nanny=1)), client.scatter(5, timeout=0).result())
+    print(len(client.get_scheduler_logs(n=0)) > 0, len(client.run(os.getpid, nanny=1)))
+    print(client.scatter(5, timeout=0).result())
     client.close()
 `;
 
@@ -189,7 +190,7 @@ it("knows a worker by a number, a bare address, or host and port; no names mean 
   await using site = await pythonSite(context);
   await site.startWorkers(1);
   await site.startWorkers(1, { args: ["--name", "7"] });
-  const found = `${"True True\n".repeat(3)}True\nTrue\n['int', 'OSError']\nTrue\n3\nTrue 2 5`;
+  const found = `${"True True\n".repeat(3)}True\nTrue\n['int', 'OSError']\nTrue\n3\nTrue 2\n5`;
   expect(await site.run(names)).toBe(found);
 });
 

@@ -8,6 +8,7 @@ import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import type { FutureRecord } from "./shell/future-record.js";
+import { wasJustSearched } from "./shell/garbage.js";
 import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
@@ -36,6 +37,24 @@ class Hold {
     if (this.released) return;
     this.released = true;
     this.letGoIfUnused();
+  }
+
+  /** The program has the future no more. */
+  forget(): void {
+    const release = (): void => {
+      this.release();
+      this.session.noteForgotten();
+    };
+    // A search is for memory: it must not end a task, such as one that saves a checkpoint.
+    if (wasJustSearched()) void this.#ended().then(release);
+    else release();
+  }
+
+  async #ended(): Promise<void> {
+    await this.submission.done;
+    const { record } = this;
+    if (record === undefined || record.isSettled) return;
+    await new Promise<void>((resolve) => record.watch(() => record.isSettled && resolve()));
   }
 
   letGoIfUnused(): void {
@@ -77,7 +96,7 @@ export class Loans {
   }
 }
 
-const forgotten = new FinalizationRegistry<Hold>((hold) => hold.release());
+const forgotten = new FinalizationRegistry<Hold>((hold) => hold.forget());
 
 /**
  * The result of a task, here or still to come. Give it as an argument to other tasks; read it with

@@ -196,7 +196,7 @@ export interface GatherOrder {
 
 /** A future changed its status. `pending` and `lost` take back what was said before. */
 export type Settled =
-  | { key: TaskKey; status: "finished" }
+  | { key: TaskKey; status: "finished"; nbytes?: number | undefined }
   | { key: TaskKey; status: "error"; exception: RemoteBytes; traceback: RemoteBytes | null }
   | { key: TaskKey; status: "cancelled"; reason: string; message: string }
   /** The data is gone and is being computed again. */

@@ -383,7 +383,7 @@ function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
   if (entry.status !== "finished") {
     entry.status = "finished";
     entry.failure = null;
-    turn.out.settled.push({ key: entry.key, status: "finished" });
+    turn.out.settled.push({ key: entry.key, status: "finished", nbytes: message.nbytes });
   }
   if (entry.wanted) deliverOrGather(turn, entry);
 }

@@ -4,6 +4,7 @@
 import type { Serialized, TaskKey } from "@acme/protocol";
 import type { FutureStatus, RemoteBytes, Settled } from "../core/index.js";
 import { clientLimits } from "../limits.js";
+import { HeldOnWorkers } from "./garbage.js";
 
 /** A value as it came. */
 export interface DeliveredValue {
@@ -33,6 +34,8 @@ export class FutureRecord {
   /** The scheduler was told that nobody waits for it now. */
   isPostponed = false;
   status: FutureStatus = "pending";
+  /** Of its value on a worker; 0 for a small one. */
+  nbytes = 0;
   failure: { exception: RemoteBytes; traceback: RemoteBytes | null } | null = null;
   cancelled: { reason: string; message: string } | null = null;
   /** Why this client gave it up, if it was not asked to cancel it. */
@@ -123,6 +126,7 @@ export class FutureRecords {
   readonly #first = new Map<TaskKey, FutureRecord>();
   /** Futures whose tasks have not ended. */
   pending = 0;
+  readonly held: HeldOnWorkers = new HeldOnWorkers();
 
   has(key: TaskKey): boolean {
     return this.#first.has(key);
@@ -160,12 +164,15 @@ export class FutureRecords {
       before.next = record.next;
     }
     record.next = null;
+    this.#weigh(record, 0);
     if (!record.isSettled) this.pending -= 1;
   }
 
   settle(settled: Settled): void {
     const records = this.#of(settled.key);
     if (settled.status === "cancelled") for (const record of records) this.delete(record);
+    const nbytes = settled.status === "finished" ? (settled.nbytes ?? 0) : 0;
+    for (const record of records) this.#weigh(record, nbytes);
     for (const record of records) {
       const wasSettled = record.isSettled;
       record.settle(settled);
@@ -187,6 +194,12 @@ export class FutureRecords {
         yield record;
       }
     }
+  }
+
+  #weigh(record: FutureRecord, nbytes: number): void {
+    if (nbytes === record.nbytes) return;
+    this.held.change(nbytes - record.nbytes);
+    record.nbytes = nbytes;
   }
 
   /** A list of its own, since whoever is told may release. */

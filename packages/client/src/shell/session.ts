@@ -252,6 +252,11 @@ export class Session {
     record.abandon();
   }
 
+  /** A future was released because the program has forgotten it. */
+  noteForgotten(): void {
+    this.#records.held.forgotten();
+  }
+
   /**
    * Gives futures up. A task goes with the last future of this client that wants it; others that
    * want the same one get its result.

@@ -1,7 +1,6 @@
 // The workers as this client reaches them: asks one for values or gives it some, and remembers for
 // a while which do not answer. Whoever is refused here goes through the scheduler instead.
 import { RpcPool, type Security } from "@acme/comm";
-import { garbageCollector } from "@acme/comm/garbage-collector";
 import {
   isAcmeError,
   Serialized,
@@ -12,6 +11,7 @@ import {
 } from "@acme/protocol";
 import type { ClientEvent, GatherOrder } from "../core/index.js";
 import { clientLimits } from "../limits.js";
+import { YoungGarbage } from "./garbage.js";
 
 type Values = ReadonlyMap<TaskKey, Serialized>;
 
@@ -118,35 +118,6 @@ export function bytesOf(values: Values): number {
   let bytes = 0;
   for (const { nbytes } of values.values()) bytes += nbytes;
   return bytes;
-}
-
-// Collects what is young after many bytes have come or gone. V8 counts the buffers of large arrays, but
-// looks for young garbage only once there are many objects. Before that it goes through the whole heap,
-// in all its threads, about every second time that 10 MB are sent.
-
-/** The engine lets nobody collect. */
-let isRefused = false;
-
-export class YoungGarbage {
-  #bytes = 0;
-
-  /** Arrays of so many bytes may soon have no more use here. */
-  moved(bytes: number): void {
-    this.#bytes += bytes;
-    if (this.#bytes < clientLimits.youngGarbageBytes) return;
-    this.#bytes = 0;
-    // Whoever waits for them goes first.
-    setImmediate(collect);
-  }
-}
-
-function collect(): void {
-  if (isRefused) return;
-  try {
-    garbageCollector()({ type: "minor" });
-  } catch {
-    isRefused = true;
-  }
 }
 
 // Carries out one gather order: from the workers directly, and what is left through the scheduler,

@@ -3,7 +3,7 @@ import { constants, PerformanceObserver } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { clientLimits } from "../limits.js";
-import { YoungGarbage } from "./worker-peers.js";
+import { YoungGarbage } from "./garbage.js";
 
 it("has V8 collect what is young each time that so many bytes were moved", async () => {
   const garbage = new YoungGarbage();

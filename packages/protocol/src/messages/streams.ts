@@ -233,6 +233,8 @@ const messagesToClient = {
     key,
     type: optional(wireBytes),
     workers: optional(list(name)),
+    /** Ours: the size of a large value. */
+    nbytes: optional(byteCount),
     /** Ours: the value, when it is small and this client wanted it at that moment. */
     result: optional(serialized),
   },

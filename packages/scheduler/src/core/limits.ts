@@ -297,7 +297,7 @@ export const coreLimits = Object.freeze({
   dumpDepth: 16,
   /** A value of unknown size counts as this much. */
   unknownBytes: KiB,
-  /** Clients are told where a value is if it is of this size. */
+  /** Clients are told where a value is, and ours how large, if it is of this size. */
   locatedBytes: 64 * KiB,
   /** Dask's clients tell up to 10 ms later what they have released; a busy one needs longer. */
   releaseOnItsWayMs: 25,

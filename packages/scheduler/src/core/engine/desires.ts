@@ -2,7 +2,7 @@
 // them: variables, datasets and fire-and-forget do so as clients without a connection. What somebody
 // desires and nobody waits for now runs after all others. Corresponds to client_desires_keys and
 // client_releases_keys of dask's scheduler.py.
-import { clientId, taskKey, type WireKey } from "@acme/protocol";
+import { clientId, type SchedulerToClient, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { added, copyOf, has, removed, sizeOf } from "./collections.js";
 import { erredMessage } from "./errors.js";
@@ -29,8 +29,17 @@ export function undesire(turn: Turn, client: ClientState, task: Task): void {
 
 /** Tells a client how a key stands, if there is something to tell. */
 export function report(turn: Turn, client: ClientState, task: Task): void {
-  if (task.state === "memory") toClient(turn, client, { op: "key-in-memory", key: task.wire });
+  if (task.state === "memory") toClient(turn, client, inMemoryMessage(task, client));
   else if (task.state === "erred") toClient(turn, client, erredMessage(task, client));
+}
+
+type KeyInMemory = Extract<SchedulerToClient, { op: "key-in-memory" }>;
+
+/** Our clients hear how large a large value is: nothing else tells them what a forgotten future costs. */
+export function inMemoryMessage(task: Task, client: ClientState): KeyInMemory {
+  const message: KeyInMemory = { op: "key-in-memory", key: task.wire };
+  if (client.acme > 0 && task.nbytes >= coreLimits.locatedBytes) message.nbytes = task.nbytes;
+  return message;
 }
 
 /** A client does not wait for these keys now, or waits for them again. */

@@ -1,16 +1,11 @@
 // Works off recommended states, last in, first out, until none is left. A transition changes one task
 // and recommends states for others; there is a function for each state that a task can get to, in
 // the order of a task's life. Corresponds to dask's _transition_* functions.
-import {
-  assert,
-  lostInputsReason,
-  type SchedulerToClient,
-  type WorkerToScheduler,
-} from "@acme/protocol";
+import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { copyOf, each, removed } from "./collections.js";
 import { dropTask } from "./create-task.js";
-import { forgetFired } from "./desires.js";
+import { forgetFired, inMemoryMessage } from "./desires.js";
 import { beginAhead, leaveQueue, noteFollower, recall, recallAfter } from "./dispatch.js";
 import { actorLost, erredMessage } from "./errors.js";
 import {
@@ -139,7 +134,6 @@ const isStale = (task: Task): boolean => {
 };
 
 type TaskFinished = Extract<WorkerToScheduler, { op: "task-finished" }>;
-type KeyInMemory = Extract<SchedulerToClient, { op: "key-in-memory" }>;
 
 /** A worker finished the task it was given. */
 export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: TaskFinished): void {
@@ -190,7 +184,7 @@ function reportInMemory(
   { type, result, nbytes }: TaskFinished,
 ): void {
   for (const client of each(task.whoWants)) {
-    const message: KeyInMemory = { op: "key-in-memory", key: task.wire };
+    const message = inMemoryMessage(task, client);
     if (type !== null) message.type = type;
     if (nbytes >= coreLimits.locatedBytes) message.workers = [worker.address];
     if (result !== undefined && takesInline(turn, client, result.nbytes)) message.result = result;

@@ -1,0 +1,48 @@
+// Futures that a program drops without `release()` free their values, although the program itself makes
+// too little garbage for V8 to collect; and no task is lost by that.
+import { existsSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
+import { Client, LocalCluster } from "@acme/client";
+import { expect, it } from "vitest";
+import { TestFolder } from "../commands/processes.js";
+
+const bytes = 32 * 2 ** 20;
+const rounds = 16;
+const shape = { nWorkers: 1, threadsPerWorker: 2, memoryLimit: "4 GB" };
+const valuesOn = async (client: Client) => [...(await client.hasWhat()).values()].flat().length;
+
+/** Well before V8 collects in a program that is idle. */
+const expectFewValues = (client: Client) =>
+  expect.poll(() => valuesOn(client), { timeout: 5_000 }).toBeLessThan(10);
+
+it("frees the earlier states of a loop, and lets a dropped task end", async () => {
+  using folder = new TestFolder();
+  await using cluster = await LocalCluster.start(shape);
+  await using client = await Client.connect(cluster);
+  const [go, saved] = [folder.file("go"), folder.file("saved")];
+  const gate = client.submit(async () => {
+    while (!existsSync(go)) await sleep(20);
+  }, []);
+  const step = (state: Uint8Array) => state.fill(state[0]! + 1);
+  let state = client.submit(() => new Uint8Array(bytes), []);
+  await state.wait();
+  await client.submit((_) => writeFileSync(saved, ""), [gate]).submitted();
+  for (let round = 0; round < rounds; round++) {
+    state = client.submit(step, [state]) as typeof state;
+    await state.wait();
+    await expectFewValues(client);
+  }
+  expect((await state.result()).at(-1)).toBe(rounds);
+  writeFileSync(go, "");
+  await expect.poll(() => existsSync(saved)).toBe(true);
+});
+
+it("frees what a loop scatters", async () => {
+  await using cluster = await LocalCluster.start(shape);
+  await using client = await Client.connect(cluster);
+  const weights = new Uint8Array(bytes);
+  for (let round = 0; round < rounds; round++) {
+    await client.scatter(weights.fill(round));
+    await expectFewValues(client);
+  }
+});
