@@ -2,8 +2,9 @@
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { openBackend } from "@acme/acme";
+import { type BroadcastValue, openBackend } from "@acme/acme";
 import { LocalCluster } from "@acme/client";
+import { garbageCollector } from "@acme/comm/garbage-collector";
 import { afterAll, expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
 
@@ -38,3 +39,18 @@ it.for([
     expect(Math.max(...calls.map(running))).toBe(atATime);
   },
 );
+
+it("keeps a broadcast value for a map, although the program has replaced it before it collects", async () => {
+  await using backend = await openBackend({ spark: cluster });
+  const model: { weight?: BroadcastValue<number> } = {};
+  const maps = [];
+  for (const weight of [1, 10, 100]) {
+    model.weight = await backend.broadcast(weight);
+    maps.push(backend.map((x) => x * model.weight!.value(), backend.parallelize([1, 2])));
+  }
+  await sleep(10);
+  garbageCollector()();
+  await sleep(500);
+  const results = await Promise.all(maps.map((map) => backend.collect(map)));
+  expect(results.flat()).toEqual([1, 2, 10, 20, 100, 200]);
+});

@@ -43,6 +43,11 @@ export class BroadcastValue<T> {
     throw new BroadcastLostError(this.name, "it was deleted, or this is no call of backend.map()");
   }
 
+  /** @internal A map keeps this very object, and with it the value, when the program has replaced it. */
+  get [Symbol.for("acme.handle")]() {
+    return true;
+  }
+
   /** Frees the copies of workers. One that the program has forgotten is freed by itself. */
   delete(): void {
     given.get(this)?.free();

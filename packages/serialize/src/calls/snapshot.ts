@@ -21,6 +21,9 @@ import {
 } from "../values/object-kinds.js";
 import { hasNamedProperties } from "../values/plain.js";
 
+/** Marks an object that never changes and keeps something alive elsewhere, which a copy would not. */
+const handleKey = Symbol.for("acme.handle");
+
 /** What is known of memory that views look at. */
 interface SeenMemory {
   /** Bytes of it that were copied view by view. */
@@ -194,7 +197,7 @@ export class Snapshot {
   }
 
   #exotic(value: object, prototype: object | null): object {
-    if (builtinReference(value) !== undefined) return value;
+    if (handleKey in value || builtinReference(value) !== undefined) return value;
     const custom = customEncoding(value);
     if (custom !== undefined) {
       this.#hold(custom.decode);
