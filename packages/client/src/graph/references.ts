@@ -113,7 +113,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 
 /** Finds the same stretch of memory again. */
 class StretchMap<T> {
-  readonly #ofBuffer = new Map<ArrayBufferLike, Map<string, T>>();
+  readonly #ofBuffer = new WeakMap<ArrayBufferLike, Map<string, T>>();
 
   getOrMake(frame: Uint8Array, make: () => T): T {
     const range = `${frame.byteOffset}:${frame.byteLength}`;
