@@ -8,7 +8,7 @@ import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { wasJustSearched } from "./shell/garbage.js";
+import { forgotten } from "./shell/garbage.js";
 import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
@@ -40,21 +40,35 @@ class Hold {
   }
 
   /** The program has the future no more. */
-  forget(): void {
+  forget(wasSearchedFor: boolean): void {
     const release = (): void => {
       this.release();
       this.session.noteForgotten();
     };
     // A search is for memory: it must not end a task, such as one that saves a checkpoint.
-    if (wasJustSearched()) void this.#ended().then(release);
+    if (wasSearchedFor) this.whenDone(() => queueMicrotask(release), false);
     else release();
   }
 
-  async #ended(): Promise<void> {
-    await this.submission.done;
-    const { record } = this;
-    if (record === undefined || record.isSettled) return;
-    await new Promise<void>((resolve) => record.watch(() => record.isSettled && resolve()));
+  /** @param isAwaited - the program waits; if that is a task, it leaves its slot */
+  whenDone(done: () => void, isAwaited: boolean): () => void {
+    let isStopped = false;
+    let unwatch: (() => void) | undefined;
+    void this.submission.done.then(() => {
+      if (isStopped) return;
+      const { record, session } = this;
+      if (record === undefined || record.isSettled) return done();
+      if (isAwaited) session.waits();
+      unwatch = record.watch(() => {
+        if (!record.isSettled) return;
+        unwatch?.();
+        done();
+      });
+    });
+    return () => {
+      isStopped = true;
+      unwatch?.();
+    };
   }
 
   letGoIfUnused(): void {
@@ -95,8 +109,6 @@ export class Loans {
     this.#hasEnded = true;
   }
 }
-
-const forgotten = new FinalizationRegistry<Hold>((hold) => hold.forget());
 
 /**
  * The result of a task, here or still to come. Give it as an argument to other tasks; read it with
@@ -323,23 +335,7 @@ export class Future<T = unknown> extends RemoteValue {
    * @returns how to stop it
    */
   whenDone(done: () => void): () => void {
-    let isStopped = false;
-    let unwatch: (() => void) | undefined;
-    void this.#hold.submission.done.then(() => {
-      if (isStopped) return;
-      const { record, session } = this.#hold;
-      if (record === undefined || record.isSettled) return done();
-      session.waits();
-      unwatch = record.watch(() => {
-        if (!record.isSettled) return;
-        unwatch?.();
-        done();
-      });
-    });
-    return () => {
-      isStopped = true;
-      unwatch?.();
-    };
+    return this.#hold.whenDone(done, true);
   }
 }
 

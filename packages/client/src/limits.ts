@@ -46,9 +46,8 @@ export const clientLimits = Object.freeze({
   /** Forgotten futures are searched for when what futures hold on workers has grown by both of these, … */
   heldGrowthBytes: 128 * MiB,
   heldGrowthShare: 0.5,
-  /** … for this share of the time at most. V8 reports them within so long. */
+  /** … for this share of the time at most. */
   searchTimeShare: 0.05,
-  searchReportMs: 1_000,
   /** Gathers of one key that may fail before its value is given up. */
   failedGathers: 10,
   /** Wait before a failed gather is repeated; doubles up to the maximum. */

@@ -1,4 +1,5 @@
 // The client core as a whole, for its shell and for the simulator.
+export { HeldValues, nextSearchMs } from "./held-values.js";
 export {
   type ClientEvent,
   type ClientLogEntry,

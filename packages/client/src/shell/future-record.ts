@@ -2,9 +2,9 @@
 // and who waits. Futures of one key have a record each, so that one of them can be given up while
 // others go on. A cancelled record is final.
 import type { Serialized, TaskKey } from "@acme/protocol";
-import type { FutureStatus, RemoteBytes, Settled } from "../core/index.js";
+import { type FutureStatus, HeldValues, type RemoteBytes, type Settled } from "../core/index.js";
 import { clientLimits } from "../limits.js";
-import { HeldOnWorkers } from "./garbage.js";
+import { searchSoon } from "./garbage.js";
 
 /** A value as it came. */
 export interface DeliveredValue {
@@ -126,7 +126,7 @@ export class FutureRecords {
   readonly #first = new Map<TaskKey, FutureRecord>();
   /** Futures whose tasks have not ended. */
   pending = 0;
-  readonly held: HeldOnWorkers = new HeldOnWorkers();
+  readonly held: HeldValues = new HeldValues();
 
   has(key: TaskKey): boolean {
     return this.#first.has(key);
@@ -198,7 +198,7 @@ export class FutureRecords {
 
   #weigh(record: FutureRecord, nbytes: number): void {
     if (nbytes === record.nbytes) return;
-    this.held.change(nbytes - record.nbytes);
+    if (this.held.change(nbytes - record.nbytes)) searchSoon();
     record.nbytes = nbytes;
   }
 

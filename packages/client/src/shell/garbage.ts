@@ -1,6 +1,7 @@
 // Collects garbage in the user's program where V8 cannot know that it pays: after large arrays have come or
 // gone, and when futures, which are small here, hold much memory on workers.
 import { garbageCollector } from "@acme/comm/garbage-collector";
+import { nextSearchMs } from "../core/index.js";
 import { clientLimits } from "../limits.js";
 
 /**
@@ -20,49 +21,36 @@ export class YoungGarbage {
   }
 }
 
-/**
- * What the futures of one client hold on workers. It is treated as a heap: when it has grown, futures that
- * the program has forgotten are searched for. A program that keeps or releases all of them pays for few searches.
- */
-export class HeldOnWorkers {
-  #bytes = 0;
-  #searchAtBytes = grown(0);
-
-  change(byBytes: number): void {
-    this.#bytes += byBytes;
-    if (this.#bytes < this.#searchAtBytes) return;
-    this.#searchAtBytes = grown(this.#bytes);
-    searchSoon();
-  }
-
-  /** A future was forgotten and is released: growth counts from here. */
-  forgotten(): void {
-    this.#searchAtBytes = Math.min(this.#searchAtBytes, grown(this.#bytes));
-  }
+interface Forgettable {
+  /** @param wasSearchedFor - V8 would not have noticed by itself yet */
+  forget(wasSearchedFor: boolean): void;
 }
 
-const grown = (bytes: number): number =>
-  bytes + Math.max(clientLimits.heldGrowthBytes, bytes * clientLimits.heldGrowthShare);
-
 /** One for all clients, since they share the heap. */
-const search = { isPlanned: false, endedAtMs: Number.NEGATIVE_INFINITY, nextAtMs: 0 };
+const search = { isPlanned: false, unreported: 0, nextAtMs: 0 };
 
-function searchSoon(): void {
+/** Tells of futures that the program has no more. */
+export const forgotten: FinalizationRegistry<Forgettable> = new FinalizationRegistry((held) =>
+  held.forget(search.unreported > 0),
+);
+
+/** V8 reports all finds of a registry in one go, however late: so those of a search come with its marker. */
+const marker: Forgettable = { forget: () => setImmediate(() => search.unreported--) };
+const dropMarker = (): void => forgotten.register({}, marker);
+
+export function searchSoon(): void {
   if (search.isPlanned) return;
   search.isPlanned = true;
   const run = (): void => {
     const startMs = performance.now();
+    search.unreported += 1;
+    dropMarker();
     collect();
     search.isPlanned = false;
-    search.endedAtMs = performance.now();
-    search.nextAtMs = startMs + (search.endedAtMs - startMs) / clientLimits.searchTimeShare;
+    search.nextAtMs = nextSearchMs(startMs, performance.now());
   };
   setTimeout(run, Math.max(0, search.nextAtMs - performance.now())).unref();
 }
-
-/** Whether a future that V8 reports as forgotten now was probably found by a search. */
-export const wasJustSearched = (): boolean =>
-  performance.now() - search.endedAtMs < clientLimits.searchReportMs;
 
 /** The engine lets nobody collect. */
 let isRefused = false;

@@ -1,0 +1,32 @@
+import { garbageCollector } from "@acme/comm/garbage-collector";
+import { expect, it, vi } from "vitest";
+import { withOwnBuffers } from "../graph/references.js";
+import { forgotten, searchSoon } from "./garbage.js";
+
+it("tells the finds of a search from V8's own, however late they are reported", async () => {
+  const told: boolean[] = [];
+  const drop = () => {
+    for (let i = 0; i < 1_000; i++) forgotten.register({}, { forget: (was) => told.push(was) });
+  };
+  searchSoon();
+  // The program computes between the search and its report.
+  setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100), 0);
+  drop();
+  await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(true)), 10_000);
+  await new Promise(setImmediate);
+  told.length = 0;
+  drop();
+  garbageCollector()();
+  await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(false)), 10_000);
+});
+
+it("keeps no array of the user alive for the sake of its copy", () => {
+  const bytes = 2 ** 24;
+  const copy = () =>
+    withOwnBuffers([{ frames: [Buffer.alloc(1), new Uint8Array(bytes)], refs: [] }]);
+  const before = process.memoryUsage().arrayBuffers;
+  const copies = Array.from({ length: 8 }, copy);
+  // The second waits until the buffers that the first has found are free.
+  for (const _ of [1, 2]) garbageCollector()();
+  expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(1.5 * copies.length * bytes);
+});
