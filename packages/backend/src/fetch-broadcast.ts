@@ -35,7 +35,7 @@ async function ask(
   request: { readonly op: string; readonly [field: string]: unknown },
   acknowledge: boolean,
 ): Promise<Serialized | undefined> {
-  const stallMs = backendLimits.transferMs;
+  const stallMs = backendLimits.transferStallMs;
   try {
     const reply = (await pool?.call(address, request as never, {
       stallMs,

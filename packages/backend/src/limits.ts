@@ -3,7 +3,7 @@
 
 export const backendLimits = Object.freeze({
   /** A broadcast value on its way to an executor is given up when no byte has moved for so long. */
-  transferMs: 120_000,
+  transferStallMs: 120_000,
   /** For all ranks to come, from the first one on; file systems show new files late. */
   meetMs: 60_000,
   /** Between two looks for the file through which ranks meet. */

@@ -226,7 +226,7 @@ export const shellLimits = Object.freeze({
   reconnectMinMs: 100,
   reconnectMaxMs: 1_000,
   /** A `get_data` has failed when no byte has moved for so long. */
-  fetchTimeoutMs: 300_000,
+  transferStallMs: 300_000,
   heartbeatTimeoutMs: 30_000,
   registerTimeoutMs: 30_000,
   /** A worker that waits for its first scheduler says so after this long, … */

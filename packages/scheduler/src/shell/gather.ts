@@ -21,7 +21,7 @@ interface GatherLimits {
   readonly gatherBytesPerMessage: number;
   readonly gatherBusyPauseMs: number;
   readonly gatherBusyMaxMs: number;
-  readonly transferTimeoutMs: number;
+  readonly transferStallMs: number;
 }
 
 interface GatherOptions {
@@ -158,7 +158,7 @@ class Gathering {
     const asked = { op: "get_data", keys: keys.map(wireKey), who: null };
     const request = serializers === undefined ? asked : { ...asked, serializers };
     try {
-      const stallMs = this.#limits.transferTimeoutMs;
+      const stallMs = this.#limits.transferStallMs;
       const reply = await pool.call(peer, request, { stallMs, acknowledge: true, signal });
       if (!(reply instanceof Map)) return "failed";
       if (reply.get("status") === "busy") return "busy";
@@ -240,7 +240,7 @@ export class Scattered {
     const data = new Map(keys.map((key) => [wireKey(key), values.get(key)] as const));
     try {
       const request = { op: "update_data", data };
-      const options = { stallMs: shellLimits.transferTimeoutMs };
+      const options = { stallMs: shellLimits.transferStallMs };
       const reply = await this.#pool.call(worker, request, options);
       return reply instanceof Map && reply.get("status") === "OK";
     } catch (error) {

@@ -20,7 +20,7 @@ export const shellLimits = Object.freeze({
   /** For the machine of a silent worker to accept a connection. */
   reachMs: 3_000,
   /** A `get_data` or `update_data` has failed when no byte has moved for so long. */
-  transferTimeoutMs: 300_000,
+  transferStallMs: 300_000,
   /** For a request that is passed on to workers (`broadcast`, `proxy`); one that is gone ends it at once. */
   forwardTimeoutMs: 24 * 3_600_000,
   /** Frames from this size on get memory that was used before, if there is some ... */

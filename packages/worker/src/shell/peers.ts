@@ -141,7 +141,7 @@ export async function fetchValues(order: FetchOrder, options: FetchOptions): Pro
   try {
     const request = { op: "get_data", keys: keys.map(wireKey), who: options.who };
     const reply = await options.pool.call(peer, request, {
-      stallMs: shellLimits.fetchTimeoutMs,
+      stallMs: shellLimits.transferStallMs,
       acknowledge: true,
     });
     outcome = read(reply, values);
