@@ -65,6 +65,11 @@ it.for(families)("maps on teams of $name", async (family, context) => {
   const map = new ParallelMap(sumOfTeam, [1, 2, 3, 4, 5]);
   const values = await map.compute({ client, ranks: 2, output: "memory", progress: false });
   expect(values).toEqual([1, 2, 3, 4, 5].map((x) => [2, 1, x * 20 + 1]));
+  // A future may be released while the function is still packed for the team.
+  const input = client.submit(() => 6, [], { ranks: 2 });
+  const sum = client.submit(sumOfTeam, [input], { ranks: 2 });
+  input.release();
+  expect((await sum.result())[2]).toBe(121);
 });
 
 it("leaves a function the array that it has returned", async (context) => {

@@ -168,7 +168,7 @@ if __name__ == "__main__":
         wait(futures, timeout=20)
         asked = [*client.nthreads([name]), *client.has_what([name]), *client.processing([name])]
         print({w for at in client.who_has(futures).values() for w in at} == {address}, asked == [address] * 3)
-    print(list(client.run(os.getpid, workers=[bare])) == [bare])
+    print(list(client.run(os.getpid, workers=[bare, address, 7])) == [bare])
     gone = address.replace(port, "1")
     try:
         client.run(os.getpid, workers=[gone])
@@ -192,6 +192,43 @@ it("knows a worker by a number, a bare address, or host and port; no names mean 
   await site.startWorkers(1, { args: ["--name", "7"] });
   const found = `${"True True\n".repeat(3)}True\nTrue\n['int', 'OSError']\nTrue\n3\nTrue 2\n5`;
   expect(await site.run(names)).toBe(found);
+});
+
+const looseArguments = `
+import math, sys, time
+from distributed import Client, Queue, Semaphore
+
+if __name__ == "__main__":
+    client = Client(timeout="20s")
+    for most in [math.inf, sys.maxsize]:
+        queue = Queue(maxsize=most)
+        queue.put(1)
+        print(queue.get(), Semaphore(most).acquire(), client.scatter(2, hash=False, timeout=most).result())
+    for reason in [404, {"why": "late"}]:
+        stuck = client.submit(abs, -1, workers=["nobody"], pure=False)
+        after = client.submit(abs, stuck)
+        client.cancel(stuck, reason=reason, msg=reason)
+        deadline = time.time() + 20
+        while not after.done() and time.time() < deadline:
+            time.sleep(0.02)
+        print(after.status)
+    stuck = client.submit(abs, -3, workers=["nobody"])
+    client.submit(abs, -4).result()
+    client.sync(client.scheduler.set_restrictions, worker={stuck.key: next(iter(client.nthreads()))})
+    print(stuck.result(timeout=20))
+    try:
+        client.sync(client.scheduler.restart, client=client.id, timeout="2ms", wait_for_workers=True)
+    except TimeoutError as error:
+        print("0.002s" in str(error))
+    client.close()
+`;
+
+it("takes limits without end, any reason to cancel, and one worker without a list", {
+  timeout: 300_000,
+}, async (context) => {
+  await using site = await pythonSite(context);
+  await site.startWorkers(1);
+  expect(await site.run(looseArguments)).toBe("1 True 2\n1 True 2\ncancelled\ncancelled\n3\nTrue");
 });
 
 it("keeps values as they are, reports on performance, and fails alone beyond a limit", {

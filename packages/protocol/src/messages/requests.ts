@@ -8,6 +8,7 @@ import {
   bool,
   byteCount,
   bytes,
+  capacity,
   count,
   duration,
   either,
@@ -47,7 +48,7 @@ export function isOldDask(release: string): boolean {
 
 const who = optional(name);
 const workers = optional(list(workerName));
-const timeout = optional(either(amount, name));
+const timeout = optional(duration);
 const workerGrouping = literal("address", "host", "name", "job");
 
 /** In dask `key` is a pickled function, which is refused. */
@@ -119,7 +120,8 @@ const schedulerRequests = {
     workers,
     client: name,
     broadcast: optional(either(bool, slotCount)),
-    timeout,
+    // A text may also be a clock's, such as "01:00:00", which the shell reads.
+    timeout: optional(either(name, duration)),
   },
   who_has: { keys: optional(list(key)) },
   has_what: { workers },
@@ -160,7 +162,7 @@ const schedulerRequests = {
   },
   /** → how many workers the work at hand could use; `key` as below, both are ours. */
   adaptive_target: {
-    target_duration: timeout,
+    target_duration: optional(either(amount, name)),
     key: optional(workerGrouping),
     nthreads: optional(count),
     ...ownWorkers,
@@ -209,7 +211,7 @@ const schedulerRequests = {
   add_keys: { worker: name, keys: list(key) },
   set_resources: { worker: name, resources: mapOf(name, amount) },
   /** dask's shape: {key: [worker, …]} or null to lift the restriction. */
-  set_restrictions: { worker: mapOf(key, nullable(list(name))) },
+  set_restrictions: { worker: mapOf(key, nullable(either(name, list(workerName)))) },
   /** What a worker makes its part of a P2P shuffle from → {status: "OK", run_spec} or an error. */
   shuffle_get: { id: name, worker: name },
   shuffle_get_or_create: { shuffle_id: name, key, worker: name },
@@ -380,8 +382,6 @@ const operations = {
   dump_state: { exclude: optional(list(name)) },
 };
 
-const waitingTime = optional(duration);
-
 /** Their reply hands something over, or says so: a caller that waits no longer must still read it. */
 export const withdrawableOps: ReadonlySet<string> = new Set([
   "variable_get",
@@ -401,24 +401,24 @@ const extensionRequests = {
     name: key,
     key: optional(key),
     data: optional(asSent),
-    timeout: waitingTime,
+    timeout,
     client: optional(name),
   },
   /** → {type: "msgpack", value} or {type: "Future", value: key, token, state, exception?, …} */
-  variable_get: { name: key, client: optional(name), timeout: waitingTime },
-  queue_create: { name: key, maxsize: optional(integer) },
-  queue_put: { name: key, key: optional(key), data: optional(asSent), timeout: waitingTime },
+  variable_get: { name: key, client: optional(name), timeout },
+  queue_create: { name: key, maxsize: optional(capacity) },
+  queue_put: { name: key, key: optional(key), data: optional(asSent), timeout },
   /** → a record as of `variable_get` without token; with `batch` a list of them */
-  queue_get: { name: key, timeout: waitingTime, batch: optional(either(bool, integer)) },
+  queue_get: { name: key, timeout, batch: optional(either(bool, integer)) },
   queue_qsize: { name: key },
   /** → whether it was set in time */
-  event_wait: { name: key, timeout: waitingTime },
+  event_wait: { name: key, timeout },
   event_set: { name: key },
   event_clear: { name: key },
   event_is_set: { name: key },
-  semaphore_register: { name: key, max_leases: integer, lease_timeout: waitingTime },
+  semaphore_register: { name: key, max_leases: capacity, lease_timeout: timeout },
   /** → whether there was a lease in time; the same id asked twice is one lease */
-  semaphore_acquire: { name: key, timeout: waitingTime, lease_id: name },
+  semaphore_acquire: { name: key, timeout, lease_id: name },
   semaphore_release: { name: key, lease_id: name },
   semaphore_refresh_leases: { name: key, lease_ids: list(name) },
   semaphore_close: { name: key },
@@ -428,7 +428,7 @@ const extensionRequests = {
   multi_lock_acquire: {
     locks: list(key),
     id: name,
-    timeout: waitingTime,
+    timeout,
     num_locks: optional(count),
   },
   multi_lock_release: { id: name },

@@ -108,6 +108,12 @@ export const text = plain<string>(
   (value) => typeof value === "string",
 );
 
+/** A user's word on an order. The order holds whatever was given; a number is told as text, other things not. */
+export const remark: Field<string> = shaped(anything.shape, (given) => {
+  const value = plainNumber(given);
+  return typeof value === "object" ? "unknown" : String(value);
+});
+
 /** Python passes on what its user wrote, which may be 0 or 1. */
 export const bool: PlainField<boolean> = Object.assign(
   (value: unknown, path: string): boolean => {
@@ -144,6 +150,14 @@ export function integerIn(min: number, max: number): PlainField<number> {
 
 export const integer = integerIn(-most, most);
 export const count = integerIn(0, most);
+
+/** How many there may be; for "any number" people write `math.inf` or `sys.maxsize`. */
+export const capacity: Field<number> = shaped(integer.shape, (given, path) => {
+  const value = plainNumber(given);
+  const isHuge = (typeof value === "number" || typeof value === "bigint") && value > most;
+  return isHuge ? most : integer(given, path);
+});
+
 export const byteCount = integerIn(0, fieldLimits.valueBytes);
 export const slotCount = integerIn(0, fieldLimits.slots);
 export const bytes = plain<Uint8Array>(

@@ -25,6 +25,7 @@ import {
   optional,
   payload,
   record,
+  remark,
   seconds,
   serialized,
   text,
@@ -193,8 +194,8 @@ const clientMessages = {
   "cancel-keys": {
     keys: list(anyKey),
     force: optional(bool),
-    reason: optional(text),
-    msg: optional(text),
+    reason: optional(remark),
+    msg: optional(remark),
   },
   /** Ours: nobody waits for these now, so they run after all others; or somebody does again. */
   "postpone-keys": { keys: list(key), postponed: bool },

@@ -34,9 +34,12 @@ export function workersThatAnswer(
   { workers, hosts, nanny = false }: Wanted,
 ): Recipients {
   const recipients = new Map<string, string | null>();
+  const asked = new Set<string>();
   const add = (name: string, worker: { address: string; nanny: string | null }): void => {
     const address = nanny ? worker.nanny : worker.address;
-    if (address !== null) recipients.set(name, address);
+    if (address === null || asked.has(address)) return;
+    asked.add(address);
+    recipients.set(name, address);
   };
   for (const name of workers ?? []) {
     const found = view.named(state, [name]);

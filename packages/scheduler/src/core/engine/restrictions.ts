@@ -32,7 +32,7 @@ export function setResources(
 /** Tasks that run keep running; the others are placed anew. null lifts the restriction. */
 export function setRestrictions(
   turn: Turn,
-  restrictions: ReadonlyMap<WireKey, readonly string[] | null>,
+  restrictions: ReadonlyMap<WireKey, string | readonly string[] | null>,
 ): void {
   stimulate(turn, "set-restrictions");
   for (const [wire, workers] of restrictions) {
@@ -40,7 +40,7 @@ export function setRestrictions(
     if (task === undefined) continue;
     if (task.state === "queued" || task.state === "no-worker") recommend(turn, task, "released");
     // Out of its queue before the queue changes.
-    changeWorkers(turn, task, workers);
+    changeWorkers(turn, task, typeof workers === "string" ? [workers] : workers);
   }
   runTransitions(turn);
 }

@@ -49,9 +49,8 @@ export function restartWorkers(turn: Turn, requestId: RequestId, request: Restar
 /** One of ours without a nanny is gone for good; of Python's, something else may start it again. */
 const comesBack = ({ nanny, acme }: WorkerState): boolean => nanny !== null || acme === 0;
 
-function timeoutMs(timeout: number | string | undefined): number {
-  const seconds = Number(typeof timeout === "string" ? timeout.replace(/\s*s$/, "") : timeout);
-  if (!Number.isFinite(seconds) || seconds <= 0) return coreLimits.callTimeoutMs;
+function timeoutMs(seconds = 0): number {
+  if (seconds <= 0) return coreLimits.callTimeoutMs;
   return Math.min(seconds * 1000, coreLimits.timeoutMaxMs);
 }
 
