@@ -11,6 +11,7 @@ import {
 } from "@acme/protocol";
 import { type WorkerLimits, workerLimits } from "../limits.js";
 import type { FetchId, Link, OrderId, RequestId, SlotNumber } from "./events.js";
+import { OrderMap } from "./order-map.js";
 import type { LogEntry, Outbox } from "./outbox.js";
 import {
   type Fetch,
@@ -83,7 +84,7 @@ export class WorkerState {
 
   readonly tasks = new Map<TaskKey, Task>();
   readonly templates = new Map<string, Template>();
-  readonly orders = new Map<OrderId, Order>();
+  readonly orders = new OrderMap<Order>();
   readonly slots: SlotState[];
   readonly ready = new TaskHeap();
   /** Tasks that need more than one plain slot, by what they need. */

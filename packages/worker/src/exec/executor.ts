@@ -4,6 +4,7 @@
 import type { Logger } from "@acme/comm";
 import { assert, keySplit } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber, WorkerEvent } from "../core/events.js";
+import { OrderMap } from "../core/order-map.js";
 import type { ExecLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
 import { type Cells, cellState } from "./cells.js";
@@ -67,7 +68,7 @@ export interface ExecutorOwner {
 export abstract class Executor {
   abstract readonly kind: "thread" | "process";
   /** Runs handed over, the one under way first. */
-  readonly runs = new Map<OrderId, Run>();
+  readonly runs = new OrderMap<Run>();
   /** The slot that has it; a spare process has none yet. */
   owner: ExecutorOwner | undefined;
   /** While samples are taken: the tasks to which those belong. */
@@ -161,7 +162,7 @@ export abstract class Executor {
 
   /** Takes back all that has not started. */
   retractAll(): Run[] {
-    return [...this.runs.values()].filter((run) => this.retract(run));
+    return this.runs.values().filter((run) => this.retract(run));
   }
 
   /** Lets one take runs again whose task has seceded and ended. */
@@ -215,7 +216,7 @@ export abstract class Executor {
     // While the executor rings in time, a look between its rings would be one more message.
     this.#lookTimer?.refresh();
     let ended = false;
-    for (const run of this.runs.values()) {
+    for (let run = this.runs.first; run !== undefined; run = this.runs.first) {
       if (cells.state(run.cell) !== cellState.endedHere) break;
       const result = cells.take(run.cell);
       this.#release(run);
@@ -231,8 +232,8 @@ export abstract class Executor {
     this.#isKilled = true;
     clearTimeout(this.#killTimer);
     clearTimeout(this.#lookTimer);
-    const runs = [...this.runs.values()];
-    this.runs.clear();
+    const runs = this.runs.values();
+    for (const { order } of runs) this.runs.delete(order.orderId);
     for (const run of runs) this.#endLost(run, exit);
     this.owner?.onGone(this, exit);
   }

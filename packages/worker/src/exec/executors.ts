@@ -9,6 +9,7 @@ import { availableParallelism, totalmem } from "node:os";
 import type { Logger } from "@acme/comm";
 import { assert, assertNever, Pickled, type Serialized, type TaskKey } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
+import { OrderMap } from "../core/order-map.js";
 import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";
 import { type ExecLimits, execLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
@@ -63,7 +64,7 @@ export class Executors {
   readonly #context: ExecContext;
   readonly #spares: SpareProcess;
   readonly #slots: readonly Slot[];
-  readonly #runs = new Map<OrderId, Run>();
+  readonly #runs = new OrderMap<Run>();
   readonly #templates = new Map<string, KnownTemplate>();
   readonly #results = new Map<OrderId, StoredValue>();
   readonly #touched = new Set<Slot>();

@@ -54,7 +54,7 @@ export class ThreadExecutor extends Executor {
   protected terminate(): void {
     const { stuckMs } = this.context.limits;
     this.#stuckTimer = setTimeout(() => {
-      const [run] = this.runs.values();
+      const run = this.runs.first;
       const what = `a thread did not end within ${stuckMs} ms of being terminated`;
       if (this.owner !== undefined) this.context.stuck(this.owner.number, run?.order.orderId, what);
     }, stuckMs);

@@ -153,7 +153,7 @@ export class Sampler {
     const profile = answer.profile as unknown as CpuProfile;
     await findLines(inspected, profile.nodes);
     if (executor.endedTasks === undefined) return;
-    const [current] = executor.runs.values();
+    const current = executor.runs.first;
     this.#samples.add(profile, {
       ended: executor.endedTasks,
       running: current && keySplit(current.order.key),

@@ -1,0 +1,26 @@
+// The table of orders beside a plain Map, on seeded histories.
+import { expect, it } from "vitest";
+import { Random } from "../scenarios/fake-shell.js";
+import { OrderMap } from "./order-map.js";
+
+it("answers as a Map does, in whatever turn orders end", () => {
+  for (let seed = 1; seed <= 50; seed++) {
+    const random = new Random(seed);
+    const steps = Array.from({ length: 150 }, () => 3 - random.below(4 + (seed % 10)));
+    const [ours, plain] = [new OrderMap<object>(), new Map<number, object>()];
+    let id = 0;
+    for (const step of steps) {
+      id += Math.max(0, step);
+      for (const map of [ours, plain]) step > 0 ? map.set(id, { id }) : map.delete(id + step);
+      const values = [...plain.values()];
+      expect([ours.size, ours.first, ours.values()]).toEqual([plain.size, values[0], values]);
+    }
+    for (let one = 0; one <= id + 1; one++) expect(ours.get(one)).toEqual(plain.get(one));
+  }
+});
+
+it("refuses an order that comes out of turn", () => {
+  const map = new OrderMap();
+  map.set(2, {});
+  expect(() => map.set(1, {})).toThrow(/numbered as they come/);
+});
