@@ -20,6 +20,7 @@ const endToEnd = {
 
 /** They look at what their process has done or holds, so each has one of its own. */
 const inFreshProcess = [
+  "packages/client/src/shell/garbage.test.ts",
   "packages/protocol/src/key.test.ts",
   "packages/serialize/src/functions/get-ready.test.ts",
   "packages/scheduler/src/shell/frame-memory.test.ts",

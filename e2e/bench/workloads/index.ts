@@ -5,7 +5,7 @@ import { graphs } from "./graphs.js";
 import { idle } from "./idle.js";
 import { latency, latencyWarm } from "./latency.js";
 import { loss } from "./loss.js";
-import { map10k, map100k, nested, submitLoop } from "./map.js";
+import { map10k, map100k, mapLoop, nested, submitLoop } from "./map.js";
 import { parallelMap } from "./parallel-map.js";
 import { programs } from "./programs.js";
 import { quality } from "./quality.js";
@@ -29,4 +29,5 @@ export const workloads: readonly Workload[] = [
   parallelMap,
   ...programs,
   map100k,
+  mapLoop,
 ];

@@ -108,3 +108,26 @@ export const map100k: Workload = {
   next: "one state for many calls of a map",
   run: (repetition) => run(repetition, 100_000),
 };
+
+export const mapLoop: Workload = {
+  name: "map-loop",
+  measures: "200 maps of 1,000 no-ops on 2 workers, one after the other; no future is released",
+  figures: [
+    { name: "tasksPerSecond", unit: "tasks/s", better: "more", must: [times(4, "best")] },
+    { name: "slowestMapMs", unit: "ms", better: "less" },
+    { name: "clientPeakMB", unit: "MB", better: "less" },
+  ],
+  systems: ["acme", "dask-inf"],
+  slow: true,
+  bound: "the same as one large map, and the collections that find the futures of earlier ones",
+  next: "nothing planned: a program that releases its futures needs no collections",
+  async run(repetition) {
+    const [tasks, maps] = [1_000, 200];
+    const { figures } = await repetition.runProgram("map-loop", workers, { tasks, maps });
+    return {
+      tasksPerSecond: (tasks * maps) / figures.seconds!,
+      slowestMapMs: figures.slowestSeconds! * 1000,
+      clientPeakMB: (figures.peakKiB! * 1024) / 1e6,
+    };
+  },
+};

@@ -3,6 +3,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
+import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 
@@ -45,4 +46,12 @@ it("frees what a loop scatters", async () => {
     await client.scatter(weights.fill(round));
     await expectFewValues(client);
   }
+});
+
+// In a process of its own, since the size of the heap decides too.
+it.each(["maps", "graphs", "cancelled maps"])("frees the tasks of a loop of %s", async (kind) => {
+  const program = `${import.meta.dirname}/fixtures/drops-futures.mjs`;
+  const mostRounds = Number((await execa(process.execPath, [program, kind])).stdout);
+  expect(mostRounds).toBeGreaterThan(0);
+  expect(mostRounds).toBeLessThan(26);
 });

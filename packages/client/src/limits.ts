@@ -43,11 +43,15 @@ export const clientLimits = Object.freeze({
   transferMs: 300_000,
   /** Young garbage is collected each time so many bytes went to or came from workers. */
   youngGarbageBytes: 16 * MiB,
-  /** Forgotten futures are searched for when what futures hold on workers has grown by both of these, … */
+  /** Forgotten futures are searched for when their bytes on workers or their tasks have grown by so much, … */
   heldGrowthBytes: 128 * MiB,
+  heldGrowthTasks: 20_000,
+  /** … and by this share. */
   heldGrowthShare: 0.5,
-  /** … for this share of the time at most. */
+  /** Searches for the sake of bytes take this share of the time at most. */
   searchTimeShare: 0.05,
+  /** Tasks are not worth a search through a heap that has more than this for each. */
+  searchedBytesPerTask: 8 * KiB,
   /** Gathers of one key that may fail before its value is given up. */
   failedGathers: 10,
   /** Wait before a failed gather is repeated; doubles up to the maximum. */

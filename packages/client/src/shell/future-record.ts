@@ -4,7 +4,7 @@
 import type { Serialized, TaskKey } from "@acme/protocol";
 import { type FutureStatus, HeldValues, type RemoteBytes, type Settled } from "../core/index.js";
 import { clientLimits } from "../limits.js";
-import { searchSoon } from "./garbage.js";
+import { heapBytes, searchAtOnce, searchSoon } from "./garbage.js";
 
 /** A value as it came. */
 export interface DeliveredValue {
@@ -25,6 +25,8 @@ const nobody: readonly ValueWaiter[] = [];
 
 export class FutureRecord {
   readonly key: TaskKey;
+  /** How many it keeps at the scheduler: its own, and those of its graph that have no future. */
+  readonly tasks: number;
   /** Another record of the same key. */
   next: FutureRecord | null = null;
   /** It stands for nothing any more: neither here nor at the scheduler. */
@@ -45,8 +47,9 @@ export class FutureRecord {
   #waiters: readonly ValueWaiter[] = nobody;
   #watchers: Set<() => void> | null = null;
 
-  constructor(key: TaskKey) {
+  constructor(key: TaskKey, tasks = 1) {
     this.key = key;
+    this.tasks = tasks;
   }
 
   /** True when nothing more will happen unless somebody asks for it. */
@@ -126,15 +129,19 @@ export class FutureRecords {
   readonly #first = new Map<TaskKey, FutureRecord>();
   /** Futures whose tasks have not ended. */
   pending = 0;
-  readonly held: HeldValues = new HeldValues();
+  /** Of all records that are not released, cancelled ones too. */
+  #tasks = 0;
+  readonly #held = new HeldValues();
 
   has(key: TaskKey): boolean {
     return this.#first.has(key);
   }
 
   /** A record for one more future of a key; it knows what others of that key know. */
-  add(key: TaskKey): FutureRecord {
-    const record = new FutureRecord(key);
+  add(key: TaskKey, tasks = 1): FutureRecord {
+    if (this.#held.adding(this.#tasks - this.pending, heapBytes)) searchAtOnce();
+    this.#tasks += tasks;
+    const record = new FutureRecord(key, tasks);
     const other = this.#first.get(key);
     if (other !== undefined) {
       record.next = other;
@@ -147,12 +154,24 @@ export class FutureRecords {
     return record;
   }
 
+  /** One was released because the program had forgotten it. */
+  noteForgotten(): void {
+    this.#held.forgotten(this.#tasks - this.pending);
+  }
+
   /** Whether no other future of this client wants the same task. */
   isAlone(record: FutureRecord): boolean {
     return this.#first.get(record.key) === record && record.next === null;
   }
 
-  delete(record: FutureRecord): void {
+  release(record: FutureRecord): void {
+    record.isReleased = true;
+    this.#tasks -= record.tasks;
+    this.#delete(record);
+    record.abandon();
+  }
+
+  #delete(record: FutureRecord): void {
     const first = this.#first.get(record.key);
     let before = first;
     if (first === record) {
@@ -170,7 +189,7 @@ export class FutureRecords {
 
   settle(settled: Settled): void {
     const records = this.#of(settled.key);
-    if (settled.status === "cancelled") for (const record of records) this.delete(record);
+    if (settled.status === "cancelled") for (const record of records) this.#delete(record);
     const nbytes = settled.status === "finished" ? (settled.nbytes ?? 0) : 0;
     for (const record of records) this.#weigh(record, nbytes);
     for (const record of records) {
@@ -198,7 +217,7 @@ export class FutureRecords {
 
   #weigh(record: FutureRecord, nbytes: number): void {
     if (nbytes === record.nbytes) return;
-    if (this.held.change(nbytes - record.nbytes)) searchSoon();
+    if (this.#held.change(nbytes - record.nbytes)) searchSoon();
     record.nbytes = nbytes;
   }
 

@@ -1,3 +1,4 @@
+// What collections of garbage find in a client, with real ones.
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { expect, it, vi } from "vitest";
 import { withOwnBuffers } from "../graph/references.js";

@@ -1,5 +1,6 @@
 // Collects garbage in the user's program where V8 cannot know that it pays: after large arrays have come or
-// gone, and when futures, which are small here, hold much memory on workers.
+// gone, and when futures that it may have forgotten hold much memory.
+import { getHeapStatistics } from "node:v8";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { nextSearchMs } from "../core/index.js";
 import { clientLimits } from "../limits.js";
@@ -27,7 +28,7 @@ interface Forgettable {
 }
 
 /** One for all clients, since they share the heap. */
-const search = { isPlanned: false, unreported: 0, nextAtMs: 0 };
+const search = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
 /** Tells of futures that the program has no more. */
 export const forgotten: FinalizationRegistry<Forgettable> = new FinalizationRegistry((held) =>
@@ -38,18 +39,26 @@ export const forgotten: FinalizationRegistry<Forgettable> = new FinalizationRegi
 const marker: Forgettable = { forget: () => setImmediate(() => search.unreported--) };
 const dropMarker = (): void => forgotten.register({}, marker);
 
+export const heapBytes = (): number => getHeapStatistics().used_heap_size;
+
+/** When searches have had less than their share of the time. */
 export function searchSoon(): void {
-  if (search.isPlanned) return;
-  search.isPlanned = true;
-  const run = (): void => {
-    const startMs = performance.now();
-    search.unreported += 1;
-    dropMarker();
-    collect();
-    search.isPlanned = false;
-    search.nextAtMs = nextSearchMs(startMs, performance.now());
-  };
-  setTimeout(run, Math.max(0, search.nextAtMs - performance.now())).unref();
+  search.timer ??= setTimeout(run, Math.max(0, search.nextAtMs - performance.now())).unref();
+}
+
+/** For many futures: with a wait they would be more, the search longer, and so the next wait. */
+export function searchAtOnce(): void {
+  clearTimeout(search.timer);
+  search.timer = setTimeout(run, 0).unref();
+}
+
+function run(): void {
+  const startMs = performance.now();
+  search.unreported += 1;
+  dropMarker();
+  collect();
+  search.timer = undefined;
+  search.nextAtMs = nextSearchMs(startMs, performance.now());
 }
 
 /** The engine lets nobody collect. */

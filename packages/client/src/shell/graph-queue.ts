@@ -25,8 +25,8 @@ export interface QueuedCalls {
 }
 
 interface RecordTable {
-  /** A record for one more future of a key. */
-  adopt(key: TaskKey): FutureRecord;
+  /** A record for one more future of a key, which keeps so many tasks. */
+  adopt(key: TaskKey, tasks: number): FutureRecord;
   isLive(key: TaskKey): boolean;
 }
 
@@ -59,7 +59,9 @@ export class GraphQueue {
     const adopted: (() => void)[] = [];
     for (const { batches, keys, onPosted, isAgain = false } of queued) {
       const known = !isAgain && keys.every((key) => this.#records.isLive(key));
-      const records = keys.map((key) => this.#records.adopt(key));
+      const last = keys.length - 1;
+      const inner = typeof batches === "function" ? 0 : tasksWithoutFuture(batches);
+      const records = keys.map((key, at) => this.#records.adopt(key, at < last ? 1 : 1 + inner));
       if (known) {
         // The desire must not overtake the graph that makes the key.
         this.#post(together);
@@ -84,6 +86,12 @@ export class GraphQueue {
     }
     if (held.length > 0) this.#loop.postKeys("released", held);
   }
+}
+
+function tasksWithoutFuture(batches: readonly CallBatch[]): number {
+  let tasks = 0;
+  for (const { desired, keys } of batches) if (!desired) tasks += keys.length;
+  return tasks;
 }
 
 // Runs the client core with the loop that drives every core. Puts keys of one kind that are told in

@@ -227,8 +227,8 @@ export class Session {
     );
   }
 
-  adopt(key: TaskKey): FutureRecord {
-    const record = this.#records.add(key);
+  adopt(key: TaskKey, tasks?: number): FutureRecord {
+    const record = this.#records.add(key, tasks);
     this.#awake?.touch();
     return record;
   }
@@ -246,15 +246,13 @@ export class Session {
 
   release(record: FutureRecord): void {
     if (record.isReleased) return;
-    record.isReleased = true;
     this.#loop.postKeys("released", [record.key]);
-    this.#records.delete(record);
-    record.abandon();
+    this.#records.release(record);
   }
 
   /** A future was released because the program has forgotten it. */
   noteForgotten(): void {
-    this.#records.held.forgotten();
+    this.#records.noteForgotten();
   }
 
   /**
