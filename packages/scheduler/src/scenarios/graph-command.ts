@@ -79,6 +79,8 @@ export function nativeGraph(command: Command): NativeGraph {
   const [id = "f", bytes] = command.options.get("template")?.split(":") ?? [];
   const body = Serialized.acme(bytes === undefined ? [] : [new Uint8Array(Number(bytes))]);
   const itemBytes = Number(command.options.get("item") ?? 1);
+  const bufferBytes = Number(command.options.get("buffer") ?? 0);
+  const buffers = bufferBytes === 0 ? [] : keys.map(() => new Uint8Array(bufferBytes));
   return {
     templates: [{ id, name: id, body, dependencies: [] }],
     keys,
@@ -86,8 +88,8 @@ export function nativeGraph(command: Command): NativeGraph {
     template_of: 0,
     slab_tasks: Math.max(1, keys.length),
     items: Serialized.acme(keys.length === 0 ? [] : slab(keys.length, itemBytes)),
-    buffers: null,
-    buffer_of: new Map(),
+    buffers: buffers.length === 0 ? null : Serialized.acme(buffers),
+    buffer_of: new Map(buffers.map((_, at) => [at, [at]])),
     dependencies: indices.length === 0 ? null : Serialized.acme([words(offsets), words(indices)]),
     desired,
     constraints: restricted ? [constraint] : [],

@@ -70,11 +70,12 @@ export function dropTask(state: EngineState, task: Task): void {
   leaveGroup(state, task.group, task.state);
   task.constraint.size -= 1;
   if (task.constraint.size === 0) state.constraints.delete(task.constraint.id);
-  if (task.spec instanceof Slab) leaveSlab(state, task.spec);
+  if (task.spec instanceof Slab) leaveSlab(state, task.spec, task.item);
   task.spec = null;
 }
 
-function leaveSlab(state: EngineState, slab: Slab): void {
+function leaveSlab(state: EngineState, slab: Slab, item: number): void {
+  slab.buffers?.delete(item);
   slab.live -= 1;
   if (slab.live > 0) return;
   const templates = slab.templates instanceof Template ? [slab.templates] : slab.templates;
