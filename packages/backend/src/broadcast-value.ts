@@ -74,7 +74,8 @@ export async function receive(name: string): Promise<void> {
 
 /** Forgets what a backend has deleted. */
 export function letGoOfOthers(backend: string, names: readonly string[]): void {
+  const kept = new Set(names);
   for (const name of received.keys()) {
-    if (name.startsWith(backend) && !names.includes(name)) received.delete(name);
+    if (name.startsWith(backend) && !kept.has(name)) received.delete(name);
   }
 }
