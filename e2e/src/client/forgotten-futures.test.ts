@@ -3,6 +3,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
+import { garbageCollector } from "@acme/comm/garbage-collector";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
@@ -46,6 +47,26 @@ it("frees what a loop scatters", async () => {
     await client.scatter(weights.fill(round));
     await expectFewValues(client);
   }
+});
+
+it("leaves nothing of a closed client's futures to a later collection", async () => {
+  await using cluster = await LocalCluster.start(shape);
+  const liveBytes = () => {
+    garbageCollector()();
+    return process.memoryUsage().heapUsed;
+  };
+  let futures: unknown;
+  const work = async () => {
+    await using client = await Client.connect(cluster);
+    futures = client.map((x: number) => x, [Array(20_000).fill(1)]);
+    await client.gather(futures);
+  };
+  await work();
+  await sleep(100);
+  const before = liveBytes();
+  futures = undefined;
+  // The handles alone are 32 bytes each.
+  expect((before - liveBytes()) / 20_000).toBeGreaterThan(300);
 });
 
 // In a process of its own, since the size of the heap decides too.

@@ -8,7 +8,7 @@ import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { forgotten } from "./shell/garbage.js";
+import { forgotten, type Ticket } from "./shell/garbage.js";
 import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
@@ -19,6 +19,7 @@ class Hold {
   readonly session: Session;
   readonly submission: Submission;
   readonly index: number;
+  readonly ticket: Ticket = { held: this };
   released = false;
   /** Submissions that have it among their arguments and have not left yet. */
   loans = 0;
@@ -36,6 +37,7 @@ class Hold {
   release(): void {
     if (this.released) return;
     this.released = true;
+    this.ticket.held = null;
     this.letGoIfUnused();
   }
 
@@ -132,7 +134,7 @@ export class Future<T = unknown> extends RemoteValue {
   constructor(session: Session, submission: Submission, index: number) {
     super();
     this.#hold = new Hold(session, submission, index);
-    forgotten.register(this, this.#hold, this.#hold);
+    forgotten.register(this, this.#hold.ticket, session);
   }
 
   /**
@@ -243,7 +245,6 @@ export class Future<T = unknown> extends RemoteValue {
    * it has ended.
    */
   release(): void {
-    forgotten.unregister(this.#hold);
     this.#hold.release();
   }
 

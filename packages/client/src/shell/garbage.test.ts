@@ -7,7 +7,8 @@ import { forgotten, searchSoon } from "./garbage.js";
 it("tells the finds of a search from V8's own, however late they are reported", async () => {
   const told: boolean[] = [];
   const drop = () => {
-    for (let i = 0; i < 1_000; i++) forgotten.register({}, { forget: (was) => told.push(was) });
+    for (let i = 0; i < 1_000; i++)
+      forgotten.register({}, { held: { forget: (was) => told.push(was) } });
   };
   searchSoon();
   // The program computes between the search and its report.

@@ -30,14 +30,22 @@ interface Forgettable {
 /** One for all clients, since they share the heap. */
 const search = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
-/** Tells of futures that the program has no more. */
-export const forgotten: FinalizationRegistry<Forgettable> = new FinalizationRegistry((held) =>
-  held.forget(search.unreported > 0),
+/** All that is kept of a future until V8 reports it; emptied when the future is released. */
+export interface Ticket {
+  held: Forgettable | null;
+}
+
+/**
+ * Tells of futures that the program has no more; their client is the token to unregister them with. Not one
+ * for each client: if a registry is collected before it has reported, V8 serves no other one any more.
+ */
+export const forgotten: FinalizationRegistry<Ticket> = new FinalizationRegistry(({ held }) =>
+  held?.forget(search.unreported > 0),
 );
 
 /** V8 reports all finds of a registry in one go, however late: so those of a search come with its marker. */
 const marker: Forgettable = { forget: () => setImmediate(() => search.unreported--) };
-const dropMarker = (): void => forgotten.register({}, marker);
+const dropMarker = (): void => forgotten.register({}, { held: marker });
 
 export const heapBytes = (): number => getHeapStatistics().used_heap_size;
 

@@ -27,6 +27,7 @@ import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/pack-python.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
+import { forgotten } from "./garbage.js";
 import { GraphQueue, StepLoop } from "./graph-queue.js";
 import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
@@ -338,6 +339,7 @@ export class Session {
       this.#closing.abort(new ClientClosedError(reason));
       this.#loop.now({ type: "closed", reason });
       this.#loop.stop();
+      forgotten.unregister(this);
       this.#awake?.stop();
       this.#leaveExecutor?.();
     }

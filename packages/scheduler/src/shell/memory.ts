@@ -8,6 +8,9 @@ import { shellLimits } from "./limits.js";
 
 type Block = SharedArrayBuffer;
 
+/** Outlives schedulers: if a registry is collected before it has reported, V8 serves no other one any more. */
+const unused = new FinalizationRegistry<() => void>((take) => take());
+
 /**
  * Memory for large frames, used again as soon as nothing refers to it: what is new to a process costs
  * several times what it takes to fill it.
@@ -19,7 +22,6 @@ export class FrameMemory {
   /** So much of what is lent is taken to be in use. */
   #inUseBytes = 0;
   #timer: NodeJS.Timeout | undefined;
-  readonly #unused = new FinalizationRegistry((block: Block) => this.#take(block));
   /** What goes with memory that is lent, so that V8 counts it. */
   readonly #counted = new WeakMap<object, ArrayBuffer>();
 
@@ -29,7 +31,7 @@ export class FrameMemory {
     const block = this.#fitting(byteLength) ?? this.#fresh(byteLength);
     // Another object for the same memory: once it is gone, so is everything that refers to it.
     const lent = structuredClone(block);
-    this.#unused.register(lent, block);
+    unused.register(lent, () => this.#take(block));
     this.#lentBytes += block.byteLength;
     // V8 does not count shared memory, and looks for garbage only where it counts much: too early
     // makes everybody wait, and never takes all memory there is.
