@@ -164,7 +164,7 @@ export interface PythonGraph {
 
 export type Annotations = ReadonlyMap<string, unknown>;
 
-/** Run specs of some tasks, each one the header of a `Pickled` payload, ready to be sent. */
+/** Run specs of some tasks. Each of Python's is the header of a `Pickled` payload, ready to be sent. */
 export interface SpecSlab {
   /** One more than there are tasks. */
   readonly offsets: Uint32Array;

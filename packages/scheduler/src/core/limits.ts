@@ -297,6 +297,11 @@ export const coreLimits = Object.freeze({
   dumpDepth: 16,
   /** A value of unknown size counts as this much. */
   unknownBytes: KiB,
+  /** The run specs of a slab that has so many bytes are copied when only this share of them is in use. */
+  compactedBytes: 16 * KiB,
+  compactedShare: 0.25,
+  /** No more is copied out of one message for that, since everybody waits meanwhile. */
+  copiedViewsBytes: 32 * MiB,
   /** Clients are told where a value is, and ours how large, if it is of this size. */
   locatedBytes: 64 * KiB,
   /** Dask's clients tell up to 10 ms later what they have released; a busy one needs longer. */

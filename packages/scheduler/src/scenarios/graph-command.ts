@@ -1,6 +1,7 @@
 // Graphs in scenarios: `graph c1 x y(x) z(x,y) want=z`, native or, with `python`, a foreign one
 // that is unfolded at once. With `by=x` it is the running task x that submits a native one.
-// `template=g:100` names its template and gives it a size; `item=50` is that of each task's arguments.
+// `template=g:100` names its template and gives it a size; `item=50` is that of each task's arguments,
+// and `buffer=50` that of an array among them.
 import { type ConstraintSpec, type NativeGraph, Serialized, type TaskKey } from "@acme/protocol";
 import type { PythonGraph } from "../core/index.js";
 import type { Command } from "./script.js";
@@ -108,7 +109,7 @@ function slab(count: number, itemBytes: number): Uint8Array[] {
 }
 
 export function foreignGraph(command: Command): PythonGraph {
-  const { keys, external, dependencies } = nativeGraph(command);
+  const { keys, external, dependencies, buffers: arrays } = nativeGraph(command);
   const [offsets, indices] = (dependencies?.frames ?? []).map((one) => new Uint32Array(one.buffer));
   const { workers, resources, allow_other_workers } = constraintOf(command);
   const demands = { workers, resources, allow_other_workers };
@@ -116,6 +117,7 @@ export function foreignGraph(command: Command): PythonGraph {
   const retries = Number(command.options.get("retries") ?? 0);
   const rows = offsets === undefined || indices === undefined ? null : { offsets, indices };
   const ends = Uint32Array.from({ length: keys.length + 1 }, (_, i) => i);
+  const buffers = arrays && new Map(arrays.frames.map((frame, at) => [at, [frame]]));
   return {
     keys: keys as TaskKey[],
     externals: external as TaskKey[],
@@ -125,7 +127,7 @@ export function foreignGraph(command: Command): PythonGraph {
     javascript: null,
     annotations: [new Map<string, unknown>([["retries", retries], ...asked])],
     annotationOf: new Int32Array(keys.length),
-    slabs: [{ offsets: ends, bytes: new Uint8Array(keys.length), references: null, buffers: null }],
+    slabs: [{ offsets: ends, bytes: new Uint8Array(keys.length), references: null, buffers }],
   };
 }
 

@@ -81,6 +81,7 @@ export function applyPlan(
     const cut = plan.keys.length > most ? cutGraph(plan) : null;
     if (cut === null) {
       apply(turn, client, plan);
+      for (const slab of plan.slabs) slab.seal();
       return;
     }
     // To look at all of it was work enough for one step.
@@ -116,6 +117,7 @@ export function applyPart(
   }
   apply(turn, client, partOf(cut, from, to));
   if (to < cut.order.length) return null;
+  for (const slab of cut.plan.slabs) slab.seal();
   const { hold } = client;
   client.hold = null;
   return hold;

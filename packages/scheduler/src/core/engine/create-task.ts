@@ -70,14 +70,12 @@ export function dropTask(state: EngineState, task: Task): void {
   leaveGroup(state, task.group, task.state);
   task.constraint.size -= 1;
   if (task.constraint.size === 0) state.constraints.delete(task.constraint.id);
-  if (task.spec instanceof Slab) leaveSlab(state, task.spec, task.item);
+  task.spec?.leave(task.item);
+  if (task.spec instanceof Slab && task.spec.live === 0) dropTemplates(state, task.spec);
   task.spec = null;
 }
 
-function leaveSlab(state: EngineState, slab: Slab, item: number): void {
-  slab.buffers?.delete(item);
-  slab.live -= 1;
-  if (slab.live > 0) return;
+function dropTemplates(state: EngineState, slab: Slab): void {
   const templates = slab.templates instanceof Template ? [slab.templates] : slab.templates;
   for (const template of new Set(templates)) {
     template.slabs -= 1;

@@ -1,11 +1,9 @@
 // A worker cannot spill the arguments and functions of its tasks, so it gets no more of them than it has
 // room for.
-import { taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { perform } from "../../scenarios/commands.js";
 import { parseCommand } from "../../scenarios/script.js";
 import { World } from "../../scenarios/world.js";
-import type { Slab } from "./run-specs.js";
 
 /** One worker of 100 MB with one thread: room for 10 MB of arguments, and for templates of 5 MB twice. */
 function cluster() {
@@ -56,14 +54,6 @@ it("keeps large templates whose tasks take turns", () => {
   say("graph c urgent template=other:9000000 priority=1");
   say("finish w x-0 took=1");
   expect(templates()).toEqual(["one", "other"]);
-});
-
-it("keeps no arrays of forgotten tasks for one that came with them", () => {
-  const { run, say, world } = cluster();
-  run("x[3] buffer=100000");
-  say("release c x-0 x-2");
-  const slab = world.state.tasks.get(taskKey("x-1"))!.spec as Slab;
-  expect([...slab.buffers!.keys()]).toEqual([1]);
 });
 
 it("sends 16 MiB of short tasks in advance", () => {

@@ -102,9 +102,8 @@ function runSpec(turn: Turn, task: Task, worker: WorkerState): ComputeTask["run_
   assert(spec !== null, "a task without a run spec is never ready");
   if (!(spec instanceof Slab)) return spec.payload(task.item);
   const template = templateOf(task) as Template;
-  const start = spec.offsets[task.item] as number;
-  const items = spec.bytes.subarray(start, spec.offsets[task.item + 1]);
-  const buffers = buffersOf(spec, task.item);
+  const items = spec.bytesAt(task.item);
+  const buffers = spec.buffersPayload(task.item);
   if (template.isPickle) return joinedPickle(template, items, buffers);
   teach(turn, worker, template);
   const isolate = task.processing?.isolated === true;
@@ -115,10 +114,6 @@ function runSpec(turn: Turn, task: Task, worker: WorkerState): ComputeTask["run_
     ...(buffers === null ? {} : { buffers }),
     ...(isolate ? { isolate } : {}),
   };
-}
-
-function buffersOf(slab: Slab, item: number): Serialized | null {
-  return slab.buffers?.get(item) ?? null;
 }
 
 /** Sends a template before its first use, after making room for it. */

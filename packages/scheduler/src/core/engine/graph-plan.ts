@@ -2,7 +2,7 @@
 // anything is changed. A large plan is cut into parts, in the order in which its tasks are to run: what
 // nothing desired needs is left out, what later parts need is held meanwhile and begun at once, so that the
 // last part has no more to set off than the first.
-import { type NativeGraph, Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+import { type NativeGraph, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type { Rows } from "../events.js";
 import type { GraphCut, GraphPlan } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
@@ -38,6 +38,7 @@ export function planNative(state: EngineState, graph: NativeGraph): GraphPlan {
     desired: graph.desired,
     ranks: null,
     keysPerTask: 1,
+    slabs,
     constraintOf(index) {
       const at = typeof constraintOf === "number" ? constraintOf : (constraintOf[index] as number);
       return at < 0 ? nativeLang : (specs[at] ?? nativeLang);
@@ -46,7 +47,7 @@ export function planNative(state: EngineState, graph: NativeGraph): GraphPlan {
       const slab = slabs[Math.floor(index / graph.slab_tasks)] as Slab;
       task.spec = slab;
       task.item = index % graph.slab_tasks;
-      slab.live += 1;
+      slab.use(task.item);
       slab.templateAt(task.item).tasks += 1;
       if (slab.live === 1) keepTemplates(state, slab);
       task.retries = typeof retries === "number" ? retries : (retries.get(index) ?? 0);
@@ -104,14 +105,16 @@ function makeSlabs(graph: NativeGraph, templates: { template: Template }[]): Sla
     const bytes = owned(frames[2 * i + 1] as Uint8Array);
     checkOffsets(offsets, tasks + 1, bytes.byteLength);
     const own = typeof of === "number" ? pick(of) : of.slice(i * per, i * per + tasks).map(pick);
-    slabs.push(new Slab({ offsets, bytes, templates: own, buffers: buffersOf(graph, i) }));
+    const buffers = buffersOf(graph, i);
+    const header = buffers === null ? undefined : graph.buffers?.header;
+    slabs.push(new Slab({ offsets, bytes, references: null, buffers }, own, header));
   }
   return slabs;
 }
 
-function buffersOf(graph: NativeGraph, slab: number): Map<number, Serialized> | null {
+function buffersOf(graph: NativeGraph, slab: number): Map<number, Uint8Array[]> | null {
   if (graph.buffers === null || graph.buffer_of.size === 0) return null;
-  const found = new Map<number, Serialized>();
+  const found = new Map<number, Uint8Array[]>();
   const first = slab * graph.slab_tasks;
   for (const [index, wanted] of graph.buffer_of) {
     if (index < first || index >= first + graph.slab_tasks) continue;
@@ -120,7 +123,7 @@ function buffersOf(graph: NativeGraph, slab: number): Map<number, Serialized> | 
       check(frame !== undefined, `there is no buffer ${at}`);
       return frame;
     });
-    found.set(index - first, new Serialized(graph.buffers.header, frames));
+    found.set(index - first, frames);
   }
   return found;
 }

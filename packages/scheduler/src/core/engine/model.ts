@@ -18,7 +18,7 @@ import {
 import type { Link, Rows } from "../events.js";
 import { coreLimits, type PeerVersions } from "../limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
-import { type RunSpecs, Slab, type Template } from "./run-specs.js";
+import { type Items, type PickledSpecs, Slab, type Template } from "./run-specs.js";
 
 export const stateNames = [
   "released",
@@ -136,7 +136,7 @@ export class Task {
   userPriority = 0;
   flags = 0;
   /** How to run it: a slab, in which `item` is its place. */
-  spec: Slab | RunSpecs | null = null;
+  spec: Slab | PickledSpecs | null = null;
   item = 0;
   dependencies: Relation<Task> = null;
   dependents: Relation<Task> = null;
@@ -286,6 +286,8 @@ export interface GraphPlan {
     readonly of: number;
     readonly before: number;
   };
+  /** Where the run specs of its tasks lie. */
+  readonly slabs: readonly Items[];
   constraintOf(index: number): ConstraintSpec;
   /** Fills in what is particular to one new task. */
   fill(task: Task, index: number): void;

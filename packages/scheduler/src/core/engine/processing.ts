@@ -257,7 +257,7 @@ function slotLoadUs(task: Task): number {
 export function specBytes({ spec, item }: Task): number {
   if (!(spec instanceof Slab)) return 0;
   const { bytes, tasks } = spec.templateAt(item);
-  return spec.argumentBytes(item) + Math.floor(bytes / tasks);
+  return spec.sizeAt(item) + Math.floor(bytes / tasks);
 }
 
 /** How much a worker may hold of what tasks take along, and as much again of templates. */
@@ -266,7 +266,7 @@ export const specBytesMax = ({ memoryLimitBytes }: WorkerState): number =>
 
 function isLight(task: Task): boolean {
   if (task.dependencies !== null || !isNative(task)) return false;
-  return (task.spec as Slab).argumentBytes(task.item) <= coreLimits.lightBytes;
+  return (task.spec as Slab).sizeAt(task.item) <= coreLimits.lightBytes;
 }
 
 export const bytesOf = (task: Task): number =>

@@ -1,6 +1,8 @@
 // How tasks are run, as the scheduler keeps it: bytes that it never opens. Like tasks of our clients share a
 // template, and their arguments lie side by side in a slab; those of Python's have a pickle each.
-import type { Pickled, Serialized } from "@acme/protocol";
+import { type PayloadHeader, Pickled, patchedBytes, Serialized } from "@acme/protocol";
+import type { SpecSlab } from "../events.js";
+import { coreLimits } from "../limits.js";
 
 export class Template {
   readonly id: string;
@@ -29,27 +31,135 @@ export class Template {
   }
 }
 
-export class Slab {
-  /** u32 offsets, one more than there are items. */
-  readonly offsets: Uint32Array;
-  readonly bytes: Uint8Array;
-  /** One for all items, or one per item. */
-  readonly templates: Template | readonly Template[];
-  /** Large buffers of the few items that have some. */
-  readonly buffers: Map<number, Serialized> | null;
+/**
+ * The bytes of tasks that came together, an item each. A few tasks do not keep those of all others: a loop
+ * may send the same data with each graph, or keep one future of each map.
+ */
+export abstract class Items {
   /** Tasks that are not forgotten. */
   live = 0;
+  #offsets: Uint32Array;
+  #bytes: Uint8Array;
+  readonly #references: Uint32Array | null;
+  readonly #buffers: Map<number, readonly Uint8Array[]> | null;
+  /** 1 where an item has a task; null: all together are too small to care. */
+  readonly #isUsed: Uint8Array | null;
+  #usedBytes = 0;
+  /** As they came, or after the latest compacting. */
+  #keptBytes: number;
+  #isSealed = false;
 
-  constructor(init: {
-    offsets: Uint32Array;
-    bytes: Uint8Array;
-    templates: Template | readonly Template[];
-    buffers: Map<number, Serialized> | null;
-  }) {
-    this.offsets = init.offsets;
-    this.bytes = init.bytes;
-    this.templates = init.templates;
-    this.buffers = init.buffers;
+  constructor({ offsets, bytes, references, buffers }: SpecSlab) {
+    this.#offsets = offsets;
+    this.#bytes = bytes;
+    this.#references = references;
+    this.#buffers = buffers === null ? null : new Map(buffers);
+    this.#keptBytes = bytes.length;
+    if (buffers !== null) for (const frames of buffers.values()) this.#keptBytes += bytesOf(frames);
+    const isSmall = this.#keptBytes < coreLimits.compactedBytes;
+    this.#isUsed = isSmall ? null : new Uint8Array(offsets.length - 1);
+  }
+
+  bytesAt(item: number): Uint8Array {
+    const references = this.#references;
+    if (references === null) return this.#stored(item);
+    return patchedBytes({ offsets: this.#offsets, bytes: this.#bytes, references }, item);
+  }
+
+  buffersAt(item: number): readonly Uint8Array[] | undefined {
+    return this.#buffers?.get(item);
+  }
+
+  sizeAt(item: number): number {
+    const small = (this.#offsets[item + 1] as number) - (this.#offsets[item] as number);
+    const frames = this.buffersAt(item);
+    return frames === undefined ? small : small + bytesOf(frames);
+  }
+
+  /** A task gets an item. */
+  use(item: number): void {
+    this.live += 1;
+    if (this.#isUsed === null) return;
+    this.#isUsed[item] = 1;
+    this.#usedBytes += this.sizeAt(item);
+  }
+
+  /** No further task will: the others were known before, or nobody needs them. */
+  seal(): void {
+    const isUsed = this.#isUsed;
+    if (isUsed === null) return;
+    this.#isSealed = true;
+    for (const item of this.#buffers?.keys() ?? []) if (!isUsed[item]) this.#buffers?.delete(item);
+    this.#compactIfSparse(isUsed);
+  }
+
+  /** The task of an item is forgotten. */
+  leave(item: number): void {
+    this.live -= 1;
+    if (this.#isUsed === null) return;
+    this.#isUsed[item] = 0;
+    this.#usedBytes -= this.sizeAt(item);
+    this.#buffers?.delete(item);
+    if (this.#isSealed) this.#compactIfSparse(this.#isUsed);
+  }
+
+  #stored(item: number): Uint8Array {
+    return this.#bytes.subarray(this.#offsets[item], this.#offsets[item + 1]);
+  }
+
+  /** Into new memory: messages that have not left yet refer to the old. */
+  #compactIfSparse(isUsed: Uint8Array): void {
+    if (this.live === 0 || this.#keptBytes < coreLimits.compactedBytes) return;
+    if (this.#usedBytes > this.#keptBytes * coreLimits.compactedShare) return;
+    this.#keptBytes = this.#usedBytes;
+    const stays = isUsed.slice();
+    this.#references?.forEach((whole, item) => {
+      if (isUsed[item]) stays[whole] = 1;
+    });
+    const offsets = new Uint32Array(this.#offsets.length);
+    for (let item = 0; item < stays.length; item++) {
+      offsets[item + 1] = (offsets[item] as number) + (stays[item] ? this.#stored(item).length : 0);
+    }
+    const bytes = new Uint8Array(offsets[stays.length] as number);
+    for (let item = 0; item < stays.length; item++) {
+      if (stays[item]) bytes.set(this.#stored(item), offsets[item]);
+    }
+    this.#offsets = offsets;
+    this.#bytes = bytes;
+    if (this.#buffers !== null) copySparseViews(this.#buffers);
+  }
+}
+
+const bytesOf = (frames: readonly Uint8Array[]): number =>
+  frames.reduce((sum, { length }) => sum + length, 0);
+
+/** Frames may be views of the message that brought them. What items share stays shared. */
+function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
+  const placeOf = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
+  const viewsOf = new Map<ArrayBufferLike, Map<string, Uint8Array>>();
+  for (const frame of [...buffers.values()].flat()) {
+    const views = viewsOf.get(frame.buffer) ?? new Map<string, Uint8Array>();
+    viewsOf.set(frame.buffer, views.set(placeOf(frame), frame));
+  }
+  for (const [{ byteLength }, views] of viewsOf) {
+    const most = Math.min(byteLength * coreLimits.compactedShare, coreLimits.copiedViewsBytes);
+    if (bytesOf([...views.values()]) > most) continue;
+    for (const [place, view] of views) views.set(place, new Uint8Array(view));
+  }
+  const kept = (frame: Uint8Array) => viewsOf.get(frame.buffer)?.get(placeOf(frame)) ?? frame;
+  for (const [item, frames] of buffers) buffers.set(item, frames.map(kept));
+}
+
+/** Of our clients: an item has the arguments of one call. */
+export class Slab extends Items {
+  /** One for all items, or one per item. */
+  readonly templates: Template | readonly Template[];
+  readonly #buffersHeader: PayloadHeader | undefined;
+
+  constructor(items: SpecSlab, templates: Slab["templates"], buffersHeader?: PayloadHeader) {
+    super(items);
+    this.templates = templates;
+    this.#buffersHeader = buffersHeader;
   }
 
   templateAt(item: number): Template {
@@ -57,13 +167,16 @@ export class Slab {
     return templates instanceof Template ? templates : (templates[item] as Template);
   }
 
-  argumentBytes(item: number): number {
-    const small = (this.offsets[item + 1] as number) - (this.offsets[item] as number);
-    return small + (this.buffers?.get(item)?.nbytes ?? 0);
+  /** The large buffers of an item as they travel. */
+  buffersPayload(item: number): Serialized | null {
+    const frames = this.buffersAt(item);
+    return frames === undefined ? null : new Serialized(this.#buffersHeader ?? {}, frames);
   }
 }
 
-/** Run specs that are ready to be sent. */
-export interface RunSpecs {
-  payload(item: number): Pickled;
+/** Of Python's clients: an item is the header of a payload, of which nothing is copied. */
+export class PickledSpecs extends Items {
+  payload(item: number): Pickled {
+    return new Pickled(this.bytesAt(item), this.buffersAt(item) ?? []);
+  }
 }

@@ -248,12 +248,12 @@ function validateTotals(state: EngineState): void {
     for (const set of buckets.sets) size += set.size;
     assert(size === buckets.size, "the number of open workers is off");
   }
-  const slabs = new Map<unknown, number>();
+  const slabs = new Map<{ live: number }, number>();
   for (const task of state.tasks.values()) {
     const slab = task.spec;
-    if (slab !== null && "live" in slab) slabs.set(slab, (slabs.get(slab) ?? 0) + 1);
+    if (slab !== null) slabs.set(slab, (slabs.get(slab) ?? 0) + 1);
   }
   for (const [slab, live] of slabs) {
-    assert((slab as { live: number }).live === live, "a slab counts its tasks wrongly");
+    assert(slab.live === live, "a slab counts its tasks wrongly");
   }
 }

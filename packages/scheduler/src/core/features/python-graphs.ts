@@ -5,8 +5,6 @@ import {
   type ConstraintSpec,
   fieldLimits,
   lostInputsReason,
-  Pickled,
-  patchedBytes,
   plainNumbers,
   type TaskKey,
   taskKey,
@@ -18,18 +16,11 @@ import { undesire } from "../engine/desires.js";
 import { lostTasks } from "../engine/graph-order.js";
 import { submittedBy } from "../engine/graph-plan.js";
 import { type ClientState, flag, type GraphPlan, rareOf, type Task } from "../engine/model.js";
-import type { RunSpecs } from "../engine/run-specs.js";
+import { PickledSpecs } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { runTransitions } from "../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../engine/turn.js";
-import type {
-  Annotations,
-  PythonGraph,
-  SpecSlab,
-  Unfolded,
-  UnfoldFailure,
-  UpdateGraph,
-} from "../events.js";
+import type { Annotations, PythonGraph, Unfolded, UnfoldFailure, UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
 import type { QuestionTask } from "../outbox.js";
 import { graphBytes } from "./python-candidates.js";
@@ -228,7 +219,8 @@ export function planPythonGraph(
     demands[set] ??= demandsOf(annotations);
     return demands[set];
   };
-  const giveSpec = specsOf(graph);
+  const slabs = graph.slabs.map((slab) => new PickledSpecs(slab));
+  const giveSpec = specsOf(graph, slabs);
   const named = Array.isArray(actors) ? new Set(actors.map(taskKey)) : null;
   return {
     keys,
@@ -237,6 +229,7 @@ export function planPythonGraph(
     desired: keys.flatMap((_, index) => (isDesired[index] === 1 ? [index] : [])),
     ranks: graph.ranks ?? keys.map((_, index) => index),
     keysPerTask: coreLimits.pythonTaskKeys,
+    slabs,
     ...submittedBy(submitting_task),
     constraintOf(index) {
       const { constraint, inJs } = demandOf(index);
@@ -256,27 +249,11 @@ export function planPythonGraph(
   };
 }
 
-/** Run specs as tasks keep them: each one the header of a payload, of which nothing is copied. */
-class PickledSpecs implements RunSpecs {
-  readonly slab: SpecSlab;
-
-  constructor(slab: SpecSlab) {
-    this.slab = slab;
-  }
-
-  payload(item: number): Pickled {
-    const { offsets, bytes, references, buffers } = this.slab;
-    const header =
-      references === null
-        ? bytes.subarray(offsets[item], offsets[item + 1])
-        : patchedBytes({ offsets, bytes, references }, item);
-    return new Pickled(header, buffers?.get(item) ?? []);
-  }
-}
-
 /** Gives tasks their run specs. */
-function specsOf({ slabs }: PythonGraph): (task: Task, index: number) => void {
-  const specs = slabs.map((slab) => new PickledSpecs(slab));
+function specsOf(
+  { slabs }: PythonGraph,
+  specs: readonly PickledSpecs[],
+): (task: Task, index: number) => void {
   const starts: number[] = [];
   let count = 0;
   for (const { offsets } of slabs) {
@@ -293,6 +270,7 @@ function specsOf({ slabs }: PythonGraph): (task: Task, index: number) => void {
     }
     task.spec = specs[at] as PickledSpecs;
     task.item = index - (starts[at] as number);
+    task.spec.use(task.item);
   };
 }
 
