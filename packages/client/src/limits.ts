@@ -23,6 +23,8 @@ export const clientLimits = Object.freeze({
   queuedBytes: 2 ** 40,
   /** Bytes of graphs kept for a scheduler that takes the place of another; older ones are dropped. */
   recipeBytes: 1024 * MiB,
+  /** From this size on these graphs have one copy of a template between them. */
+  sharedTemplateBytes: 4 * KiB,
   /** What a key of theirs counts as. */
   keyBytes: 64,
   /** Containers nested inside each other in which futures are looked for. */

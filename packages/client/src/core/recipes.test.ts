@@ -86,3 +86,27 @@ test("the oldest graphs go where all take too much, which is said once", () => {
   expect(submitLarge("c", 3)).toEqual([]);
   expect([...core.state.recipes.keys()]).toEqual([3]);
 });
+
+test("graphs have one copy of a large template, until the last of them goes", () => {
+  const core = startConnected();
+  const template = () => ({
+    id: "f",
+    name: "f",
+    body: payloadOf("w".repeat(5_000)),
+    dependencies: [],
+  });
+  for (const [sequence, key] of ["x", "y", "z"].entries()) {
+    const graph = { ...graphOf(key), templates: [template()] };
+    core.run({ type: "submitted", graph, desired: keysOf(key) });
+    core.says(acknowledge(sequence));
+  }
+  core.run({ type: "released", keys: keysOf("x") });
+  const bodies = sentTo(core, 2).flatMap((one) =>
+    "graph" in one ? one.graph!.templates[0]!.body : [],
+  );
+  expect(bodies).toEqual([template().body, template().body]);
+  expect(bodies[0]).toBe(bodies[1]);
+  core.says(acknowledge(1), acknowledge(2));
+  core.run({ type: "released", keys: keysOf("y", "z") });
+  expect(core.state.bodies.size).toBe(0);
+});

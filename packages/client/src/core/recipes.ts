@@ -5,6 +5,7 @@ import {
   type ClientToScheduler,
   type NativeGraph,
   type TaskKey,
+  type TaskTemplate,
   taskKey,
   wireKey,
 } from "@acme/protocol";
@@ -21,7 +22,30 @@ export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   }
   for (const one of needs) one.users += 1;
   const sequence = state.lastSequence;
-  return { sequence, graph, bytes: 0, users: 0, needs: [...needs], isAgain: false };
+  const kept = graph.templates.some(isLarge) ? withSharedBodies(state, graph) : graph;
+  return { sequence, graph: kept, bytes: 0, users: 0, needs: [...needs], isAgain: false };
+}
+
+const isLarge = ({ body }: TaskTemplate): boolean =>
+  body !== null && body.nbytes >= clientLimits.sharedTemplateBytes;
+
+/** A function that captures data is packed anew for each call, mostly to the same bytes. */
+function withSharedBodies({ bodies }: ClientState, graph: NativeGraph): NativeGraph {
+  const templates = graph.templates.map((template) => {
+    if (!isLarge(template)) return template;
+    const shared = bodies.get(template.id) ?? { body: template.body, graphs: 0 };
+    shared.graphs += 1;
+    bodies.set(template.id, shared);
+    return { ...template, body: shared.body };
+  });
+  return { ...graph, templates };
+}
+
+function leaveBodies({ bodies }: ClientState, { templates }: NativeGraph): void {
+  for (const template of templates) {
+    const shared = isLarge(template) ? bodies.get(template.id) : undefined;
+    if (shared !== undefined && --shared.graphs === 0) bodies.delete(template.id);
+  }
 }
 
 /** From now on this graph makes the key of a future; null: none does. */
@@ -42,6 +66,7 @@ function drop(state: ClientState, first: SentGraph): void {
   const stack = [first];
   for (let sent = stack.pop(); sent !== undefined; sent = stack.pop()) {
     if (state.recipes.delete(sent.sequence)) state.recipeBytes -= sent.bytes;
+    if (sent.graph !== null) leaveBodies(state, sent.graph);
     sent.graph = null;
     for (const needed of sent.needs) {
       needed.users -= 1;
@@ -77,7 +102,7 @@ export function graphReceived(turn: Turn, sequence: number): void {
   }
 }
 
-/** Templates are shared by many graphs, and small. */
+/** Templates are shared by many graphs, and do not count. */
 const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
   items.nbytes +
   (buffers?.nbytes ?? 0) +

@@ -67,6 +67,8 @@ export interface ClientState {
   /** Acknowledged ones that a new scheduler would have to know, by sequence, ascending. */
   recipes: Map<number, SentGraph>;
   recipeBytes: number;
+  /** Of the large templates in all these graphs, by id. */
+  readonly bodies: Map<string, { readonly body: Serialized | null; graphs: number }>;
   /** Some were dropped because they took too much, and that was said. */
   hasDroppedRecipes: boolean;
   /** Graph updates count from 0. */
@@ -99,6 +101,7 @@ export function newState(
     unacknowledged: new Map(),
     recipes: new Map(),
     recipeBytes: 0,
+    bodies: new Map(),
     hasDroppedRecipes: false,
     lastSequence: -1,
     receivedSequence: -1,

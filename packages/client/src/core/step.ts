@@ -293,6 +293,7 @@ function closed(turn: Turn, reason: string): void {
   }
   state.unacknowledged.clear();
   state.recipes.clear();
+  state.bodies.clear();
   state.recipeBytes = 0;
   state.owedCancels = [];
   state.owedReleases = [];
