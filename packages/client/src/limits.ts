@@ -13,6 +13,10 @@ export const clientLimits = Object.freeze({
   slabTasksMin: 64,
   /** Tasks in one graph update; a larger graph goes as several. */
   graphUpdateTasks: 25_000,
+  /** Calls of a map that leave in one turn of the event loop, if they need no other task … */
+  mapPartTasks: 2_500,
+  /** … and their function with what they share, which goes with each part, is no larger than this. */
+  mapPartTemplateBytes: 64 * KiB,
   /** Keys that one message desires or releases, and that leave in one document. */
   keysPerMessage: 25_000,
   /** Bytes of items and buffers that further calls add to the first of a graph update. */

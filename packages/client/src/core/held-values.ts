@@ -19,7 +19,7 @@ export class HeldValues {
   }
 
   /**
-   * The program makes one more future. Tasks count only now, so that one large map pays nothing.
+   * The program makes more futures. Tasks count only now, so that one large map pays nothing.
    *
    * @param tasks - that its futures keep, but for those that it still waits for
    * @param heapBytes - what a search would have to go through

@@ -137,9 +137,13 @@ export class FutureRecords {
     return this.#first.has(key);
   }
 
+  /** The program makes more futures: once for all of a map, whose first tasks may end before the last are added. */
+  expectMore(): void {
+    if (this.#held.adding(this.#tasks - this.pending, heapBytes)) searchAtOnce();
+  }
+
   /** A record for one more future of a key; it knows what others of that key know. */
   add(key: TaskKey, tasks = 1): FutureRecord {
-    if (this.#held.adding(this.#tasks - this.pending, heapBytes)) searchAtOnce();
     this.#tasks += tasks;
     const record = new FutureRecord(key, tasks);
     const other = this.#first.get(key);

@@ -1,5 +1,5 @@
 // Collects the packed calls of one turn of the event loop and posts them to the core as few graph
-// updates. Calls whose keys are all known already only add a desire.
+// updates; a large map in several turns. Calls whose keys are all known already only add a desire.
 import { TurnLoop } from "@acme/comm";
 import type { TaskKey } from "@acme/protocol";
 import {
@@ -10,7 +10,7 @@ import {
   step,
   validate,
 } from "../core/index.js";
-import { planUpdates } from "../graph/build-graph.js";
+import { planUpdates, separateParts } from "../graph/build-graph.js";
 import type { CallBatch } from "../graph/call-batch.js";
 import type { FutureRecord } from "./future-record.js";
 
@@ -22,9 +22,13 @@ export interface QueuedCalls {
   readonly onPosted: (records: readonly FutureRecord[]) => void;
   /** They are sent although there are futures of these keys. */
   readonly isAgain?: boolean;
+  /** They are some of the calls of a map, which need not leave with the others. */
+  readonly isPart?: boolean;
 }
 
 interface RecordTable {
+  /** Calls were queued, which get their records later. */
+  expectMore(): void;
   /** A record for one more future of a key, which keeps so many tasks. */
   adopt(key: TaskKey, tasks: number): FutureRecord;
   isLive(key: TaskKey): boolean;
@@ -35,26 +39,61 @@ export class GraphQueue {
   readonly #records: RecordTable;
   #queued: QueuedCalls[] = [];
   #turn: NodeJS.Immediate | undefined;
+  /** Of the parts of a map that have left while others have not. */
+  readonly #early: FutureRecord[] = [];
 
   constructor(loop: StepLoop, records: RecordTable) {
     this.#loop = loop;
     this.#records = records;
   }
 
+  /** Calls that have their records, although their map is not posted yet. */
+  get earlyCount(): number {
+    return this.#early.length;
+  }
+
   /** Posts these calls at the end of the turn, after those queued before. */
   add(calls: QueuedCalls): void {
+    this.#records.expectMore();
     this.#queued.push(calls);
     if (this.#turn !== undefined) return;
-    this.#turn = setImmediate(() => this.flush());
+    this.#turn = setImmediate(this.#endTurn);
     // What was released in this turn leaves with these calls.
     this.#loop.yield();
   }
 
-  flush(): void {
+  /**
+   * The cluster works on the first part of a large map while the others are made ready. Whatever else is
+   * queued takes all along: it may need these calls, or be more urgent, and so must be ordered with them.
+   */
+  readonly #endTurn = (): void => {
+    if (this.#queued.length === 1) this.#queued = this.#inParts(this.#queued[0] as QueuedCalls);
+    this.flush(this.#queued.at(-1)?.isPart ? 1 : undefined);
+  };
+
+  /** The calls count as posted when their last part is. */
+  #inParts(calls: QueuedCalls): QueuedCalls[] {
+    const { batches, keys } = calls;
+    const parts = typeof batches === "function" ? undefined : separateParts(batches, keys);
+    if (parts === undefined) return [calls];
+    const onPosted = (records: readonly FutureRecord[]) => {
+      for (const record of records) this.#early.push(record);
+      if (this.#early.length === keys.length) calls.onPosted(this.#early.splice(0));
+    };
+    return parts.map((one) => ({
+      ...calls,
+      batches: [one],
+      keys: one.keys,
+      onPosted,
+      isPart: true,
+    }));
+  }
+
+  /** @param count - of what is queued; the rest goes in later turns */
+  flush(count = this.#queued.length): void {
+    const queued = this.#queued.splice(0, count);
     clearImmediate(this.#turn);
-    this.#turn = undefined;
-    const queued = this.#queued;
-    this.#queued = [];
+    this.#turn = this.#queued.length === 0 ? undefined : setImmediate(this.#endTurn);
     let together: CallBatch[] = [];
     const adopted: (() => void)[] = [];
     for (const { batches, keys, onPosted, isAgain = false } of queued) {

@@ -158,7 +158,7 @@ export class Session {
 
   /** Calls that have not ended. */
   get pending(): number {
-    return this.packing + this.#records.pending;
+    return this.packing - this.graphs.earlyCount + this.#records.pending;
   }
 
   get isOpen(): boolean {
@@ -234,12 +234,17 @@ export class Session {
     return record;
   }
 
+  expectMore(): void {
+    this.#records.expectMore();
+  }
+
   isLive(key: TaskKey): boolean {
     return this.#records.has(key);
   }
 
   /** Takes over keys that the scheduler made for this client (scatter). */
   desire(keys: readonly TaskKey[]): FutureRecord[] {
+    this.expectMore();
     const records = keys.map((key) => this.adopt(key));
     this.#loop.postKeys("desired", keys);
     return records;

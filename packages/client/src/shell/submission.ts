@@ -99,6 +99,8 @@ export class FiredTasks {
 
   /** Must come before the same futures are released. */
   fire(records: readonly FutureRecord[]): void {
+    // The first calls of a large map may have ended when its last ones leave.
+    for (const record of records) if (record.isSettled) this.#ended(record);
     const open = records.filter((record) => !record.isSettled);
     if (open.length === 0) return;
     const keys = open.map(({ key }) => wireKey(key));
@@ -125,11 +127,14 @@ export class FiredTasks {
     const stop = record.watch(() => {
       if (!record.isSettled) return;
       stop();
-      const { status, cancelled } = record;
-      const isWanted = status === "finished" || wantedEnds.has(cancelled?.reason ?? "");
-      if (!isWanted) this.#warn(failureOf(record));
+      this.#ended(record);
       this.#session.release(record);
     });
+  }
+
+  #ended(record: FutureRecord): void {
+    const isWanted = record.status === "finished" || wantedEnds.has(record.cancelled?.reason ?? "");
+    if (!isWanted) this.#warn(failureOf(record));
   }
 
   /** Nobody else may hear of it. */
