@@ -1,4 +1,4 @@
-// Which calls leave in which turn of the event loop, with the real core and the real records.
+// Which calls leave in which turn of the event loop, with the real core. No key is known beforehand.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { clientId } from "@acme/protocol";
 import { expect, onTestFinished, test } from "vitest";
