@@ -51,9 +51,11 @@ catalog:
   playwright-core: 1.66.1
   preact: 11.3.0
   pure-rand: 8.4.2
+  read-excel-file: 9.3.20
   selfsigned: 5.5.0
   # Newer ones bring binaries for Bare, another runtime, into each installation.
   tar-stream: 3.1.7
+  tinyglobby: 0.2.17
   tsx: 4.23.16
   typescript: 7.1.2
   uplot: 1.6.32

@@ -3,8 +3,9 @@
 const KiB = 2 ** 10;
 
 export const commandLimits = Object.freeze({
-  /** Numbers that a range on the command line may have: they are held in memory. */
-  rangeCount: 10_000_000,
+  /** Values of one range or list, and bytes of a file with a list: they are held in memory. */
+  listValues: 10_000_000,
+  listBytes: 256 * 2 ** 20,
   /** Calls that combinations of inputs may make: they are held in memory too. */
   gridCalls: 1_000_000,
   /** Failed calls, and files that are not whole, that are listed. */

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { mapCommand } from "./map-command.js";
-import type { GivenInput } from "./map-words.js";
+import type { GivenInput } from "./map-inputs.js";
 
 const map = (target: string, inputs: readonly GivenInput[] = []) =>
   mapCommand(target, { inputs, env: {}, output: "memory", onError: "throw", interactive: false });

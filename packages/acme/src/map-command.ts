@@ -18,8 +18,9 @@ import {
 } from "@acme/client";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
+import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
-import { checkShellSigns, readInputs, readShape, splitWords } from "./map-words.js";
+import { checkShellSigns, readShape, splitWords } from "./map-words.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
@@ -37,17 +38,18 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const fn = await functionOf(target, flags);
   if (flags.times === undefined && flags.inputs.every(({ isShared }) => isShared)) {
     throw new MapUsageError(
-      "nothing says how many calls to make: give --input values, one per call, or --times n",
+      "nothing says how many calls to make: give --input values or --files, one per call, or --times n",
     );
   }
-  const rules = { keepsTexts: flags.command !== undefined, isGrid: flags.grid, warn };
+  const keepsTexts = flags.command !== undefined;
+  const rules = { keepsTexts, isGrid: flags.grid, types: flags.type, warn };
   const inputs = readInputs(flags.inputs, rules);
   const pmap =
     flags.times === undefined
       ? new ParallelMap(fn as never, ...inputs)
       : ParallelMap.times(flags.times, fn as never, ...inputs);
   const { output, outputDir, resultShape, resultDtype } = flags;
-  const { resultDims, units, cleanupPayload } = flags;
+  const { resultDims, units, cleanupPayload, seed } = flags;
   return compute(pmap as unknown as AnyMap, flags, {
     output,
     outputDir,
@@ -55,6 +57,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     resultDims,
     units,
     cleanupPayload,
+    seed,
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   });
 }
@@ -83,7 +86,7 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
   if (target !== undefined && line !== undefined) {
     throw new MapUsageError(
       `${target} stands beside --command: values of one --input have commas between them, and the ` +
-        'line of --command is in quotes. For files: --input "$(ls *.nii)"',
+        "line of --command is in quotes. For file names: --files *.nii",
     );
   }
   if (target === undefined && line === undefined) {
@@ -153,14 +156,18 @@ async function compute(
 ): Promise<MapOutcome> {
   const client = await connected(flags);
   const { workers: nWorkers, partition, mem: memPerWorker, onError, retries } = flags;
-  const { timeLimit, acceptNewCode, quiet, setupTimeout, interactive } = flags;
+  const { timeLimit, acceptNewCode, quiet, setupTimeout, interactive, local } = flags;
   let failed = 0;
   const note = (progress: { readonly failed: number }) => {
     failed = progress.failed;
   };
+  const isValues = options.output === "memory" || options.output === "none";
+  const linesOf = (results: readonly unknown[] | StackedResults) =>
+    isValues ? values(results, options.output) : places(pmap, flags, results);
   try {
     const computed = await pmap.compute<Output, OnError>({
       ...given({ ...options, nWorkers, partition, memPerWorker, client, retries, setupTimeout }),
+      ...given({ local }),
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),
@@ -169,15 +176,11 @@ async function compute(
       onError,
       onProgress: note,
     });
-    const results = computed ?? [];
-    const isValues = options.output === "memory" || options.output === "none";
-    const lines = isValues ? values(results, options.output) : places(pmap, flags, results);
-    return { lines, exitCode: failed === 0 ? 0 : 1 };
+    return { lines: linesOf(computed ?? []), exitCode: failed === 0 ? 0 : 1 };
   } catch (error) {
     if (!(error instanceof MapError) && !isAcmeError(error, "MAP_FAILED")) throw error;
     process.stderr.write(`acme: ${error.message}\n`);
-    const { partial } = error as MapError;
-    return { lines: places(pmap, flags, partial), exitCode: 1 };
+    return { lines: linesOf((error as MapError).partial), exitCode: 1 };
   } finally {
     await client?.close();
   }
@@ -203,14 +206,16 @@ function values(results: readonly unknown[] | StackedResults, output: Output | u
   return all.map((value) => JSON.stringify(plain(value)) ?? "null");
 }
 
-/** Typed arrays as lists, whole numbers of any size as text. */
+/** Typed arrays, sets and maps as lists, whole numbers of any size as text. */
 function plain(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
     return Array.from(value as unknown as ArrayLike<unknown>, plain);
   }
-  if (Array.isArray(value)) return value.map(plain);
-  if (typeof value !== "object" || value === null) return value;
+  if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+    return Array.from(value as Iterable<unknown>, plain);
+  }
+  if (typeof value !== "object" || value === null || value instanceof Date) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plain(field)]));
 }
 

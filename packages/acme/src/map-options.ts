@@ -1,13 +1,15 @@
 // The words of `acme map`, `acme resume` and `acme results`: which there are and what people read
 // about them. What they do is told from outside.
+import { type ValueType, valueTypes } from "@acme/config";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { GivenInput } from "./map-words.js";
+import type { GivenInput } from "./map-inputs.js";
 
 /** What all three can be told of where a map runs. */
 export interface ClusterFlags {
   workers?: number;
   partition?: string;
   mem?: string;
+  local?: boolean;
   cluster?: string;
   scheduler?: string;
   onError: "throw" | "continue" | "fail-fast";
@@ -24,6 +26,8 @@ export interface ClusterFlags {
 export interface MapFlags extends ClusterFlags {
   command?: string;
   inputs: readonly GivenInput[];
+  type?: Readonly<Record<string, ValueType>>;
+  seed?: number;
   times?: number;
   grid?: boolean;
   output: "files" | "single" | "serialized" | "memory" | "none";
@@ -66,13 +70,16 @@ const mapHelp = `
 Inputs, in the order of the function's parameters:
   --input 0:21            numbers from 0 up to 21, which is left out; 0:21:3 in steps of 3,
                           0:1:0.25 in steps of a quarter
-  --input 1,2,3           values; numbers where they are written as such
+  --input 1,2,3           values; a function gets numbers and true, false as such, a program
+                          always the text
+  --files 'data/*.nii'    the names of files and folders, sorted; quoted or expanded by the shell
   --input values.json     the entries of a list; so does '[[1,2],[3,4]]'
   --input @subjects.txt   the lines of a file; @- those of standard input
-  --input people.tsv      the rows of a table (.tsv, .csv) whose first line names the columns: a
-                          function gets objects, a program has {column}
+  --input people.tsv      the rows of a table (.tsv, .csv, .xlsx) whose first line names the
+                          columns: a function gets objects, a program has {column}
   --share 0.5             one value for all calls; JSON and files too
   --input subject=@s.txt  a field of an object, which is the last argument
+  --type subject=text     the type of an input (by name, or 0, 1, … by position) or of a column
 
 Examples:
   acme map ./analysis.ts#computeConnectome --input 0:21 --workers 4 --result-shape 28,28,_
@@ -98,6 +105,16 @@ function addMap(acme: Command, actions: MapActions): void {
     inputs.push({ text, isShared });
     return inputs;
   };
+  // Commander passes the words of a variadic option one by one, and does not say where it begins.
+  let patterns: string[] = [];
+  let left = 0;
+  const noteFiles = (text: string) => {
+    if (left-- > 0) return patterns.push(text);
+    const before = inputs.filter(({ morePatterns }) => morePatterns !== undefined).length;
+    left = (filesCounts(acme.args)[before] ?? 1) - 1;
+    patterns = [];
+    return inputs.push({ text, isShared: false, morePatterns: patterns });
+  };
   const map = acme
     .command("map")
     .description("call a function, or a program, once per input on a cluster")
@@ -111,9 +128,40 @@ function addMap(acme: Command, actions: MapActions): void {
       "one value per call; may be given several times",
       noteInput(false),
     )
+    .option("--files <patterns...>", "one file per call, by its name; likewise", noteFiles)
     .option("-s, --share <value>", "one value for all calls; likewise", noteInput(true))
     .option("--grid", "a call for every combination of the inputs' values")
     .option("--times <n>", "so many calls, where no input says how many", count)
+    .option("--type <name=type>", `of an input or column: ${valueTypes.join(", ")}`, statedType)
+    .option("--seed <n>", "from which the seeds of the calls are made (default: a new one)", count);
+  addOutput(map);
+  addProgram(map);
+  addCluster(map);
+  map.addHelpText("after", mapHelp).action((target: string | undefined, options) => {
+    const given = [...inputs];
+    inputs.length = 0;
+    return actions.map(target, { env: {}, ...options, inputs: given });
+  });
+}
+
+/** How many words each `--files` of a command line has. */
+function filesCounts(words: readonly string[]): number[] {
+  return words.flatMap((word, at) => {
+    if (word !== "--files") return word.startsWith("--files=") ? 1 : [];
+    const end = words.findIndex((next, i) => i > at + 1 && /^-./.test(next));
+    return (end < 0 ? words.length : end) - at - 1;
+  });
+}
+
+function statedType(text: string, before: Readonly<Record<string, ValueType>> = {}) {
+  const at = text.lastIndexOf("=");
+  const type = valueTypes.find((one) => one === text.slice(at + 1));
+  if (at > 0 && type !== undefined) return { ...before, [text.slice(0, at)]: type };
+  throw new InvalidArgumentError(`Give NAME=${valueTypes.join("|")}; the first input is called 0.`);
+}
+
+function addOutput(map: Command): void {
+  map
     .option("-o, --output-dir <folder>", "for the results (default: a new ./ACME_<time>)")
     .addOption(
       new Option("--output <kind>", "where results go")
@@ -129,13 +177,6 @@ function addMap(acme: Command, actions: MapActions): void {
     )
     .option("--units <text>", "of its numbers, as mV")
     .option("--cleanup-payload", "remove the files of the calls once the container holds all");
-  addProgram(map);
-  addCluster(map);
-  map.addHelpText("after", mapHelp).action((target: string | undefined, options) => {
-    const given = [...inputs];
-    inputs.length = 0;
-    return actions.map(target, { env: {}, ...options, inputs: given });
-  });
 }
 
 const list = (text: string): string[] => text.split(",").map((name) => name.trim());
@@ -188,6 +229,7 @@ function addCluster(command: Command): void {
     .option("-w, --workers <n>", "of a cluster that is started for it", count)
     .option("-p, --partition <name>", "where that cluster's jobs go")
     .option("-m, --mem <size>", 'memory of its workers, as "8 GB"')
+    .option("--local", "start them on this machine, also where there is a batch system")
     .option("--setup-timeout <seconds>", "that its first worker may take", seconds)
     .option("--no-interactive", "ask nothing, also on a terminal")
     .option("--cluster <name>", "use this one of your clusters, see acme list")

@@ -92,12 +92,13 @@ export type {
 export { clientLimits } from "./limits.js";
 export * from "./parallel-map/index.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
-export { type ReadTableOptions, readTable, TableError, type TableRow } from "./read-table.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";
 export * from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions, ClientLogEntry } from "./shell/session.js";
+export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
+export { TableError } from "./table/table-file.js";
 export type { ClusterHandle, ConnectTarget } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 

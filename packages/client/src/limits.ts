@@ -214,6 +214,12 @@ export const mapLimits = Object.freeze({
   seeds: 2 ** 32,
   /** Combinations that grid() makes; they are all in memory. */
   gridCombinations: 1_000_000,
+  /** Numbers that range() and linspace() make; V8 has no longer arrays of them. */
+  rangeLength: 100_000_000,
+  /** Calls of a map whose results are files: its container has an entry for each. */
+  callsOnDisk: 10_000_000,
+  /** Calls to whose files the container links before they exist; a million links take half a minute. */
+  linksAhead: 100_000,
   /** Bytes of what all calls share, with the function, that are worth a warning. */
   sharedToldBytes: 50_000_000,
   /** For an answer on a terminal, after which the question answers itself. */
@@ -222,6 +228,11 @@ export const mapLimits = Object.freeze({
   runFoldersTold: 20,
   /** Names tried for a new run folder or temporary file. */
   namesTried: 16,
+});
+
+export const tableLimits = Object.freeze({
+  /** Bytes of a table: its rows are held in memory, where they take some thirty times as much. */
+  fileBytes: 128 * MiB,
 });
 
 export const recordLimits = Object.freeze({

@@ -13,6 +13,16 @@ export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
 export { readPythonFile, readTextFile, type TextFile } from "./text-file.js";
 export {
+  convertText,
+  findSameNumber,
+  isMissingText,
+  looksLikeFalse,
+  looksLikeName,
+  parseInputNumber,
+  type ValueType,
+  valueTypes,
+} from "./text-values.js";
+export {
   formatBytes,
   formatDuration,
   formatStamp,

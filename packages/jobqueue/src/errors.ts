@@ -46,7 +46,10 @@ export const withoutBatchSystem =
   "to start workers on this machine instead: const client = await localClusterSetup()";
 
 /** SLURM's commands are often installed where there is no SLURM. */
-const hasNoSystem = ({ isMissing, stderr }: CommandFailure): boolean =>
+export const hasNoSystem = ({
+  isMissing,
+  stderr,
+}: Pick<CommandFailure, "isMissing" | "stderr">): boolean =>
   isMissing || /Could not establish a configuration source/.test(stderr);
 
 /** A command of the batch system failed. */

@@ -207,6 +207,8 @@ function jsonText(value: unknown, place: string, depth: number): string {
     return typeof own === "string" ? JSON.stringify(own) : jsonText(own, place, depth + 1);
   };
   if (typeof value === "bigint" || typeof value === "boolean") return String(value);
+  const digits = rawNumber(value);
+  if (digits !== undefined) return digits;
   if (typeof value === "number" && Number.isFinite(value)) return numberText(value);
   if (isList(value)) return `[${Array.from(value, inside).join(",")}]`;
   if (typeof value === "object" && value !== null) {
@@ -219,6 +221,14 @@ function jsonText(value: unknown, place: string, depth: number): string {
   throw new CommandInputError(
     `${place} ${what} ${kindOf(value)}, which has no text: ${advice(value)}`,
   );
+}
+
+/** The digits of a number that is to stay as it was written: `{ rawJSON }`, as of `JSON.rawJSON`. */
+export function rawNumber(value: unknown): string | undefined {
+  const { rawJSON } = (value ?? {}) as { rawJSON?: unknown };
+  return typeof rawJSON === "string" && Object.keys(value as object).length === 1
+    ? rawJSON
+    : undefined;
 }
 
 function advice(value: unknown): string {

@@ -125,6 +125,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    * jobs of a batch system, one per core on this machine.
    */
   readonly nWorkers?: number | undefined;
+  /** true: that cluster is started on this machine, also where there is SLURM or a current client. */
+  readonly local?: boolean | undefined;
   /** Where such a cluster's jobs go; `"auto"`: the smallest partition that suffices. */
   readonly partition?: string | undefined;
   /** Memory of such a cluster's workers, such as `"8 GB"`. */
@@ -187,6 +189,8 @@ export interface MapPlan {
   /** As they were when the run was asked for. */
   readonly inputs: Inputs;
   readonly options: ComputeMapOptions;
+  /** What to tell when the calls begin. */
+  readonly note?: string | undefined;
   /** The calls are made in this process: by the function itself, and what one throws is thrown. */
   readonly isHere?: boolean;
   /** Bytes that a worker needs, by a few calls on this machine. */
@@ -224,6 +228,7 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   fsync: true,
   client: true,
   nWorkers: true,
+  local: trueOrFalse,
   partition: true,
   memPerWorker: true,
   stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],
@@ -294,6 +299,11 @@ function refuseWrong(options: ComputeMapOptions): void {
   if (client !== undefined && !isClient(client)) {
     throw new ArgumentError(
       "the option client is no Client: give what `await Client.connect(…)` resolves with",
+    );
+  }
+  if (client !== undefined && options.local === true) {
+    throw new ArgumentError(
+      "local: true starts a cluster here, but another is given: leave one out",
     );
   }
   for (const name of names) {

@@ -13,6 +13,7 @@ import {
   repeatedDataset,
   textWidth,
 } from "@acme/hdf5";
+import { rawNumber } from "../command/template.js";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 import type { ArgumentSource } from "./calls/make-calls.js";
@@ -30,12 +31,8 @@ export interface ArgumentColumn {
 }
 
 /** A value that is neither a number nor a text. */
-class Json {
-  readonly text: string;
-
-  constructor(text: string) {
-    this.text = text;
-  }
+interface Json {
+  readonly json: string;
 }
 
 type Entry = number | bigint | string | Json | undefined;
@@ -43,7 +40,7 @@ type Entry = number | bigint | string | Json | undefined;
 function entryOf(value: unknown): Entry {
   if (typeof value === "number" || typeof value === "bigint") return value;
   if (typeof value === "string" && isStorableText(value)) return cut(value);
-  return new Json(jsonOf(value));
+  return { json: rawNumber(value) ?? jsonOf(value) };
 }
 
 const cut = (text: string): string =>
@@ -90,7 +87,7 @@ function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn
   for (const value of values) {
     const entry = entryOf(value);
     if (typeof entry === "string") room -= entry.length;
-    else if (entry instanceof Json) room -= entry.text.length;
+    else if (typeof entry === "object") room -= entry.json.length;
     if (room < 0) return column(name, ["too much to be told here"], { isShared: true });
     entries.push(entry);
   }
@@ -136,7 +133,7 @@ function column(
   const isJson = !are("string");
   const data = entries.map((entry) => {
     if (entry === undefined) return "";
-    if (entry instanceof Json) return entry.text;
+    if (typeof entry === "object") return entry.json;
     return isJson && typeof entry === "string" ? JSON.stringify(entry) : String(entry);
   });
   return { name, array: { data, shape, dtype: "str" }, isJson };
@@ -154,31 +151,42 @@ function argumentNames({ layout, description }: Pick<Inputs, "layout" | "descrip
   });
 }
 
+/** The names of the arguments, and for each an entry per call; plain data, to be stored with the run. */
+export interface TakenEntries {
+  readonly names: readonly string[];
+  readonly entries: Entry[][];
+}
+
 /** Takes down what calls are given whose inputs come only when they are read. */
 export class TakenArguments {
-  readonly #names: readonly string[];
-  readonly #entries: Entry[][];
+  readonly taken: TakenEntries;
 
-  constructor(inputs: Inputs) {
-    this.#names = argumentNames(inputs);
-    this.#entries = this.#names.map(() => []);
+  /** @param earlier - what was taken down before the run was resumed */
+  constructor(inputs: Inputs, earlier?: TakenEntries) {
+    const names = argumentNames(inputs);
+    this.taken = { names, entries: names.map((_, k) => earlier?.entries[k] ?? []) };
+  }
+
+  has(index: number): boolean {
+    return this.taken.entries[0]?.[index] !== undefined;
   }
 
   add(index: number, args: readonly unknown[]): void {
     if (index >= mapLimits.inputsTaken) return;
-    for (const [k, entries] of this.#entries.entries()) entries[index] = entryOf(args[k]);
+    for (const [k, entries] of this.taken.entries.entries()) entries[index] = entryOf(args[k]);
   }
+}
 
-  /** Undefined if there were too many to be kept. */
-  columns(count: number): readonly ArgumentColumn[] | undefined {
-    if (count > mapLimits.inputsTaken) return undefined;
-    return this.#names.map((name, k) => {
-      return column(
-        name,
-        Array.from({ length: count }, (_, i) => this.#entries[k]?.[i]),
-      );
-    });
-  }
+/** Undefined if there were too many to be kept. */
+export function takenColumns(
+  { names, entries }: TakenEntries,
+  count: number,
+): readonly ArgumentColumn[] | undefined {
+  if (count > mapLimits.inputsTaken) return undefined;
+  return names.map((name, k) => {
+    const all = Array.from({ length: count }, (_, i) => entries[k]?.[i]);
+    return column(name, all);
+  });
 }
 
 /** The entries as a program has them: numbers, texts, and what JSON gives back. */

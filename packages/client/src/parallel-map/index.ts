@@ -56,6 +56,6 @@ export {
 export { MapRun } from "./map-run.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./markers.js";
 export { Each, each, Grid, grid, type Lazy, linspace, range, Shared, shared } from "./markers.js";
-export type { EstimateOptions, MapEstimate } from "./parallel-map.js";
-export { type DryRunReport, ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
+export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
 export type { FailureRecord, MapReport } from "./run-report.js";
+export type { DryRunReport, EstimateOptions, MapEstimate } from "./trial-calls.js";

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
-import { type ProvideOptions, provideCluster } from "../cluster-provider.js";
+import { type ProvideOptions, provideCluster, startLocalCluster } from "../cluster-provider.js";
 import { currentClient, setCurrentClient } from "../current-client.js";
 import { NoClusterError } from "../errors.js";
 import type { Future } from "../future.js";
@@ -61,7 +61,7 @@ const needsPythonWorkers =
   "{ client: await Client.connect(await LocalCluster.start({ python: { workers: 2 } })) }";
 
 interface MapClientOptions
-  extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout"> {
+  extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout" | "local"> {
   /** What a cluster is to be like that is started for the map. */
   readonly wish: ProvideOptions;
   /** The calls are Python's. */
@@ -81,7 +81,7 @@ export async function withClient<T>(
   use: (client: Client, origin: string, leave: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { stopClient = "auto" } = options;
-  const found = options.client ?? currentClient();
+  const found = options.client ?? (options.local ? undefined : currentClient());
   const { client, origin } =
     found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
   const isOwn = found === undefined;
@@ -107,12 +107,14 @@ function originOf({ client }: MapClientOptions): string {
 
 /** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
 async function startOwn(options: MapClientOptions) {
-  const { wish, signal, setupTimeout, isPython } = options;
-  if (isInTask()) {
+  const { wish, signal, setupTimeout, isPython, local } = options;
+  if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
   if (isPython) throw new NoClusterError(needsPythonWorkers);
-  const { cluster, title } = await provideCluster({ ...wish, signal });
+  const { cluster, title } = local
+    ? { cluster: await startLocalCluster(wish), title: "this machine" }
+    : await provideCluster({ ...wish, signal });
   try {
     const client = await Client.connect(cluster, { signal, closesCluster: true });
     try {

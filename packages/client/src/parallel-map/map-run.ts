@@ -2,9 +2,11 @@
 // that order, and the way back when one of them fails. The calls themselves are in run-calls.ts;
 // whoever asked for the run takes outcomes as they come.
 import { displayAs } from "@acme/cluster";
+import { standardError } from "@acme/comm";
 import type { Client } from "../client.js";
 import { commandNotes, refuseCommandCalls } from "../command/command.js";
-import { InterruptedError } from "../errors.js";
+import { ArgumentError, InterruptedError } from "../errors.js";
+import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
 import { stackValues } from "./calls/stacked-arrays.js";
 import {
@@ -35,6 +37,7 @@ import {
   storedFunctionText,
   uncomparedText,
 } from "./run-report.js";
+import { adviseReader, forReader } from "./shell-advice.js";
 
 /** Where the calls are made. */
 interface Place {
@@ -87,13 +90,17 @@ export class MapRun<R, O extends Output = "files">
   constructor(plan: MapPlan) {
     const { fn, inputs, options, isHere } = plan;
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
-    refuseCommandCalls(fn, { count: inputs.count, argumentsOf, areNumbered: true });
     this.#plan = plan;
     this.#name = fn.name || "anonymous";
-    this.#storage = storageRules(options);
     this.#isPython = !isHere && pythonFacts(fn) !== undefined;
-    const own = isHere ? localRules : { alone: this.#isPython };
-    this.#rules = { ...mapRules(options), ...own };
+    try {
+      this.#storage = storageRules(options);
+      this.#rules = { ...mapRules(options), ...(isHere ? localRules : { alone: this.#isPython }) };
+      if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
+      refuseCommandCalls(fn, { count: inputs.count, argumentsOf, areNumbered: true });
+    } catch (error) {
+      throw adviseReader(error, options.advice);
+    }
     this.#report = new RunningReport(inputs.count);
     this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
@@ -190,7 +197,7 @@ export class MapRun<R, O extends Output = "files">
     try {
       await computing;
     } catch (thrown) {
-      const error = inWordsOfMap(thrown, this.#plan);
+      const error = adviseReader(inWordsOfMap(thrown, this.#plan), options.advice);
       this.#printer.thrown(error);
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
@@ -275,14 +282,17 @@ export class MapRun<R, O extends Output = "files">
   }
 
   async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
-    const { fn, inputs, options, estimateMemory } = this.#plan;
+    const { fn, inputs, options, estimateMemory, note } = this.#plan;
+    if (note !== undefined) this.#printer.say(forReader(note, options.advice));
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const wish = clusterWish(options, inputs.count, estimate && this.#printer.estimated(estimate));
     const cluster = { ...options, wish, signal: stop, isPython: this.#isPython };
     await withClient(cluster, async (client, origin, leave) => {
       const scheduler = client.schedulerAddress;
       const odd = [...ignoredOptions(options, origin), ...commandNotes(fn, inputs.count)];
-      const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd];
+      const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd].map((note) =>
+        forReader(note, options.advice),
+      );
       const known = this.#folder?.found ?? 0;
       const where = `${origin} (${scheduler})`;
       this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
@@ -336,6 +346,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   #conclude(): void {
+    this.#tellOfLinks();
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.facts,
@@ -348,6 +359,23 @@ export class MapRun<R, O extends Output = "files">
       this.#printer.failures(run);
     }
     if (this.#folder !== undefined) this.#printer.results(this.#folder);
+  }
+
+  /** Said before the container is copied home alone, and its folder deleted. */
+  #tellOfLinks(): void {
+    const { linkedBecause, paths } = this.#folder ?? {};
+    if (linkedBecause === undefined || paths === undefined) return;
+    const isFull = linkedBecause === "disk-full";
+    const why = isFull
+      ? "the disk or your quota has no room"
+      : "the results are too large or too many";
+    const text =
+      `${paths.container} holds only links, since ${why} for a second copy: keep ` +
+      `${paths.payloadName}/ beside it, or copy the results in with ` +
+      `npx @acme/acme results ${paths.folder} --consolidate`;
+    this.#printer.say(text, "WARNING");
+    // Too large is documented and foreseeable; a full disk is told even to who wants no progress.
+    if (isFull && this.#plan.options.progress === false) standardError.write(`acme: ${text}\n`);
   }
 
   #howToGoOn(): string {
@@ -363,6 +391,14 @@ export class MapRun<R, O extends Output = "files">
     // A run that had not begun is gone again: there is nothing to go on with.
     this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());
   }
+}
+
+function refuseTooManyFiles(count: number): void {
+  if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
+  throw new ArgumentError(
+    `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
+      'have: let one call do more, split the map, or give `output: "memory"`',
+  );
 }
 
 displayAs(MapRun, ({ report, resultsContainer: results = "in the program" }) => {

@@ -173,7 +173,7 @@ function listIn(values: unknown, what: string): unknown[] {
  * @param start - first number; with a single argument it is `stop` instead, and counting begins at 0
  * @param stop - end, not included
  * @param step - distance of neighbours, not 0; negative counts down
- * @throws ArgumentError if a number is not finite or `step` is 0
+ * @throws ArgumentError if a number is not finite, `step` is 0, or there are over 100 million
  * @example
  * ```ts
  * range(5, 0, -2); // [5, 3, 1]
@@ -187,7 +187,20 @@ export function range(start: number, stop?: number, step = 1): number[] {
     );
   }
   const length = Math.max(0, Math.ceil((end - first) / step));
-  return Array.from({ length }, (_, i) => first + i * step);
+  return numbers("range", length, (i) => first + i * step);
+}
+
+/** A loop, since `Array.from` takes minutes for tens of millions. */
+function numbers(who: string, length: number, numberAt: (i: number) => number): number[] {
+  if (length > mapLimits.rangeLength) {
+    throw new ArgumentError(
+      `${who}() would make ${length} numbers, more than ${mapLimits.rangeLength}: give a generator ` +
+        "that makes them one by one to each()",
+    );
+  }
+  const all: number[] = [];
+  for (let i = 0; i < length; i++) all.push(numberAt(i));
+  return all;
 }
 
 /**
@@ -208,7 +221,7 @@ export function linspace(start: number, stop: number, count: number): number[] {
     throw new ArgumentError(`linspace(${start}, ${stop}, ${count}) is no row of numbers: give two`);
   }
   // The last is `stop` itself, not what rounding makes of it.
-  return Array.from({ length: count }, (_, i) =>
+  return numbers("linspace", count, (i) =>
     i > 0 && i === count - 1 ? stop : start + ((stop - start) * i) / Math.max(1, count - 1),
   );
 }

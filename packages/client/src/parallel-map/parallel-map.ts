@@ -1,22 +1,12 @@
-// A function and its calls, ready to be computed on a cluster as often as one likes, or to be tried on this
-// machine first, to know what all of them will take. Making one does nothing but read the arguments.
-import { randomInt } from "node:crypto";
-import { LocalCluster } from "@acme/cluster";
+// A function and its calls, ready to be computed on a cluster as often as one likes.
+// Making one does nothing but read the arguments.
 import { standardError } from "@acme/comm";
 import { checkOptions, expectKind } from "@acme/protocol";
 import { Snapshot } from "@acme/serialize";
-import { askUser, hasTerminal } from "../ask-user.js";
-import { Client } from "../client.js";
 import { ArgumentError } from "../errors.js";
-import type { AnyFunction } from "../graph/call-batch.js";
-import type { All } from "../known-options.js";
-import { mapLimits } from "../limits.js";
-import { CurrentCall } from "./calls/current-call.js";
-import { awaitResult } from "./calls/make-calls.js";
 import type { ResultShape } from "./calls/result-values.js";
 import type { StackedResults } from "./calls/stacked-arrays.js";
 import {
-  type CallResult,
   type Computed,
   type ComputeMapOptions,
   type ComputeOnlyOptions,
@@ -25,7 +15,7 @@ import {
   optionsOf,
 } from "./compute-options.js";
 import { restoreRun, type WhichMap, whichMapNames } from "./folder/describe-run.js";
-import { fileNameOf } from "./folder/run-paths.js";
+import { resumedOptions } from "./folder/earlier-options.js";
 import {
   callArguments,
   countedInputs,
@@ -34,9 +24,19 @@ import {
   takeInputs,
   zipInputs,
 } from "./inputs.js";
-import { DryRunDeclinedError, MapError } from "./map-errors.js";
+import { MapError } from "./map-errors.js";
 import { MapRun } from "./map-run.js";
 import type { CallArguments, WholeArguments } from "./markers.js";
+import {
+  askToGoOn,
+  type DryRunReport,
+  dryRun,
+  dryRunText,
+  type EstimateOptions,
+  estimateMap,
+  estimateNames,
+  type MapEstimate,
+} from "./trial-calls.js";
 
 /** Options of {@link ParallelMap.resume}. */
 export interface ResumeRunOptions<E extends OnError = OnError>
@@ -46,9 +46,9 @@ export interface ResumeRunOptions<E extends OnError = OnError>
 /** Stands for the arguments where something else than the constructor makes calls of them. */
 class MadeInputs {
   readonly make: () => Inputs;
-  readonly options: ComputeMapOptions;
+  readonly options: ComputeMapOptions | undefined;
 
-  constructor(make: () => Inputs, options: ComputeMapOptions = {}) {
+  constructor(make: () => Inputs, options?: ComputeMapOptions) {
     this.make = make;
     this.options = options;
   }
@@ -70,7 +70,8 @@ class MadeInputs {
 export class ParallelMap<const A extends readonly unknown[], R> {
   readonly #fn: (...args: never[]) => unknown;
   readonly #inputs: Inputs;
-  readonly #defaults: ComputeMapOptions;
+  /** The options of the run that it was opened from. */
+  readonly #earlier: ComputeMapOptions | undefined;
   #resultsContainer: string | undefined;
 
   /**
@@ -88,7 +89,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;
     const made = first instanceof MadeInputs ? first : undefined;
-    this.#defaults = made?.options ?? {};
+    this.#earlier = made?.options;
     this.#inputs = made?.make() ?? zipInputs(this.#fn, args);
   }
 
@@ -157,6 +158,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   /**
    * Goes on with a run that was interrupted, or of which some calls failed: computes what is not on
    * disk, whole, and nothing else. The same map with the same `outputDir` does so too.
+   * Resources, limits and retries are those that the run had, unless `options` names others.
    *
    * @param dir - the folder of the run, relative to this process
    * @param options - as those of {@link ParallelMap.compute}, and `name` as of `open`
@@ -331,10 +333,12 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   #plan(options: ComputeMapOptions) {
     const fn = this.#fn;
     const inputs = takeInputs(fn, this.#inputs);
-    const { client, signal, onProgress, ...data } = { ...this.#defaults, ...options };
+    const resumed = this.#earlier && resumedOptions(this.#earlier, options);
+    const { client, signal, onProgress, ...data } = resumed?.options ?? options;
     return {
       fn,
       inputs,
+      note: resumed?.note,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => (await estimateMap(fn, inputs, {})).memoryPerTask,
       onContainer: (container: string | undefined) => {
@@ -342,153 +346,4 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       },
     };
   }
-}
-
-/** What one call took. */
-export interface DryRunReport {
-  /** Which call it was. */
-  readonly index: number;
-  readonly seconds: number;
-  /** Bytes that this process has grown by. */
-  readonly memoryBytes: number;
-}
-
-/** @throws what the call throws; ArgumentError if there is none */
-async function dryRun(fn: AnyFunction, inputs: Inputs): Promise<DryRunReport> {
-  if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
-  const index = Number.isFinite(inputs.count) ? randomInt(inputs.count) : 0;
-  const args = callArguments(inputs, index) as never[];
-  const rules = { name: fileNameOf(fn), seed: 0, outputDir: null, logs: null, isShown: false };
-  const call = new CurrentCall(rules, { index, attempt: 1, timeLimitMs: undefined });
-  const before = process.memoryUsage.rss();
-  const startMs = performance.now();
-  await call.run(() => awaitResult(fn(...args)));
-  const seconds = (performance.now() - startMs) / 1_000;
-  return { index, seconds, memoryBytes: Math.max(0, process.memoryUsage.rss() - before) };
-}
-
-/** `one call, number 3, took 0.20 s and 12 MB` */
-function dryRunText({ index, seconds, memoryBytes }: DryRunReport): string {
-  const megabytes = memoryBytes / 1e6;
-  const memory =
-    megabytes > 1_000 ? `${(megabytes / 1_000).toFixed(2)} GB` : `${megabytes.toFixed(0)} MB`;
-  return `one call, number ${index}, took ${seconds.toFixed(2)} s and ${memory} in this process`;
-}
-
-/** Asks on a terminal whether to go on; elsewhere the answer is yes. @throws DryRunDeclinedError */
-async function askToGoOn(isInteractive: boolean): Promise<void> {
-  if (!isInteractive || !hasTerminal()) return;
-  const { answerMs: waitMs } = mapLimits;
-  const question = { text: "acme: make all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };
-  if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
-}
-
-export interface EstimateOptions {
-  /** Calls that are made; default 5. */
-  readonly sample?: number | undefined;
-  /** Seconds that one of them may take before it is cut short; default 30. */
-  readonly seconds?: number | undefined;
-}
-
-const estimateNames = Object.keys({
-  sample: true,
-  seconds: true,
-} satisfies All<EstimateOptions>);
-
-/** What a map will take, as far as a sample can tell. */
-export interface MapEstimate {
-  /** Bytes that a worker has to have for one call at a time: the most that one took, itself included. */
-  readonly memoryPerTask: number;
-  /** Seconds that a call takes, on average; at least that if some were cut short. */
-  readonly seconds: number;
-  /** Hours of one core for all calls. */
-  readonly coreHours: number;
-  /** The calls that were made, and those of them that took too long. */
-  readonly sampled: readonly number[];
-  readonly cut: readonly number[];
-}
-
-type Measure = Omit<DryRunReport, "index">;
-
-/** @throws ArgumentError for inputs that come only when they are read; what a call throws */
-async function estimateMap(
-  fn: AnyFunction,
-  inputs: Inputs,
-  { sample = 5, seconds = 30 }: EstimateOptions,
-): Promise<MapEstimate> {
-  if (!Number.isSafeInteger(sample) || sample < 1 || !(seconds > 0)) {
-    throw new ArgumentError(
-      "estimate() takes a whole number of calls from 1 on, and seconds above 0",
-    );
-  }
-  if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");
-  const sampled = spread(inputs.count, Math.min(sample, inputs.count));
-  const rows = sampled.map((index) => callArguments(inputs, index));
-  const cluster = await LocalCluster.start({
-    nWorkers: 1,
-    threadsPerWorker: 1,
-    logLevel: "silent",
-  });
-  try {
-    const client = await Client.connect(cluster);
-    try {
-      return summary(inputs.count, sampled, await measureAll(client, fn, rows, seconds));
-    } finally {
-      await client.close();
-    }
-  } finally {
-    await cluster.close();
-  }
-}
-
-async function measureAll(
-  client: Client,
-  fn: AnyFunction,
-  rows: readonly (readonly unknown[])[],
-  seconds: number,
-): Promise<Measure[]> {
-  const measured = async (args: readonly unknown[]): Promise<Measure> => {
-    const startMs = performance.now();
-    await (fn as (...args: readonly unknown[]) => unknown)(...args);
-    const memoryBytes = process.resourceUsage().maxRSS * 1_024;
-    return { seconds: (performance.now() - startMs) / 1_000, memoryBytes };
-  };
-  const run = new MapRun<Measure, "memory">({
-    fn: measured as AnyFunction,
-    inputs: zipInputs(measured as AnyFunction, [rows]),
-    options: {
-      client,
-      output: "memory",
-      onError: "continue",
-      timeLimitMs: seconds * 1_000,
-      progress: false,
-    },
-  });
-  const measures: Measure[] = [];
-  for await (const call of run) measures[call.index] = measureOf(call, seconds);
-  return measures;
-}
-
-function measureOf(call: CallResult<Measure, "memory">, seconds: number): Measure {
-  if (call.status === "done") return call.value;
-  if ((call.error as { code?: unknown }).code === "CALL_TIMEOUT")
-    return { seconds, memoryBytes: 0 };
-  throw call.error;
-}
-
-function summary(count: number, sampled: readonly number[], measures: readonly Measure[]) {
-  const seconds = measures.reduce((sum, each) => sum + each.seconds, 0) / measures.length;
-  return {
-    memoryPerTask: Math.max(...measures.map(({ memoryBytes }) => memoryBytes)),
-    seconds,
-    coreHours: (count * seconds) / 3_600,
-    sampled,
-    cut: sampled.filter((_, at) => measures[at]?.memoryBytes === 0),
-  };
-}
-
-/** Calls from the first to the last, evenly: inputs often grow along their lists. */
-function spread(count: number, sample: number): number[] {
-  if (sample === 1) return [count - 1];
-  return Array.from({ length: sample }, (_, at) => Math.round((at * (count - 1)) / (sample - 1)));
 }

@@ -31,6 +31,7 @@ import {
 import type { MapFailure } from "./map-errors.js";
 import type { RunPrinter } from "./run-printer.js";
 import { inWordsOfMap, type RunningReport } from "./run-report.js";
+import { adviseReader } from "./shell-advice.js";
 import { TaskSender } from "./task-sender.js";
 
 interface RunParts {
@@ -156,9 +157,9 @@ export class RunCalls {
     for (const row of rows) {
       const index = this.#nextIndex++;
       const value = this.#folder?.done.get(index);
+      this.#rows.set(index, row);
       if (value !== undefined) ends.push({ index, payload: { value } });
       else {
-        this.#rows.set(index, row);
         indexes.push(index);
         const size = ofRows[index - first];
         if (size !== undefined) sizes.push([index, size]);
@@ -198,7 +199,7 @@ export class RunCalls {
     const row = this.#letGo(index);
     const args = row === undefined ? [] : rowArguments(this.#plan.inputs, row);
     const failure: MapFailure = { index, args, attempts, ...(payload as FailedCall) };
-    inWordsOfMap(failure.error, this.#plan);
+    adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
     this.#report.fail(failure);
     this.#folder?.failed(failure);
     return { status: "failed", ...failure };

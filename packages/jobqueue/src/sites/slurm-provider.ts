@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { delimiter, join } from "node:path";
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/comm";
-import { CommandError, JobClusterError } from "../errors.js";
+import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
 import { StatusLine, startWorkers } from "./setup.js";
@@ -19,7 +19,7 @@ export const slurmProvider: ClusterProvider = {
   name: "slurm",
   title: "SLURM jobs",
 
-  async isAvailable({ isQuiet = false }: ProvideOptions): Promise<boolean> {
+  async isAvailable({ isQuiet = false, partition }: ProvideOptions): Promise<boolean> {
     if (!isOnPath("sinfo")) return false;
     const line = lineFor("acme", isQuiet);
     const { SLURM_CONF: configuration = "" } = process.env;
@@ -38,7 +38,14 @@ export const slurmProvider: ClusterProvider = {
       if (!(error instanceof CommandError)) throw error;
       // It is there, and too busy: if it stays so, the start fails with its words.
       if (/timed out|no answer/i.test(error.message)) return true;
-      sayAway(line, error.message.split("\n")[0]);
+      const [why] = error.message.split("\n");
+      // Whoever names a partition wants compute nodes, and this machine is probably a login node.
+      if (partition !== undefined && !hasNoSystem(error)) {
+        const ways = "try again later, or give local: true to compute on this machine";
+        const text = `SLURM does not answer (${why}), so no job can go to ${partition}: ${ways}`;
+        throw new JobClusterError(text, { cause: error });
+      }
+      sayAway(line, why);
       return false;
     } finally {
       clearTimeout(late);

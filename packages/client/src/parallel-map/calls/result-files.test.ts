@@ -127,7 +127,7 @@ test("results that are large stay in their files, and the container says so", as
   const content = await contentOf(await findRun(files.paths.folder));
   const large = content.results.map((result) => ({ ...(result as WrittenResult), bytes: 1e9 }));
   expect(await endContainer({ ...content, results: large })).toEqual({
-    holds: false,
+    linkedBecause: "too-large",
     isWhole: false,
   });
   const code = `
@@ -145,7 +145,6 @@ result = [d.is_virtual, [s.file_name for s in d.virtual_sources()], shown(d), f[
   // Of so many a reader could not open all, and would show NaN without a word.
   const many = Array.from({ length: 101 }, (_, i) => large[i]);
   expect(await endContainer({ ...content, count: 101, results: many })).toEqual({
-    holds: true,
     isWhole: false,
   });
   // A group for each of so many takes longer to write than people like to wait.

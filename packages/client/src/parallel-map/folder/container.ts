@@ -28,7 +28,8 @@ import { inputsGroup } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { OutputExistsError, systemCodeOf } from "../map-errors.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
-import { type KnownRun, version } from "./run-description.js";
+import { version } from "./provenance.js";
+import type { KnownRun } from "./run-description.js";
 import { namesIn } from "./run-paths.js";
 
 /**
@@ -58,19 +59,22 @@ export async function holdResults(content: ContainerContent): Promise<boolean> {
   return isWhole;
 }
 
+export type LinkReason = "disk-full" | "too-large";
+
 /**
  * Replaces the container at the end of a run.
  *
  * @param options - `holds`: the results are to be in it, however large they are
- * @returns whether the results are in it, and not only links, and whether those of every call are
+ * @returns whether the results of every call are in it, and why it has only links, if so
  */
 export async function endContainer(
   content: ContainerContent,
   { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
-): Promise<{ readonly holds: boolean; readonly isWhole: boolean }> {
-  if (holds || hasRoom(content)) {
+): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
+  const isTried = holds || hasRoom(content);
+  if (isTried) {
     try {
-      return { holds: true, isWhole: await holdResults(content) };
+      return { isWhole: await holdResults(content) };
     } catch (error) {
       // Links need next to no room, and what they lead to is there.
       const isFull = error instanceof Hdf5Error && error.code === "disk-full";
@@ -78,7 +82,7 @@ export async function endContainer(
     }
   }
   await linkResults(content);
-  return { holds: false, isWhole: false };
+  return { isWhole: false, linkedBecause: isTried ? "disk-full" : "too-large" };
 }
 
 /** Whether the container is to hold the results. */
@@ -147,9 +151,12 @@ function linksText({ paths, layout }: ContainerContent): string {
 /** Links to the files of calls, and a view over all first results. */
 function linkedMembers(content: ContainerContent): Map<string, Member> {
   const members = new Map<string, Member>();
-  if (content.layout !== null) members.set("result_0", viewOfAll(content, content.layout));
+  // Of very many calls only those that are done get a link: writing all would delay the first call.
+  const isHuge = content.count > mapLimits.linksAhead;
+  const shown = isHuge ? { ...content, layout: null, results: content.results ?? [] } : content;
+  if (shown.layout !== null) members.set("result_0", viewOfAll(content, shown.layout));
   for (let i = 0; i < content.count; i++) {
-    const member = linkedCall(content, i);
+    const member = linkedCall(shown, i);
     if (member !== undefined) members.set(`comp_${i}`, member);
   }
   return members;
@@ -158,11 +165,10 @@ function linkedMembers(content: ContainerContent): Map<string, Member> {
 /** One call: its whole file, or with a stacked `result_0` what it returned besides. */
 function linkedCall(content: ContainerContent, i: number): Member | undefined {
   const { layout, results } = content;
-  const source = sourceOf(content, i);
   const outputs = results?.[i]?.shapes?.length;
-  if (layout === null) {
-    return results === undefined || outputs !== undefined ? externalLink(source, "/") : undefined;
-  }
+  if (results !== undefined && outputs === undefined) return undefined;
+  const source = sourceOf(content, i);
+  if (layout === null) return externalLink(source, "/");
   if (outputs === undefined || outputs < 2) return undefined;
   const apart = outputsApart(results?.[i]?.apart);
   const count = outputs + Object.keys(apart).length;

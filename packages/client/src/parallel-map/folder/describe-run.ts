@@ -22,6 +22,7 @@ import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
 import { nameText } from "../run-report.js";
 import { resultsInside } from "./container.js";
+import { earlierOptions } from "./earlier-options.js";
 import { callsIn, Journal, resultNames } from "./open-run.js";
 import {
   givenArguments,
@@ -118,7 +119,8 @@ async function guestsOf(folder: string): Promise<(string | undefined)[]> {
 export interface RestoredRun {
   readonly fn: (...args: never[]) => unknown;
   readonly inputs: Inputs;
-  readonly options: Pick<ComputeMapOptions, "output" | "outputDir" | "resultShape" | "resultDtype">;
+  /** Where results go, and the resources, limits and retries that the run had. */
+  readonly options: ComputeMapOptions;
 }
 
 async function storedFunction(known: KnownRun): Promise<RestoredRun["fn"]> {
@@ -143,6 +145,7 @@ export async function restoreRun(dir: string, which: WhichMap): Promise<Restored
   const { layout, dtype, kind } = known.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
   const options = {
+    ...(await earlierOptions(known.paths)),
     output: kind,
     outputDir: known.paths.folder,
     resultShape: layout === null ? undefined : shape?.toSpliced(layout.stackAt, 0, null),
@@ -219,7 +222,8 @@ export async function describeRun(
   const { files, done, failures, journal } = await endedCalls(known);
   const held = await inspectFile(paths.container, ["result_0"]);
   const all = [...files.values()].map((file) => join(paths.payload, file));
-  const given = await givenArguments(known);
+  const count = calls ?? callsIn(journal.done, journal.failed, files);
+  const given = await givenArguments(known, count);
   const isLost = (index: number) => !files.has(index);
   return {
     folder: paths.folder,
@@ -242,7 +246,7 @@ export async function describeRun(
     failures,
     failuresFile: existsSync(paths.failures) ? paths.failures : null,
     inputs: given
-      ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, calls ?? 0)]))
+      ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
       : null,
     paths: all,
   };

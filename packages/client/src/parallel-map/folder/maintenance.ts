@@ -11,24 +11,42 @@ import { RunInUseError, systemCodeOf } from "../map-errors.js";
 import { endContainer, holdResults, removeCopied, resultsInside } from "./container.js";
 import type { ContainerContent, WrittenResults } from "./container-results.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "./describe-run.js";
-import { callsIn, findResults, Journal } from "./open-run.js";
+import { callsIn, damagedText, findResults, Journal } from "./open-run.js";
 import { givenArguments, isInContainer, type KnownRun, writeRunFile } from "./run-description.js";
 import { isOwned, isRunFolderName, mainRecords, OwnerToken } from "./run-paths.js";
 
-/** Looks at all results. The folder may be in the hands of others: nothing in it is run or removed. */
+/**
+ * Looks at all results. The folder may be in the hands of others: nothing in it is run or removed.
+ *
+ * @param options - `copies`: the user asked for a container with all of them, so damaged ones are refused
+ */
 export async function contentOf(
   known: KnownRun,
+  { copies = true }: { readonly copies?: boolean } = {},
 ): Promise<ContainerContent & { results: WrittenResults }> {
   const { run, rules, paths } = known;
   const { layout, kind = "files" } = rules;
   const journal = await Journal.read(paths.journal);
-  const { done } = await findResults(known, journal, { removes: false });
+  const found = await findResults(known, journal, { removes: false, copies });
+  if (copies && found.damaged.length > 0) {
+    const advice = "resume the run, which computes them again";
+    throw new ArgumentError(`some results cannot be read (${damagedText(found)}): ${advice}`);
+  }
+  const { done } = found;
   const count = run.count ?? callsIn(done);
   const stored = await readFrames(paths.attributes);
   const kept = (await decodeValue(stored, { onlyData: true })) as Attributes;
   const attributes = { ...kept, n_inputs: BigInt(count) };
   const results = Array.from({ length: count }, (_, i) => done.get(i));
-  return { paths, layout, kind, count, attributes, inputs: await givenArguments(known), results };
+  return {
+    paths,
+    layout,
+    kind,
+    count,
+    attributes,
+    inputs: await givenArguments(known, count),
+    results,
+  };
 }
 
 /** Has `work` done while this process owns the run. @throws RunInUseError */
@@ -60,7 +78,7 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
   const known = await findRun(folderOf(target), which);
   if (!(await isOwn(known)) || !(await isBehind(known))) return false;
   try {
-    await asOwner(known, async () => endContainer(await contentOf(known)));
+    await asOwner(known, async () => endContainer(await contentOf(known, { copies: false })));
     return true;
   } catch (error) {
     if (error instanceof RunInUseError || isReadOnly(error)) return false;
@@ -121,7 +139,12 @@ export async function consolidate(target: RunTarget, which: WhichRun = {}): Prom
   if (rules.kind === "serialized") {
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
-  if (!isInContainer(run)) await asOwner(known, async () => holdResults(await contentOf(known)));
+  if (isInContainer(run)) return paths.container;
+  await asOwner(known, async () => {
+    // It may have the only good copy of a result whose file is damaged or gone.
+    const isWhole = (await resultsInside(known, new Map())) !== undefined;
+    if (!isWhole) await holdResults(await contentOf(known));
+  });
   return paths.container;
 }
 

@@ -64,6 +64,8 @@ export interface OpenRun extends KnownRun {
   readonly isNew: boolean;
   /** The container has all results, and the files of the calls may be gone. */
   readonly isInside: boolean;
+  /** What the user should know about what was found. */
+  readonly notes: readonly string[];
 }
 
 interface Packed {
@@ -90,7 +92,7 @@ export async function openRun(map: MapOnDisk, folder: string, name: string): Pro
     if (before !== undefined) return { ...(await goOn(map, packed, known)), owner };
     const journal = new Journal();
     await journal.append(paths.journal);
-    return { ...known, owner, journal, session: 1, isNew: true, isInside: false };
+    return { ...known, owner, journal, session: 1, isNew: true, isInside: false, notes: [] };
   } catch (error) {
     await owner.release();
     throw error;
@@ -165,10 +167,11 @@ async function goOn(map: MapOnDisk, packed: Packed, known: KnownRun) {
   await refuseOtherCode(map, packed.code, { known, done: journal.done.size });
   await mkdir(paths.payload, { recursive: true });
   const inside = isInContainer(run) ? await resultsInside(known, journal.done) : undefined;
+  const copies = map.options.cleanupPayload === true || run.output === "single";
   const found: FoundResults =
     inside === undefined
-      ? await findResults(known, journal, { removes: true })
-      : { done: inside, adopted: [] };
+      ? await findResults(known, journal, { removes: true, copies })
+      : { done: inside, adopted: [], damaged: [] };
   // A file that does not say which code made it is of the session before, whose code that was.
   const codeHash = run.code.at(-1)?.sha256 ?? "";
   journal.done = new Map([...found.done].map(([i, result]) => [i, { codeHash, ...result }]));
@@ -180,7 +183,8 @@ async function goOn(map: MapOnDisk, packed: Packed, known: KnownRun) {
   }
   const session = 1 + journal.sessions;
   const isInside = inside !== undefined;
-  return { ...known, run: next, journal, session, isNew: false, isInside };
+  const notes = found.damaged.length === 0 ? [] : [`${damagedText(found)}: computed again`];
+  return { ...known, run: next, journal, session, isNew: false, isInside, notes };
 }
 
 /** Results that were stored or made otherwise do not belong together. */
@@ -441,18 +445,26 @@ export interface FoundResults {
   readonly done: Map<number, WrittenResult>;
   /** Calls whose files were whole but not in the journal. */
   readonly adopted: readonly number[];
+  /** Files whose content has changed since they were written. */
+  readonly damaged: readonly string[];
+}
+
+export function damagedText({ damaged }: FoundResults): string {
+  const more = damaged.length > mapLimits.fallbacksTold ? `, … (${damaged.length} files)` : "";
+  return `damaged, with a wrong checksum: ${damaged.slice(0, mapLimits.fallbacksTold).join(", ")}${more}`;
 }
 
 /**
- * Looks which results are there: what the journal says of a file is believed when the size agrees,
- * every other file is opened.
+ * Looks which results are there. A file that the journal knows must have its size and checksum; every
+ * other file is opened. Results too large to be copied into the container are not read again.
  *
- * @param options - `removes`: what is no result is removed, halves of files and temporary ones
+ * @param options - `removes`: what is no result is removed, halves of files and temporary ones;
+ *   `copies`: the results go into the container, however large they are
  */
 export async function findResults(
   { run, paths }: Pick<KnownRun, "run" | "paths">,
   journal: Journal,
-  { removes }: { readonly removes: boolean },
+  { removes, copies }: { readonly removes: boolean; readonly copies: boolean },
 ): Promise<FoundResults> {
   const { payload } = paths;
   const { files, leftOver } = await resultNames(paths);
@@ -460,29 +472,29 @@ export async function findResults(
     if (removes) await rm(join(payload, file), { force: true });
   };
   for (const file of leftOver) await remove(file);
+  const bytes = [...journal.done.values()].reduce((sum, result) => sum + result.bytes, 0);
+  const isStacked = run.resultShape !== null && (run.count ?? Infinity) > mapLimits.viewFiles;
+  const reads = copies || isStacked || !run.fsync || bytes <= mapLimits.containerBytes;
   const found: [number, WrittenResult, boolean][] = [];
+  const damaged: string[] = [];
   await forEachFile(files, async ([index, file]) => {
     if (index >= (run.count ?? Number.POSITIVE_INFINITY)) return;
-    const known = await believed(join(payload, file), journal.done.get(index), run.fsync);
+    const [path, known] = [join(payload, file), journal.done.get(index)];
+    if (known?.file === file && (await stat(path)).size === known.bytes) {
+      if (!reads || (await checksum(path)) === known.crc32)
+        return void found.push([index, known, false]);
+      damaged.push(file);
+      return remove(file);
+    }
     // Nothing was flushed: headers may be there without elements, and only a checksum tells.
-    const result = known ?? (run.fsync ? await describeResult(payload, file) : undefined);
-    if (result !== undefined) found.push([index, result, known === undefined]);
+    const result = run.fsync ? await describeResult(payload, file) : undefined;
+    if (result !== undefined) found.push([index, result, true]);
     else await remove(file);
   });
   found.sort(([a], [b]) => a - b);
   return {
     done: new Map(found.map(([index, result]) => [index, result])),
     adopted: found.filter(([, , isNew]) => isNew).map(([index]) => index),
+    damaged: damaged.sort(),
   };
-}
-
-/** What the journal says of a file, if the file agrees. */
-async function believed(
-  path: string,
-  known: WrittenResult | undefined,
-  wasFlushed: boolean,
-): Promise<WrittenResult | undefined> {
-  if (known === undefined || !path.endsWith(`/${known.file}`)) return undefined;
-  if ((await stat(path)).size !== known.bytes) return undefined;
-  return wasFlushed || (await checksum(path)) === known.crc32 ? known : undefined;
 }

@@ -1,13 +1,13 @@
 // The folder of one run while this process computes it: what became of each call goes into its
 // journal once, and the container, `failures.json` and `provenance.json` are made from that. How
 // calls are made is not known here.
-import { mkdir, readdir, rm, rmdir, unlink, writeFile } from "node:fs/promises";
+import { readdir, rm, rmdir, unlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Attributes, encodeFile, file, publishBytes, syncFolder } from "@acme/hdf5";
+import { type Attributes, encodeFile, file, syncFolder } from "@acme/hdf5";
 import { decodeValue, encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import { mapLimits, recordLimits } from "../../limits.js";
+import { mapLimits } from "../../limits.js";
 import {
   describeResult,
   holdsNothing,
@@ -18,19 +18,26 @@ import {
   writeFrames,
 } from "../calls/result-files.js";
 import { type MapPlan, storageRules } from "../compute-options.js";
-import { argumentColumns, TakenArguments } from "../given-arguments.js";
+import {
+  argumentColumns,
+  TakenArguments,
+  type TakenEntries,
+  takenColumns,
+} from "../given-arguments.js";
 import { askWhoSees } from "../map-cluster.js";
-import { argumentsRecord, type MapFailure } from "../map-errors.js";
+import type { MapFailure } from "../map-errors.js";
 import { type FailureRecord, recordOf } from "../run-report.js";
 import {
   beginContainer,
   endContainer,
+  type LinkReason,
   linkResults,
   ownAttributes,
   removeCopied,
 } from "./container.js";
 import { type ContainerContent, EarlyGroups } from "./container-results.js";
 import { holdsSeveral } from "./describe-run.js";
+import { ErrorFiles } from "./error-files.js";
 import { tidyRunFolders } from "./maintenance.js";
 import {
   type CallFacts,
@@ -42,13 +49,12 @@ import {
 } from "./open-run.js";
 import {
   provenanceAttributes,
-  recordedName,
   type SessionFacts,
   type SessionStart,
   sessionStart,
   writeProvenance,
-  writeRunFile,
-} from "./run-description.js";
+} from "./provenance.js";
+import { readTaken, recordedName, writeRunFile } from "./run-description.js";
 import * as paths from "./run-paths.js";
 import { FolderWatch, removeTemporaries } from "./run-paths.js";
 
@@ -62,11 +68,14 @@ interface Opened {
   readonly start: SessionStart;
   readonly attributes: Attributes;
   readonly errorFiles: readonly string[];
+  readonly taken: TakenEntries | undefined;
 }
 
 export class RunFolder {
   /** What there is to tell about the place. */
   notes: readonly string[] = [];
+  /** Why the container has only links to the results; undefined if it has them, or is not finished. */
+  linkedBecause: LinkReason | undefined;
   /** The function's name in file names, where the folder holds runs of several. */
   nameInFolder: string | undefined;
   /** For the attributes of results; travels with the calls. */
@@ -105,7 +114,7 @@ export class RunFolder {
     const { layout, kind = "files" } = rules;
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const inputs = argumentColumns(map.inputs);
-    this.#taken = inputs === undefined ? new TakenArguments(map.inputs) : undefined;
+    this.#taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
     this.#content = { paths, layout, kind, count, attributes, inputs };
     const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
     const early = inputs && hasGroups ? new EarlyGroups(this.#content) : undefined;
@@ -140,8 +149,9 @@ export class RunFolder {
       const { frames } = await encodeValue(attributes);
       await writeFrames(run.paths.attributes, frames, { replace: true });
       const errorFiles = await paths.namesIn(run.paths.errors);
-      const folder = new RunFolder({ map, run, start, attributes, errorFiles });
-      folder.notes = notes;
+      const taken = await readTaken(run.paths);
+      const folder = new RunFolder({ map, run, start, attributes, errorFiles, taken });
+      folder.notes = [...notes, ...run.notes];
       if (await holdsSeveral(place)) folder.nameInFolder = run.paths.name;
       return folder;
     } catch (error) {
@@ -218,9 +228,20 @@ export class RunFolder {
 
   async #makeContainer(): Promise<void> {
     if (this.#content.kind !== "files" || this.isInside) return;
-    if (!this.isNew) return linkResults({ ...this.#content, results: this.results });
+    if (!this.isNew) {
+      const count = this.#content.count || callsIn(this.done);
+      return linkResults(this.#contentOf(count));
+    }
     await beginContainer(this.#content);
     this.#hasMadeContainer = true;
+  }
+
+  /** With the results that there are now; of inputs that come as they are read, also their number. */
+  #contentOf(count: number): ContainerContent {
+    const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
+    const inputs = this.#taken ? takenColumns(this.#taken.taken, count) : this.#content.inputs;
+    const results = Array.from({ length: count }, (_, i) => this.done.get(i));
+    return { ...this.#content, count, attributes, inputs, results };
   }
 
   /** Of each call, by its number. */
@@ -259,7 +280,8 @@ export class RunFolder {
 
   /** What a call was given, where that is not known beforehand. */
   take(index: number, args: () => readonly unknown[]): void {
-    this.#taken?.add(index, args());
+    // A result of an earlier start stays with the arguments that made it.
+    if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
   }
 
   /** Path of one result. */
@@ -337,18 +359,16 @@ export class RunFolder {
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
     const { run, paths, isInside } = this.#run;
-    const attributes = { ...this.#content.attributes, n_inputs: BigInt(calls) };
-    const inputs = this.#taken === undefined ? this.#content.inputs : this.#taken.columns(calls);
-    const { early, ...content } = { ...this.#content, count: calls, attributes, inputs };
+    const { early, results, ...content } = this.#contentOf(calls);
     this.#content = content;
     // An earlier session may have been stopped while it removed files.
     let isAllInside = isInside && this.done.size === this.found;
     if (!isInside) {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
-        const results = this.results;
-        const how = { holds: this.#cleansUp };
-        isAllInside = (await endContainer({ ...content, results, early }, how)).isWhole;
+        const ended = await endContainer({ ...content, results, early }, { holds: this.#cleansUp });
+        isAllInside = ended.isWhole;
+        this.linkedBecause = ended.linkedBecause;
       }
       if (this.#cleansUp && isAllInside && !run.tidied) {
         await writeRunFile(paths.run, { ...run, tidied: true }, true);
@@ -374,6 +394,11 @@ export class RunFolder {
     try {
       if (this.lost.aborted) return;
       await removeTemporaries(paths.payload);
+      if (this.#taken !== undefined) {
+        const { frames } = await encodeValue(this.#taken.taken);
+        // On a full disk the journal matters more; the next start reads the arguments again.
+        await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
+      }
       journal.add({ state: "ended", t: Date.now(), outcome });
       await Promise.all([journal.sync(), this.#errors.written()]);
       await this.#writeProvenance({ ended: new Date().toISOString(), outcome });
@@ -428,57 +453,4 @@ async function discardRun(
   await rm(of.errors, { recursive: true, force: true });
   await rmdir(of.records).catch(() => undefined);
   await paths.discardRunFolder(of, how);
-}
-
-/**
- * One JSON file per failed call, `.acme/errors/<f>_<i>.json`: what it threw, where. Written in the background,
- * a bounded number of them; those of calls that are done by now are removed.
- */
-class ErrorFiles {
-  readonly #paths: paths.RunPaths;
-  /** Calls that have a file. */
-  readonly #there = new Set<number>();
-  #work: Promise<void> = Promise.resolve();
-
-  constructor({ paths }: OpenRun, names: readonly string[]) {
-    this.#paths = paths;
-    for (const name of names) {
-      const digits = /_(\d+)\.json$/.exec(name)?.[1];
-      if (digits !== undefined) this.#there.add(Number(digits));
-    }
-  }
-
-  keep({ index, error, args, ...facts }: MapFailure): void {
-    if (this.#there.size >= recordLimits.errorFiles && !this.#there.has(index)) return;
-    this.#there.add(index);
-    const { name, message, stack } = error;
-    const code = "code" in error ? { code: String(error.code) } : {};
-    const what = { index, failed: new Date().toISOString(), name, message, ...code, stack };
-    // At once, since what was given may be large, and is let go of when the call has ended.
-    const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
-    this.#then(async () => {
-      const text = `${JSON.stringify(record, null, 2)}\n`;
-      await mkdir(this.#paths.errors, { recursive: true });
-      const how = { replace: true, syncsFile: false };
-      await publishBytes(this.#path(index), [Buffer.from(text)], how);
-    });
-  }
-
-  forget(index: number): void {
-    if (this.#there.delete(index)) this.#then(() => unlink(this.#path(index)));
-  }
-
-  /** Everything is written that could be. */
-  async written(): Promise<void> {
-    await this.#work;
-  }
-
-  /** A file that cannot be written costs no run: the error is in the report all the same. */
-  #then(act: () => Promise<void>): void {
-    this.#work = this.#work.then(act).catch(() => undefined);
-  }
-
-  #path(index: number): string {
-    return join(this.#paths.errors, `${this.#paths.name}_${index}.json`);
-  }
 }

@@ -43,6 +43,8 @@ export interface RunPaths {
   readonly records: string;
   readonly run: string;
   readonly inputs: string;
+  /** What the calls were given, where the inputs could be read only once. */
+  readonly taken: string;
   readonly attributes: string;
   readonly journal: string;
   readonly errors: string;
@@ -75,6 +77,7 @@ export function runPaths(folder: string, { name, kind, isGuest }: PlaceInFolder)
     records,
     run: join(records, "run.json"),
     inputs: join(records, "inputs.msgpack"),
+    taken: join(records, "arguments.msgpack"),
     attributes: join(records, "attributes.msgpack"),
     journal: join(records, "manifest.ndjson"),
     errors: join(records, "errors"),

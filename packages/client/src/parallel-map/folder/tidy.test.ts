@@ -74,8 +74,9 @@ test("no file is removed of a run in which one cannot be read", async (context) 
   // Of the same size, so that nobody but its reader sees it.
   const path = join(outputDir, "square_payload", "square_1.h5");
   writeFileSync(path, readFileSync(path).fill(1, 60, 200));
-  await expect(tidy(outputDir)).rejects.toThrow("cannot be read");
+  await expect(tidy(outputDir)).rejects.toThrow(/cannot be read .*checksum: square_1\.h5/);
   expect(payload(outputDir)).toHaveLength(4);
+  await (await begin(outputDir)).end();
   const mask = `result = h5py.File(paths[0], "r")["completed"][()].tolist()`;
   const container = join(outputDir, "square.h5");
   expect(runH5py(context, mask, container)).toEqual([true, false, true, true]);

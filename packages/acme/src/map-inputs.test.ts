@@ -1,10 +1,11 @@
 // What words of `acme map` become: inputs, shapes, a program's words; and which are refused.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Each, Shared } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
-import { readInputs, readShape, splitWords } from "./map-words.js";
+import { readInputs } from "./map-inputs.js";
+import { readShape, splitWords } from "./map-words.js";
 
 const warn = (message: string) => expect.fail(message);
 const list = (text: string, keepsTexts = false, tell: (message: string) => void = warn) => {
@@ -33,7 +34,7 @@ it("reads lists", () => {
   expect(list("0:0.8:.1")).toEqual([0, 0.1, 0.2, 0.3, 0.4, 0.5, 0.6, 0.7]);
   expect(list("1:-0.5:-0.5")).toEqual([1, 0.5, 0]);
   expect(list("0.5:3")).toEqual([0.5, 1.5, 2.5]);
-  expect(list("1,2.5,-3e2,a b,007,12345678901234567890")).toEqual([
+  expect(typed("1,2.5,-3e2,a b,007,12345678901234567890").values).toEqual([
     1,
     2.5,
     -300,
@@ -146,8 +147,8 @@ it("collects inputs with names in one object, the last argument", () => {
 });
 
 it("refuses ranges without end", () => {
-  expect(() => list("0:5:0")).toThrow("is longer than");
-  expect(() => list("0:99999999999")).toThrow("is longer than");
+  expect(() => list("0:5:0")).toThrow("has more than 10000000 numbers");
+  expect(() => list("0:99999999999")).toThrow("has more than 10000000 numbers");
 });
 
 it("says what to type where inputs are not equally many, and makes all combinations", () => {
@@ -193,4 +194,71 @@ it("splits a program's line into words, and nothing else", () => {
   expect(splitWords("a;b | c > d $HOME `x`")).toEqual(["a;b", "|", "c", ">", "d", "$HOME", "`x`"]);
   expect(() => splitWords("echo 'open")).toThrow("a quote does not end");
   expect(splitWords("")).toEqual([]);
+});
+
+/** The values of one input, and the warnings about them. */
+function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
+  const told: string[] = [];
+  const all = { keepsTexts: false, warn: (line: string) => void told.push(line), ...rules };
+  const [read] = readInputs([{ text, isShared: false }], all);
+  return { values: (read as Each<unknown>).values, told: told.join("\n") };
+}
+
+it("gives a function numbers only if they still tell the values apart", () => {
+  const texts = ["1.1", "1.10", "12E3"];
+  for (const text of ["1.1,1.10,12E3", "[1.1, 1.10, 12E3]"]) {
+    expect(typed(text)).toEqual({ values: texts, told: expect.stringContaining("--type 0=text") });
+  }
+  expect(typed("1.1,1.10", { types: { 0: "number" } })).toEqual({ values: [1.1, 1.1], told: "" });
+  expect(typed("12E3,blank").told).toContain("12E3 is read as the number 12000");
+  expect(typed("12E3,5", { types: { 0: "text" } })).toEqual({ values: ["12E3", "5"], told: "" });
+  expect(list("0.10,0.20,1e-3")).toEqual([0.1, 0.2, 0.001]);
+  expect(list("1,inf,-Inf,nan")).toEqual([1, Infinity, -Infinity, Number.NaN]);
+  expect(list("inf,sup")).toEqual(["inf", "sup"]);
+});
+
+it("reads JSON with long ids, and with NaN as Python writes it", () => {
+  expect(list("[12345678901234567890, 12345678901234567891, 5]")).toEqual([
+    "12345678901234567890",
+    "12345678901234567891",
+    "5",
+  ]);
+  expect(list('[{"id": 9007199254740993, "x": NaN, "y": [1.0, -Infinity], "t": "NaN"}]')).toEqual([
+    { id: "9007199254740993", x: Number.NaN, y: [1, -Infinity], t: "NaN" },
+  ]);
+  expect(value('{"seed": 18446744073709551615}')).toEqual({ seed: "18446744073709551615" });
+  expect(list("[1.0, 2.5]", true)).toEqual(["1.0", "2.5"]);
+});
+
+it("reads true and false as booleans, and asks about other spellings", () => {
+  expect(list("true,false")).toEqual([true, false]);
+  expect(list("true,false", true)).toEqual(["true", "false"]);
+  expect(typed("TRUE,FALSE")).toEqual({
+    values: ["TRUE", "FALSE"],
+    told: expect.stringContaining("--type 0=boolean"),
+  });
+  expect(typed("TRUE,no", { types: { 0: "boolean" } }).values).toEqual([true, false]);
+  const table = fileWith("t.csv", "ok\nTRUE\nFALSE\n");
+  expect(typed(table).told).toContain("--type ok=boolean");
+  expect(typed(table, { types: { ok: "boolean" } }).values).toEqual([{ ok: true }, { ok: false }]);
+  expect(() => typed("a,b", { types: { 0: "boolean" } })).toThrow('"a" is no boolean');
+  expect(() => typed("a,b", { types: { x: "text" } })).toThrow("no input or column is called so");
+});
+
+it("keeps the leading zeros of a range for programs, and for functions on request", () => {
+  expect(list("008:011", true)).toEqual(["008", "009", "010"]);
+  expect(typed("008:010")).toEqual({ values: [8, 9], told: expect.stringContaining("the zeros") });
+  expect(typed("008:010", { types: { 0: "text" } }).values).toEqual(["008", "009"]);
+  expect(() => list("9007199254740993:9007199254740995")).toThrow("too many digits");
+});
+
+it("says what to type where one value was meant as several", () => {
+  expect(typed("1-4")).toEqual({ values: ["1-4"], told: expect.stringContaining("write 1:5") });
+  expect(typed("data/*.nii").told).toContain("--files 'data/*.nii'");
+});
+
+it("refuses a list file that is too large without reading it", () => {
+  const file = fileWith("huge.txt", "");
+  truncateSync(file, 2 ** 30);
+  expect(() => list(`@${file}`)).toThrow("larger than the 256 MiB");
 });

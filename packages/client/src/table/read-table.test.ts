@@ -1,11 +1,13 @@
 // Tables as BIDS, R, pandas and spreadsheets write them; what stays text, and what is refused.
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { readTable } from "./read-table.js";
+import { type ReadTableOptions, readTable } from "./read-table.js";
 
-function read(content: string | Buffer, options: { texts?: boolean; name?: string } = {}) {
+type Options = ReadTableOptions & { name?: string };
+
+function read(content: string | Buffer, options: Options = {}) {
   const { name = "t.csv", ...rest } = options;
   const folder = mkdtempSync(join(tmpdir(), "table-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -19,7 +21,7 @@ function read(content: string | Buffer, options: { texts?: boolean; name?: strin
     throw error;
   }
 }
-const rows = (content: string | Buffer, options?: { texts?: boolean }) => {
+const rows = (content: string | Buffer, options?: Options) => {
   const { rows: found, warnings } = read(content, options);
   expect(warnings).toEqual([]);
   return found;
@@ -101,4 +103,60 @@ it.each([
   ['a,b\n1,"x"y\n', "t.csv, line 2: Invalid Closing Quote"],
 ])("refuses %j with its line", (content, message) => {
   expect(() => read(content)).toThrow(message);
+});
+
+it("reads a table of tabs in which every value is quoted, also as R writes it", () => {
+  expect(rows('"id"\t"age"\n"sub-01"\t"34"\n"sub-02"\t"28.5"\n')).toEqual(ages);
+  expect(rows('"id"\t"age"\n"1"\t"sub-01"\t34\n"2"\t"sub-02"\t28.5\n')).toEqual(ages);
+});
+
+it("keeps row names that do more than count the rows", () => {
+  expect(read(",age\nsub-01,34\nsub-07,27\n")).toEqual({
+    rows: [
+      { index: "sub-01", age: 34 },
+      { index: "sub-07", age: 27 },
+    ],
+    warnings: ["t.csv: the first column has no name, and is called index"],
+  });
+  expect(read(",index\n101,a\n107,b\n").rows[1]).toEqual({ index_: 107, index: "b" });
+  expect(rows(",age\n0,34\n1,27\n")).toEqual([{ age: 34 }, { age: 27 }]);
+});
+
+it("keeps a column as text if two of its values would become one number", () => {
+  const table = "version,dose\n1.1,0.50\n1.10,-0.0\n2,0.0\n";
+  const { rows: found, warnings } = read(table);
+  expect(found.map(({ version }) => version)).toEqual(["1.1", "1.10", "2"]);
+  expect(found.map(({ dose }) => dose)).toEqual([0.5, -0, 0]);
+  expect(warnings).toEqual([expect.stringContaining("1.10 and 1.1 would become one number")]);
+  expect(rows(table, { types: { version: "number" } })[1]).toMatchObject({ version: 1.1 });
+});
+
+it("reads infinity, and booleans where their type is stated", () => {
+  const table = "id,limit,ok\n007,inf,TRUE\n008,-Inf,FALSE\n009,2,NA\n";
+  expect(read(table).warnings).toEqual([
+    't.csv: ok stays text, and JavaScript takes the text FALSE for true; for boolean values give types: { "ok": "boolean" }',
+  ]);
+  expect(rows(table, { types: { id: "number", ok: "boolean" } })).toEqual([
+    { id: 7, limit: Infinity, ok: true },
+    { id: 8, limit: -Infinity, ok: false },
+    { id: 9, limit: 2, ok: null },
+  ]);
+  expect(() => read(table, { types: { ok: "number" } })).toThrow("line 2: ok is to be a number");
+  expect(() => read(table, { types: { OK: "text" } })).toThrow("the columns are id, limit, ok");
+});
+
+it("reads the first sheet of a workbook, with the types of its cells", () => {
+  const workbook = readFileSync(new URL("./fixtures/subjects.xlsx", import.meta.url));
+  expect(rows(workbook, { name: "s.xlsx" })).toEqual([
+    { id: "sub-01", age: 34, code: "1.10", ok: true, scanned: "2024-02-01" },
+    { id: "Müller", age: 28.5, code: "7", ok: false, scanned: "2024-03-04T09:30:00" },
+    { id: "sub-03", age: Number.NaN, code: "12", ok: false, scanned: "" },
+  ]);
+  expect(rows(workbook, { name: "s.xlsx", texts: true })[0]).toMatchObject({
+    age: "34",
+    ok: "TRUE",
+  });
+  expect(() => read("a,b\n1,2\n", { name: "s.xlsx" })).toThrow(
+    "s.xlsx: this workbook cannot be read",
+  );
 });

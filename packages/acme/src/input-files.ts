@@ -1,0 +1,64 @@
+// The files that `acme map` is told about: those that `--files` matches, and the content of lists.
+// What their text means is decided in map-inputs.ts.
+import { existsSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { isAbsolute } from "node:path";
+import { homeFolder, readTextFile } from "@acme/config";
+import { isAcmeError } from "@acme/protocol";
+import { MapUsageError } from "./errors.js";
+import { commandLimits } from "./limits.js";
+
+/**
+ * The files and folders that patterns match, sorted, each once. A name that exists is no pattern,
+ * whatever characters it has: the shell may have expanded it already.
+ *
+ * @throws MapUsageError for a pattern that matches nothing
+ */
+export function matchFiles(patterns: readonly string[]): string[] {
+  const names = patterns.flatMap((pattern) => {
+    if (existsSync(pattern)) return pattern;
+    const found = glob(pattern.replace(/^~(?=\/)/, homeFolder()));
+    if (found.length > 0) return found;
+    throw new MapUsageError(`--files ${pattern} matches no file, seen from ${process.cwd()}`);
+  });
+  return [...new Set(names)].sort();
+}
+
+export const matchesFile = (pattern: string): boolean =>
+  existsSync(pattern) || glob(pattern).length > 0;
+
+function glob(pattern: string): string[] {
+  const { globSync } = createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
+  const onlyDirectories = pattern.endsWith("/");
+  const how = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
+  const names = globSync(pattern, { ...how, onlyDirectories });
+  // As a shell would give them, so that quoting a pattern does not change the inputs.
+  const start = pattern.startsWith("./") ? "./" : "";
+  return names.map((name) => start + (onlyDirectories ? name : name.replace(/\/$/, "")));
+}
+
+/** The text of `@file`, `file` or `@-`, which is standard input. @throws MapUsageError */
+export function contentOf(word: string, warn: (message: string) => void): string {
+  const path = word.replace(/^@/, "");
+  try {
+    if (path !== "-" && statSync(path).size > commandLimits.listBytes) throw tooLarge(path);
+    const { text, doubt } = readTextFile(path === "-" ? 0 : path);
+    if (doubt !== undefined) warn(doubt);
+    return text;
+  } catch (error) {
+    throw unreadable(error, path);
+  }
+}
+
+const tooLarge = (path: string): MapUsageError =>
+  new MapUsageError(
+    `${path} is larger than the ${commandLimits.listBytes / 2 ** 20} MiB that a file of inputs may ` +
+      "have: split it, or give calls the names of files to read with --files",
+  );
+
+/** Errors of ours say themselves what to do. */
+export function unreadable(error: unknown, path: string, advice = ""): Error {
+  const { message } = error as Error;
+  const text = isAcmeError(error) ? message : `${path} cannot be read: ${message}${advice}`;
+  return new MapUsageError(text, { cause: error });
+}

@@ -1,0 +1,256 @@
+// Turns `--input`, `--files` and `--share` into the arguments of a map: ranges, lists, tables, and how
+// several of them are combined. The types of single values are decided in input-values.ts.
+import { existsSync } from "node:fs";
+import { each, grid, range, readTable, shared } from "@acme/client";
+import type { ValueType } from "@acme/config";
+import { MapUsageError } from "./errors.js";
+import { contentOf, matchesFile, matchFiles, unreadable } from "./input-files.js";
+import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
+import { commandLimits } from "./limits.js";
+
+/** One `--input`, `--files` or `--share`, in the order in which they were given. */
+export interface GivenInput {
+  readonly text: string;
+  /** One value for all calls. */
+  readonly isShared: boolean;
+  /** The further words of `--files`; undefined for the other two. */
+  readonly morePatterns?: readonly string[];
+}
+
+/** How inputs are read. */
+interface ReadingRules extends Pick<ValueRules, "keepsTexts" | "warn"> {
+  /** There is a call for every combination of values; default: one for each place in the lists. */
+  readonly isGrid?: boolean | undefined;
+  /** From `--type`: by the name or position of an input, or the name of a column. */
+  readonly types?: Readonly<Record<string, ValueType>> | undefined;
+}
+
+type List = readonly unknown[];
+
+/**
+ * The arguments of the map. Inputs with a name, as `subject=@subjects.txt`, are fields of one
+ * object, which is the last argument.
+ *
+ * @throws MapUsageError
+ */
+export function readInputs(given: readonly GivenInput[], reading: ReadingRules): unknown[] {
+  const types = new Map(Object.entries(reading.types ?? {}));
+  const known = new Set<string>();
+  const typeOf = (name: string) => known.add(name) && types.get(name);
+  let position = 0;
+  const inputs = given.map(({ text, isShared, morePatterns }) => {
+    const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
+    const rules = { ...reading, typeOf, name: name ?? String(position++) };
+    if (isShared) return { text, name, whole: readShared(value, rules) };
+    const list = morePatterns && matchFiles([value, ...morePatterns]);
+    return { text, name, list: list ?? readList(value.trim(), rules, reading) };
+  });
+  refuseUnknownTypes([...types.keys()], known);
+  const lists = inputs.flatMap(({ text, list }) => (list === undefined ? [] : { text, list }));
+  const columns = columnsOf(lists, reading.isGrid).values();
+  const positional: unknown[] = [];
+  const fields: Record<string, unknown> = {};
+  for (const { name, whole, list } of inputs) {
+    const read = list === undefined ? shared(whole) : each(columns.next().value as List);
+    if (name === undefined) positional.push(read);
+    else fields[name] = read;
+  }
+  return Object.keys(fields).length === 0 ? positional : [...positional, fields];
+}
+
+/** `rate=1.nii` is the name of a file if there is one, and else the input `rate`. */
+function nameAndValue(
+  text: string,
+  isShared: boolean,
+  isPattern: boolean,
+): [string | undefined, string] {
+  const [, name, value = text] = /^\s*([A-Za-z_$][\w$]*)\s*=([\s\S]*)$/.exec(text) ?? [];
+  if (name === undefined || isShared) return [name, value];
+  const isFile = isPattern ? matchesFile(text) : existingNames(text) !== undefined;
+  return isFile ? [undefined, text] : [name, value];
+}
+
+/** The lines of `"$(ls …)"`; undefined unless each is the name of a file. */
+function existingNames(text: string): string[] | undefined {
+  const lines = text.trim().split(/\r?\n/);
+  return lines.every((line) => existsSync(line)) ? lines : undefined;
+}
+
+function refuseUnknownTypes(stated: readonly string[], known: ReadonlySet<string>): void {
+  const unknown = stated.find((name) => !known.has(name));
+  if (unknown === undefined) return;
+  const names = [...known].join(", ") || "none";
+  throw new MapUsageError(`--type ${unknown}: no input or column is called so; there are ${names}`);
+}
+
+/** For each list its values, one per call. @throws MapUsageError */
+function columnsOf(
+  inputs: readonly { readonly text: string; readonly list: List }[],
+  isGrid = false,
+): readonly List[] {
+  const lists = inputs.map(({ list }) => list);
+  const combinations = lists.reduce((count, { length }) => count * length, 1);
+  if (isGrid && combinations > commandLimits.gridCalls) {
+    throw new MapUsageError(
+      `--grid would make ${combinations} calls, more than ${commandLimits.gridCalls}: give fewer values`,
+    );
+  }
+  const [first, second, ...others] = lists;
+  if (first === undefined || second === undefined) return lists;
+  if (isGrid) return grid(first, second, ...others).columns;
+  if (lists.every(({ length }) => length === first.length)) return lists;
+  const { inputChars } = commandLimits;
+  const lengths = inputs.map(({ text, list }) => {
+    const shown = text.length > inputChars ? `${text.slice(0, inputChars)}…` : text;
+    return `--input ${shown.replaceAll("\n", " ")} has ${list.length}`;
+  });
+  throw new MapUsageError(
+    `a call gets one value of each input, but ${lengths.join(", ")}: give as many of each, or add ` +
+      `--grid for a call with each of the ${combinations} combinations; --share gives one value to all`,
+  );
+}
+
+/**
+ * The values that calls get one each: `0:21`, `0:1:0.25`, `a, b, c`, `[1,2]`, `values.json`,
+ * `participants.tsv`, `@lines.txt`.
+ */
+function readList(text: string, rules: ValueRules, reading: ReadingRules): List {
+  const names = /[,\n]/.test(text) ? existingNames(text) : undefined;
+  if (names !== undefined && !(names.length === 1 && isDataFile(text))) {
+    return wordValues(names, rules);
+  }
+  const range = text.replaceAll(/\s*:\s*/g, ":");
+  if (/^[-+.:\deE]*:[-+.:\deE]*$/.test(range) && /\d/.test(range)) return readRange(range, rules);
+  if (text.startsWith("[") && !existsSync(text)) return listIn(parseJson(text), text, rules);
+  const isOneFile = names !== undefined || !/[,\n]/.test(text);
+  if (isOneFile && isJsonFile(text)) {
+    return listIn(parseJson(contentOf(text, rules.warn), text), text, rules);
+  }
+  if (text.startsWith("@")) return wordValues(linesOf(text, rules), rules);
+  if (isOneFile && isTable(text)) return rowsOf(text, rules, reading);
+  if (text === "") {
+    throw new MapUsageError('an --input is empty; if an empty text is meant, write [""]');
+  }
+  // Lines are what "$(ls)" gives; a comma at the end begins no other value.
+  const words = text.replace(/,$/, "").split(/\s*,\s*|\n/);
+  const hint = words.length === 1 ? hintFor(text) : undefined;
+  if (hint !== undefined) rules.warn(`--input ${text} makes one call, with that ${hint}`);
+  return wordValues(
+    words.map((word) => word.trim()),
+    rules,
+  );
+}
+
+/** For a single value that was probably meant as several. */
+function hintFor(text: string): string | undefined {
+  const [, first, last] = /^(\d+)\s*(?:-|\.\.)\s*(\d+)$/.exec(text) ?? [];
+  if (Number(first) < Number(last)) {
+    return `text; for the numbers from ${first} to ${last} write ${first}:${Number(last) + 1}`;
+  }
+  if (!existsSync(text)) {
+    return /[*?]/.test(text) ? `text; --files '${text}' gives the files that match` : undefined;
+  }
+  if (/\.(?:txt|lst|list)$/i.test(text)) return `name; @${text} gives its lines`;
+  return /\.(?:xls|ods)$/i.test(text) ? "name; save it as .xlsx or CSV for its rows" : undefined;
+}
+
+function linesOf(text: string, { warn }: ValueRules): string[] {
+  const path = text.slice(1);
+  const lines: string[] = [];
+  for (const [line] of contentOf(text, warn).matchAll(/[^\r\n]+/g)) {
+    if (line.trim() !== "") lines.push(line.trim());
+    if (lines.length > commandLimits.listValues) throw tooMany(`${path} has`, "lines");
+  }
+  if (lines.length === 0) throw new MapUsageError(`${path} is empty: it has no line to call with`);
+  if (isTable(text) && /[\t;,]/.test(lines[0] as string)) {
+    warn(`each line of ${path} is one text; without @ it is a table: --input ${path}`);
+  }
+  return lines;
+}
+
+const tooMany = (who: string, what: string): MapUsageError =>
+  new MapUsageError(
+    `${who} more than ${commandLimits.listValues} ${what}: split it into several maps, or let one ` +
+      "call do more",
+  );
+
+const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(text);
+const isJsonFile = (text: string): boolean => /.\.json$/i.test(text);
+const isDataFile = (text: string): boolean => isTable(text) || isJsonFile(text);
+
+function rowsOf(path: string, rules: ValueRules, { types }: ReadingRules): List {
+  let rows: readonly object[];
+  try {
+    const how = { texts: rules.keepsTexts, onWarning: rules.warn, advice: "shell" } as const;
+    rows = readTable(path, { ...how, types: rules.keepsTexts ? undefined : types });
+  } catch (error) {
+    throw unreadable(error, path, `; if the name itself is the input, write ["${path}"]`);
+  }
+  const [first] = rows;
+  if (first === undefined) {
+    throw new MapUsageError(`${path} names columns, but has no row to call with`);
+  }
+  // Asking is what makes a name known.
+  for (const name of Object.keys(first)) rules.typeOf(name);
+  return rows;
+}
+
+/** Counts in whole multiples of the last decimal place: sums of fractions would drift. */
+function readRange(text: string, rules: ValueRules): List {
+  const words = text.split(":");
+  if (words.length > 3 || !words.every((word) => /^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(word))) {
+    throw new MapUsageError(
+      `--input ${text} looks like a range and is none: give first:end or first:end:step, as in ` +
+        `0:1:0.25, or a list if it is a text: ["${text}"]`,
+    );
+  }
+  const places = Math.max(...words.map((word) => word.split(".")[1]?.length ?? 0));
+  const whole = (word: string) => Math.round(Number(word) * 10 ** places);
+  const [start, stop, by] = [...words.map(whole), 10 ** places] as [number, number, number];
+  if (![start, stop].every(Number.isSafeInteger)) {
+    throw new MapUsageError(`--input ${text} has too many digits to count with: list the values`);
+  }
+  const count = by === 0 ? Infinity : Math.ceil((stop - start) / by);
+  if (count > commandLimits.listValues) throw tooMany(`--input ${text} has`, "numbers");
+  const numbers = range(start, stop, by).map((each) => each / 10 ** places);
+  return padded(
+    numbers,
+    words.slice(0, 2).find((word) => /^0\d+$/.test(word)),
+    rules,
+  );
+}
+
+/** @param model - an end of the range that was written with leading zeros, as `008` */
+function padded(numbers: readonly number[], model: string | undefined, rules: ValueRules): List {
+  const { name, keepsTexts } = rules;
+  const type = rules.typeOf(name);
+  const texts = () => numbers.map((n) => String(n).padStart(n < 0 ? 0 : (model?.length ?? 0), "0"));
+  if (keepsTexts) return model === undefined ? numbers : texts();
+  if (type !== undefined) return wordValues(texts(), rules);
+  if (model !== undefined) {
+    rules.warn(
+      `${model} is read as the number ${Number(model)}; --type ${name}=text keeps the zeros`,
+    );
+  }
+  return numbers;
+}
+
+function listIn(list: unknown, where: string, rules: ValueRules): List {
+  if (Array.isArray(list)) return jsonValues(list, rules);
+  throw new MapUsageError(`--input ${where} is no list: one value for all calls is a --share`);
+}
+
+/** A value that all calls get: JSON, a text, or what is in a file. */
+function readShared(text: string, rules: ValueRules): unknown {
+  const word = text.trim();
+  const isStated = rules.typeOf(rules.name) !== undefined;
+  if (isStated) return rules.keepsTexts ? text : wordValues([word], rules)[0];
+  if (isJsonFile(word) && !word.includes(",")) {
+    return jsonValue(parseJson(contentOf(word, rules.warn), word), rules);
+  }
+  if (word.startsWith("@")) return contentOf(word, rules.warn);
+  if (word === "null" && rules.keepsTexts) return text;
+  if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word), rules);
+  const [value] = wordValues([word], rules);
+  return typeof value === "number" ? value : text;
+}

@@ -1,0 +1,72 @@
+// The options that a run keeps when it is resumed: resources, limits and retries. They are read from
+// `provenance.json`, where every version has recorded them. Clients and addresses are never kept.
+import { inspect } from "node:util";
+import { currentClient } from "../../current-client.js";
+import type { ComputeMapOptions } from "../compute-options.js";
+import { sessionsIn } from "./provenance.js";
+import type { RunPaths } from "./run-paths.js";
+
+/** They describe a cluster that the map starts by itself. */
+const ofCluster = ["nWorkers", "partition", "memPerWorker", "setupTimeout", "local"] as const;
+
+const ofCalls = [
+  "retries",
+  "timeLimitMs",
+  "parallelism",
+  "maxInFlight",
+  "resources",
+  "slots",
+  "ranks",
+  "executor",
+  "memoryBytes",
+  "maxDurationMs",
+  "priority",
+] as const;
+
+const kept = [...ofCluster, ...ofCalls];
+
+/** What earlier starts of the run were given; the latest wins. */
+export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
+  let options: ComputeMapOptions = {};
+  for (const session of await sessionsIn(provenance)) {
+    const given = Object.entries(session.options ?? {}).filter(([name, value]) => {
+      // JSON has made null of Infinity.
+      return value !== null && kept.some((one) => one === name);
+    });
+    options = override(options, Object.fromEntries(given));
+  }
+  return options;
+}
+
+function override(earlier: ComputeMapOptions, given: ComputeMapOptions): ComputeMapOptions {
+  // The size of batch jobs does not suit this machine, nor the other way round.
+  const isLocal = given.local ?? (given.partition === undefined && earlier.local === true);
+  const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
+  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
+  return { ...base, ...Object.fromEntries(defined) };
+}
+
+const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>
+  Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name)));
+
+/**
+ * The options of a resumed run: the earlier ones, unless others are given.
+ *
+ * @returns also a sentence that names those that were kept, if any
+ */
+export function resumedOptions(
+  earlier: ComputeMapOptions,
+  given: ComputeMapOptions,
+): { readonly options: ComputeMapOptions; readonly note: string | undefined } {
+  const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
+  const options = override(hasCluster ? without(earlier, ofCluster) : earlier, given);
+  const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
+  const texts = names.map((name) => {
+    const value = options[name];
+    if (name === "timeLimitMs" && given.advice === "shell")
+      return `${name} ${Number(value) / 1_000}`;
+    if (name === "retries" && given.advice === "shell") return `--retries ${inspect(value)}`;
+    return name === "local" ? `local: ${value}` : `${name} ${inspect(value)}`;
+  });
+  return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
+}

@@ -1,0 +1,62 @@
+// The files that keep the error of each failed call, with its stack and arguments.
+// Whether a call is made again is not decided here.
+import { mkdir, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { publishBytes } from "@acme/hdf5";
+import { recordLimits } from "../../limits.js";
+import { argumentsRecord, type MapFailure } from "../map-errors.js";
+import type { OpenRun } from "./open-run.js";
+import type { RunPaths } from "./run-paths.js";
+
+/**
+ * One JSON file per failed call, `.acme/errors/<f>_<i>.json`: what it threw, where. Written in the background,
+ * a bounded number of them; those of calls that are done by now are removed.
+ */
+export class ErrorFiles {
+  readonly #paths: RunPaths;
+  /** Calls that have a file. */
+  readonly #there = new Set<number>();
+  #work: Promise<void> = Promise.resolve();
+
+  constructor({ paths }: OpenRun, names: readonly string[]) {
+    this.#paths = paths;
+    for (const name of names) {
+      const digits = /_(\d+)\.json$/.exec(name)?.[1];
+      if (digits !== undefined) this.#there.add(Number(digits));
+    }
+  }
+
+  keep({ index, error, args, ...facts }: MapFailure): void {
+    if (this.#there.size >= recordLimits.errorFiles && !this.#there.has(index)) return;
+    this.#there.add(index);
+    const { name, message, stack } = error;
+    const code = "code" in error ? { code: String(error.code) } : {};
+    const what = { index, failed: new Date().toISOString(), name, message, ...code, stack };
+    // At once, since what was given may be large, and is let go of when the call has ended.
+    const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
+    this.#then(async () => {
+      const text = `${JSON.stringify(record, null, 2)}\n`;
+      await mkdir(this.#paths.errors, { recursive: true });
+      const how = { replace: true, syncsFile: false };
+      await publishBytes(this.#path(index), [Buffer.from(text)], how);
+    });
+  }
+
+  forget(index: number): void {
+    if (this.#there.delete(index)) this.#then(() => unlink(this.#path(index)));
+  }
+
+  /** Everything is written that could be. */
+  async written(): Promise<void> {
+    await this.#work;
+  }
+
+  /** A file that cannot be written costs no run: the error is in the report all the same. */
+  #then(act: () => Promise<void>): void {
+    this.#work = this.#work.then(act).catch(() => undefined);
+  }
+
+  #path(index: number): string {
+    return join(this.#paths.errors, `${this.#paths.name}_${index}.json`);
+  }
+}

@@ -1,0 +1,261 @@
+// Tables as people keep them, for maps over their rows: participants.tsv of BIDS, and what spreadsheets
+// save. Names the columns and gives them types; what is ambiguous is reported, never guessed in silence.
+import {
+  convertText,
+  findSameNumber,
+  isMissingText,
+  looksLikeFalse,
+  looksLikeName,
+  parseInputNumber,
+  type ValueType,
+  valueTypes,
+} from "@acme/config";
+import { checkOptions, expectKind } from "@acme/protocol";
+import { ArgumentError } from "../errors.js";
+import type { All } from "../known-options.js";
+import { type Line, readTableFile, TableError } from "./table-file.js";
+
+/** One row: a field per column. */
+export type TableRow = Record<string, string | number | null>;
+
+/** Options of {@link readTable}. */
+export interface ReadTableOptions {
+  /** All values stay text, as programs get them; default: columns of numbers are numbers. */
+  readonly texts?: boolean | undefined;
+  /** The types of columns, by name, where their values do not tell: `{ sample: "text", ok: "boolean" }`. */
+  readonly types?: Readonly<Record<string, ValueType>> | undefined;
+  /** Gets what could be read in two ways; default: a warning of the process. */
+  readonly onWarning?: ((message: string) => void) | undefined;
+  /** Whom warnings advise: a `"program"` (default), or somebody who typed `acme map` in a `"shell"`. */
+  readonly advice?: "program" | "shell" | undefined;
+}
+
+const tableNames = Object.keys({
+  texts: true,
+  types: true,
+  onWarning: true,
+  advice: true,
+} satisfies All<ReadTableOptions>);
+
+/**
+ * Reads a table with the names of its columns in the first line: values separated by tabs,
+ * semicolons or commas, in UTF-8, UTF-16 or Windows-1252, quoted where needed; or the first sheet of
+ * an `.xlsx` workbook. Empty rows and columns without name and value are left out. Row names of R and
+ * pandas become the column `index`, unless they only count the rows.
+ *
+ * A column is numbers if all of its values are, and nothing that tells them apart would be lost: `007`
+ * stays text, as does `1.10` beside `1.1`, and the whole column with it. With semicolons between values
+ * `12,5` is a number too. What is missing (`n/a`, `NA`, `NaN` or nothing) is NaN among numbers;
+ * elsewhere `n/a` is null, and the rest stays as it is.
+ *
+ * @param path - of the file
+ * @param options - the types of columns, and who is told of doubts
+ * @returns one object per row
+ * @throws TableError naming file and line; errors of the file system
+ * @example
+ * ```ts
+ * const subjects = readTable("participants.tsv"); // [{ participant_id: "sub-01", age: 34 }, …]
+ * await new ParallelMap(({ participant_id, age }) => fit(participant_id, age), subjects).compute();
+ * ```
+ */
+export function readTable<Row extends object = TableRow>(
+  path: string,
+  options: ReadTableOptions = {},
+): Row[] {
+  expectKind(["the file of readTable()", path], "text", 'readTable("subjects.csv")');
+  checkOptions(tableNames, options);
+  const { texts = false, types = {}, onWarning = warn, advice } = options;
+  const stated = new Map(Object.entries(types));
+  for (const [name, type] of stated) {
+    if (valueTypes.includes(type)) continue;
+    throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
+  }
+  const { lines, hasCommas, storedTypes } = readTableFile(path, onWarning);
+  const [header, ...rows] = lines;
+  if (header === undefined) throw new TableError(path, undefined, "the file is empty");
+  const reader = { path, rows, texts, onWarning, hasCommas, advice };
+  const columns = [...rowNames(header, reader), ...columnsOf(path, header, rows)];
+  // On the command line a type may be meant for another input.
+  const unknown = [...stated.keys()].find((name) => !columns.some((one) => one.name === name));
+  if (unknown !== undefined && advice !== "shell") {
+    const names = columns.map(({ name }) => name).join(", ");
+    throw new TableError(path, header.line, `types names ${unknown}, but the columns are ${names}`);
+  }
+  const read = columns.map((column) => {
+    const type = stated.get(column.name) ?? (texts ? undefined : storedTypes[column.at]);
+    return type === undefined ? readColumn(column, reader) : readAs(type, column, reader);
+  });
+  return rows.map((_, row) => {
+    return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]])) as Row;
+  });
+}
+
+const warn = (message: string): void => process.emitWarning(message, "AcmeWarning");
+
+interface ColumnPlace {
+  readonly name: string;
+  readonly at: number;
+}
+
+/** R and pandas write row names as a first column without a name. */
+function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader): ColumnPlace[] {
+  const counts = (from: number) => rows.every(({ cells }, at) => cells[0] === String(from + at));
+  const isEmpty = rows.every(({ cells }) => cells[0] === "");
+  if (names[0] !== "" || isEmpty || counts(0) || counts(1)) return [];
+  let name = "index";
+  while (names.includes(name)) name += "_";
+  onWarning(`${path}: the first column has no name, and is called ${name}`);
+  return [{ name, at: 0 }];
+}
+
+function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPlace[] {
+  const { cells: names, line } = header;
+  const places = names.map((name, at) => ({ name, at })).filter(({ name }) => name !== "");
+  for (const { line: at, cells } of rows) {
+    const isLonger = cells.slice(names.length).some((cell) => cell !== "");
+    if (cells.length >= names.length && !isLonger) continue;
+    const why =
+      `${counted(cells.length, "value")}, where line ${line} names ` +
+      `${counted(names.length, "column")}: ${names.join(", ")}`;
+    const isTitle = isLonger && places.length === 1;
+    throw new TableError(path, at, isTitle ? `${why}. Take out what is above the names` : why);
+  }
+  // A title above the table leaves all columns but the first without a name.
+  const nameless = names.findIndex(
+    (name, at) => at > 0 && name === "" && rows.some(({ cells }) => cells[at] !== ""),
+  );
+  if (nameless > 0) {
+    const why = `column ${nameless + 1} has values and no name: give it one, or take out what is above the names`;
+    throw new TableError(path, line, why);
+  }
+  const twice = places.find(({ name, at }) => names.indexOf(name) !== at);
+  if (twice !== undefined) {
+    const at = `${names.indexOf(twice.name) + 1} and ${twice.at + 1}`;
+    throw new TableError(path, line, `columns ${at} are both named ${twice.name}`);
+  }
+  const [first] = rows;
+  if (first !== undefined && places.every(({ name, at }) => isLike(name, first.cells[at]))) {
+    throw new TableError(
+      path,
+      line,
+      `the first line is to name the columns, but ${JSON.stringify(places[0]?.name)} looks like the ` +
+        "values below: add a line with names",
+    );
+  }
+  return places;
+}
+
+/** `sub-01` and `sub-02`, 3 and 17. */
+function isLike(name: string, value = ""): boolean {
+  const shape = (text: string) => text.replaceAll(/\d+/g, "0");
+  return /\d/.test(name) && shape(name) === shape(value);
+}
+
+const counted = (count: number, what: string) => `${count} ${what}${count === 1 ? "" : "s"}`;
+
+interface TableReader extends Pick<ReadTableOptions, "advice"> {
+  readonly path: string;
+  readonly rows: readonly Line[];
+  readonly texts: boolean;
+  readonly onWarning: (message: string) => void;
+  /** Values are not separated by commas, so that numbers may have one. */
+  readonly hasCommas: boolean;
+}
+
+/** The cells of a column, with a decimal point if they are all numbers with a decimal comma. */
+function cellsOf({ at }: ColumnPlace, { rows, hasCommas }: TableReader): string[] {
+  const cells = rows.map((row) => row.cells[at] as string);
+  if (!hasCommas || !cells.some((cell) => cell.includes(","))) return cells;
+  const spelled = cells.map(withPoint);
+  return areNumbers(spelled) ? spelled : cells;
+}
+
+function areNumbers(cells: readonly string[]): boolean {
+  const given = cells.filter((cell) => !isMissingText(cell));
+  return given.length > 0 && given.every((cell) => parseInputNumber(cell) !== undefined);
+}
+
+/** @throws TableError for a cell that is not of that type */
+function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unknown[] {
+  const { path, rows } = reader;
+  const written = rows.map(({ cells }) => cells[column.at] as string);
+  return (type === "number" ? cellsOf(column, reader) : written).map((cell, at) => {
+    const value = convertText(cell, type);
+    if (value !== undefined) return value;
+    const why = `${column.name} is to be a ${type}, but says ${JSON.stringify(cell)}`;
+    throw new TableError(path, rows[at]?.line, why);
+  });
+}
+
+function readColumn(column: ColumnPlace, reader: TableReader): unknown[] {
+  const { name, at } = column;
+  const { path, rows, advice } = reader;
+  const cells = cellsOf(column, reader);
+  if (reader.texts) return cells;
+  const written = rows.map((row) => row.cells[at] as string);
+  const doubt = (what: string, type: ValueType) => {
+    const [word, key] = [`${name}=${type}`, JSON.stringify(name)];
+    const flag = `--type ${/^[\w=.-]+$/.test(word) ? word : JSON.stringify(word)}`;
+    const how = advice === "shell" ? flag : `types: { ${key}: "${type}" }`;
+    reader.onWarning(`${path}: ${name} ${what}; for ${type} values give ${how}`);
+  };
+  if (!areNumbers(cells)) {
+    const no = cells.find(looksLikeFalse);
+    if (no === undefined) tellOfText(name, at, rows, reader);
+    else doubt(`stays text, and JavaScript takes the text ${no} for true`, "boolean");
+    return written.map((cell) => (cell === "n/a" ? null : cell));
+  }
+  const same = findSameNumber(cells);
+  if (same !== undefined) {
+    doubt(`stays text, since ${same.join(" and ")} would become one number`, "number");
+    return written;
+  }
+  const sample = cells.find(looksLikeName);
+  if (sample !== undefined) doubt(`has ${sample}, which was read as ${Number(sample)}`, "text");
+  if (reader.hasCommas && !written.some((cell) => cell.includes(","))) {
+    tellOfThousands(
+      name,
+      written.filter((cell) => !isMissingText(cell)),
+      reader,
+    );
+  }
+  return cells.map((cell) => parseInputNumber(cell) ?? Number.NaN);
+}
+
+/** `1.234,5` as 1234.5; what is no such number as it is. */
+const withPoint = (cell: string): string =>
+  /^[+-]?(?:\d+|\d{1,3}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(cell)
+    ? cell.replaceAll(".", "").replace(",", ".")
+    : cell;
+
+function tellOfThousands(name: string, given: readonly string[], reader: TableReader): void {
+  const example = given.find((cell) => cell.includes("."));
+  if (example === undefined || !given.every((cell) => /^-?[1-9]\d{0,2}(\.\d{3})?$/.test(cell))) {
+    return;
+  }
+  reader.onWarning(
+    `${reader.path}: ${name} has ${example}, which was read as a fraction. If it is ` +
+      `${example.replace(".", "")}, save the column without points between thousands`,
+  );
+}
+
+/** One typing error makes text of a column of numbers, and `"34" + 1` is `"341"`. */
+function tellOfText(
+  name: string,
+  at: number,
+  rows: readonly Line[],
+  { path, onWarning }: TableReader,
+): void {
+  const given = rows.filter(({ cells }) => !isMissingText(cells[at] as string));
+  const others = given.filter(({ cells }) => parseInputNumber(cells[at] as string) === undefined);
+  const isEach = (pattern: RegExp) =>
+    others.every(({ cells }) => pattern.test(cells[at] as string));
+  const isRare = others.length <= given.length / 2 || isEach(/^[+-]?\d*,\d+$/);
+  const [first] = others;
+  // Ids are meant to be text.
+  if (first === undefined || !isRare || isEach(/^\d+$/)) return;
+  onWarning(
+    `${path}: ${name} stays text, though most of it is numbers: line ${first.line} says ` +
+      JSON.stringify(first.cells[at]),
+  );
+}
