@@ -29,15 +29,16 @@ const lookMs = 200;
 /**
  * Makes or updates an environment.
  *
- * @param packages - names; all but the first also say which versions are printed
+ * @param requirements - names, with or without a bound such as `numpy<2`; all but the first also say which versions are printed
  * @param interpreter - another than the system's; each version has environments of its own
  * @throws Error with pip's words
  */
 export function install(
   name: string,
-  packages: readonly string[],
+  requirements: readonly string[],
   interpreter?: string,
 ): Incumbent {
+  const packages = requirements.map((requirement) => requirement.replace(/[<>=].*/, ""));
   const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
   const version = interpreter === undefined ? "" : `-${versionsOf(interpreter, []).python}`;
   const folder = join(cache, "acme-bench", `${name}${version}`);
@@ -51,7 +52,7 @@ export function install(
     const mark = join(folder, "updated");
     if (ageMs(mark) < freshMs) return;
     const quiet = ["--quiet", "--disable-pip-version-check"];
-    run(python, ["-m", "pip", "install", ...quiet, "--no-compile", "--upgrade", ...packages]);
+    run(python, ["-m", "pip", "install", ...quiet, "--no-compile", "--upgrade", ...requirements]);
     // All that lies there would take long to compile; what nobody has compiled, each start of dask.
     run(python, ["-c", importEach, ...packages], { keepsCompiled: true });
     writeFileSync(mark, "");

@@ -41,7 +41,13 @@ export {
   workerAddress,
 } from "./ids.js";
 export { keySplit, ownKey, type TaskKey, taskKey, type WireKey, wireKey } from "./key.js";
-export { fieldLimits, smallFrameBytes, type WireLimits, wireLimits } from "./limits.js";
+export {
+  broadcastBytesMax,
+  fieldLimits,
+  smallFrameBytes,
+  type WireLimits,
+  wireLimits,
+} from "./limits.js";
 export {
   type Columns,
   computeTasks,

@@ -116,10 +116,9 @@ export function decodeNumpy(payload: Serialized | ValuePart): NumpyArray {
     );
   }
   const data = typed(kind, swap ? swapped(bytes, itemBytes) : bytes);
-  if (sub.has("broadcast_to")) {
-    return broadcast({ dtype, shape, order: "C", data }, lengths(sub.get("broadcast_to"), "shape"));
-  }
-  return { dtype, shape, order: readOrder(sub.get("strides"), shape, itemBytes), data };
+  const array = { dtype, shape, order: readOrder(sub.get("strides"), shape, itemBytes), data };
+  if (!sub.has("broadcast_to")) return array;
+  return broadcast(array, lengths(sub.get("broadcast_to"), "shape"));
 }
 
 function framesOf(payload: Serialized | ValuePart): readonly Uint8Array[] {
@@ -160,6 +159,7 @@ function readOrder(strides: unknown, shape: readonly number[], itemBytes: number
   if (!Array.isArray(strides) || strides.length !== shape.length) {
     throw new WireFormatError("an array has no strides");
   }
+  if (product(shape) === 0) return "C";
   for (const order of ["C", "F"] as const) {
     const expected = stridesOf(shape, itemBytes, order);
     if (shape.every((length, i) => length <= 1 || strides[i] === expected[i])) return order;
@@ -179,7 +179,8 @@ function broadcast(array: NumpyArray, shape: readonly number[]): NumpyArray {
     throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
   }
   const data = typed(readDtype([0, array.dtype]).kind, new Uint8Array(byteLength));
-  const steps = stridesOf(array.shape, 1, "C").map((step, i) => (array.shape[i] === 1 ? 0 : step));
+  const strides = stridesOf(array.shape, 1, array.order);
+  const steps = strides.map((step, i) => (array.shape[i] === 1 ? 0 : step));
   for (let i = 0; i < size; i++) {
     let from = 0;
     for (let rest = i, axis = shape.length - 1; axis >= 0; axis--) {
@@ -188,7 +189,7 @@ function broadcast(array: NumpyArray, shape: readonly number[]): NumpyArray {
     }
     data[i] = array.data[from]!;
   }
-  return { ...array, shape, data };
+  return { ...array, shape, order: "C", data };
 }
 
 function stridesOf(shape: readonly number[], itemBytes: number, order: "C" | "F"): number[] {

@@ -95,20 +95,25 @@ def _add_kinds(value, kinds):
     else:
         numpy = _numpy()
         is_array = numpy is not None and isinstance(value, numpy.ndarray)
-        kinds.add("number" if is_array or _is_scalar(value) else "other")
+        if is_array:
+            kinds.add("text" if _checked(value).dtype.kind == "U" else "number")
+        else:
+            kinds.add("number" if _is_scalar(value) else "other")
 
 
 def _checked(array):
-    if not _has_form(array):
+    """As a plain array. Attributes of a subclass, such as a mask or a unit, would be lost in one."""
+    numpy = _numpy()
+    has_attributes = getattr(array, "__dict__", None) and type(array) not in (numpy.matrix, numpy.memmap)
+    if has_attributes or not _has_form(array):
         raise Unstorable
-    return array
+    return numpy.asarray(array)
 
 
 def _has_form(array):
     """Whether there are arrays of that type outside Python."""
     kind, size = array.dtype.kind, array.dtype.itemsize
-    is_masked = hasattr(array, "mask")
-    return not is_masked and (kind in "biuU" or (kind, size) in _floats)
+    return kind in "biuU" or (kind, size) in _floats
 
 
 _floats = {("f", 2), ("f", 4), ("f", 8), ("c", 8), ("c", 16)}
@@ -124,4 +129,6 @@ def _is_known(value):
     if kind in _dicts:
         return all(map(_is_known, value)) and all(map(_is_known, value.values()))
     numpy = _numpy()
-    return numpy is not None and isinstance(value, (numpy.ndarray, numpy.generic)) and _has_form(value)
+    if numpy is not None and isinstance(value, numpy.generic):
+        return _has_form(value) and not isinstance(value, (numpy.float16, numpy.complexfloating))
+    return numpy is not None and kind is numpy.ndarray and _has_form(value)

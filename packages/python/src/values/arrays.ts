@@ -1,7 +1,8 @@
 // Arrays and scalars of NumPy, from the notes that a pickle has of them: which typed array carries
 // which dtype, and what 1-dimensional and other arrays are here. What has no form here is left to
 // the caller as undefined.
-import { WireFormatError } from "@acme/protocol";
+import { broadcastBytesMax, LimitError, WireFormatError } from "@acme/protocol";
+import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyGlobal, PyObject, PyTuple } from "../pickle/nodes.js";
 
 /** Elements of an array, as typed arrays have them. */
@@ -62,30 +63,81 @@ interface ArrayMemory {
   /** Such as `"<f8"`. */
   readonly dtype: string;
   readonly shape: readonly number[];
-  readonly order: "C" | "F";
+  /** Distance of neighbours per dimension, in elements. */
+  readonly strides: readonly number[];
   readonly bytes: Uint8Array;
 }
 
 /**
- * An array, as a view of its memory where that is aligned; undefined if its dtype has no form here.
+ * An array; undefined if its dtype or layout has no form here. Numbers in C or Fortran order are a
+ * view of their memory where that is aligned; all others are copied into C order.
  *
- * @throws WireFormatError if the shape does not fit the memory
+ * @throws WireFormatError if the shape does not fit the memory; LimitError
  */
-export function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
-  const { dtype, shape, order, bytes } = memory;
-  if (/^[<>=|]?U\d+$/.test(dtype)) return textArray(memory);
+function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
+  const { dtype, shape, strides } = memory;
   const kind = kinds[dtype.replace(/^[<>=|]/, "")];
-  if (kind === undefined) return undefined;
-  const count = shape.reduce((size, length) => size * length, 1) * kind.entries;
-  const entryBytes = Number(/\d+$/.exec(dtype)?.[0]) / kind.entries;
-  if (count * entryBytes !== bytes.byteLength) {
-    throw new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
-  }
+  if (kind === undefined && !textDtype.test(dtype)) return undefined;
+  if (strides.length !== shape.length || !strides.every(isLength)) return undefined;
+  const isC = isContiguous(memory, "C");
+  const isFortran = !isC && kind !== undefined && isContiguous(memory, "F");
+  const bytes = isC || isFortran ? memory.bytes : inCOrder(memory);
+  if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw misfit(memory);
+  if (kind === undefined) return { data: textsIn({ ...memory, bytes }), shape, dtype: "str" };
+  const entryBytes = itemBytesOf(dtype) / kind.entries;
   const own = dtype.startsWith(">") ? swapped(bytes, entryBytes) : aligned(bytes, entryBytes);
-  const data = new kind.of(own.buffer as ArrayBuffer, own.byteOffset, count);
+  const data = new kind.of(own.buffer as ArrayBuffer, own.byteOffset, own.length / entryBytes);
   if (kind.isAlone && shape.length === 1) return data;
   const array = { data, shape, dtype: kind.name };
-  return order === "F" && shape.length > 1 ? { ...array, strides: fortran(shape) } : array;
+  return isFortran ? { ...array, strides: stridesOf(shape, "F") } : array;
+}
+
+const textDtype = /^[<>=|]?U\d+$/;
+
+/** NumPy keeps text as code points of 32 bits. */
+const itemBytesOf = (dtype: string): number =>
+  Number(/\d+$/.exec(dtype)?.[0]) * (textDtype.test(dtype) ? 4 : 1);
+
+const sizeOf = (shape: readonly number[]): number => shape.reduce((size, n) => size * n, 1);
+
+const isLength = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
+
+const misfit = ({ shape, dtype, bytes }: ArrayMemory): WireFormatError =>
+  new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
+
+const stridesOf = (shape: readonly number[], order: "C" | "F"): number[] =>
+  shape.map((_, axis) => sizeOf(order === "C" ? shape.slice(axis + 1) : shape.slice(0, axis)));
+
+/** Whether the elements lie in this order, without gaps or repetitions. */
+export function isContiguous(
+  { shape, strides }: Pick<ArrayMemory, "shape" | "strides">,
+  order: "C" | "F",
+): boolean {
+  const fits = (stride: number, axis: number) => shape[axis] === 1 || strides[axis] === stride;
+  return sizeOf(shape) === 0 || stridesOf(shape, order).every(fits);
+}
+
+/** A copy of an array whose axes are permuted or broadcast. */
+function inCOrder(memory: ArrayMemory): Uint8Array {
+  const { shape, strides, bytes } = memory;
+  const itemBytes = itemBytesOf(memory.dtype);
+  const last = shape.reduce((sum, length, axis) => sum + (length - 1) * strides[axis]!, 0);
+  if (itemBytes === 0 || (last + 1) * itemBytes > bytes.byteLength) throw misfit(memory);
+  const byteLength = sizeOf(shape) * itemBytes;
+  if (byteLength > Math.max(bytes.byteLength, broadcastBytesMax)) {
+    throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
+  }
+  const copy = new Uint8Array(byteLength);
+  let to = 0;
+  const copyAxis = (axis: number, start: number): void => {
+    const step = strides[axis]! * itemBytes;
+    for (let i = 0, from = start; i < shape[axis]!; i++, from += step) {
+      if (axis < shape.length - 1) copyAxis(axis + 1, from);
+      else for (let at = 0; at < itemBytes; at++) copy[to++] = bytes[from + at]!;
+    }
+  };
+  copyAxis(0, 0);
+  return copy;
 }
 
 /** The dtype of a name such as `"complex128"` or `"<f8"` in NumPy's short form; else undefined. */
@@ -108,15 +160,6 @@ export const entriesOf = (short: string): number => kinds[short.slice(1)]?.entri
 
 const withOrder = (short: string): string => (short.endsWith("1") ? `|${short}` : `<${short}`);
 
-function fortran(shape: readonly number[]): number[] {
-  let step = 1;
-  return shape.map((length) => {
-    const stride = step;
-    step *= length;
-    return stride;
-  });
-}
-
 function aligned(bytes: Uint8Array, entryBytes: number): Uint8Array {
   // A slice of a Buffer would be a view.
   return bytes.byteOffset % entryBytes === 0 ? bytes : new Uint8Array(bytes);
@@ -130,16 +173,12 @@ function swapped(bytes: Uint8Array, entryBytes: number): Uint8Array {
   return copy;
 }
 
-/** NumPy keeps text as code points of 32 bits, filled up with zeros. */
-function textArray({ dtype, shape, bytes }: ArrayMemory): PythonArray {
-  const width = Number(/\d+$/.exec(dtype)?.[0]);
-  const count = shape.reduce((size, length) => size * length, 1);
-  if (count * width * 4 !== bytes.byteLength) {
-    throw new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
-  }
+/** Shorter texts are filled up with zeros. */
+function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
+  const width = itemBytesOf(dtype) / 4;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const isLittle = !dtype.startsWith(">");
-  const data = Array.from({ length: count }, (_, i) => {
+  return Array.from({ length: sizeOf(shape) }, (_, i) => {
     let text = "";
     for (let at = 0; at < width; at++) {
       const code = view.getUint32((i * width + at) * 4, isLittle);
@@ -148,39 +187,76 @@ function textArray({ dtype, shape, bytes }: ArrayMemory): PythonArray {
     }
     return text.replace(/\0+$/, "");
   });
-  return { data, shape, dtype: "str" };
 }
 
-/** An array that is pickled out of band: `_frombuffer(memory, dtype, shape, order)`. */
+/** Text as NumPy keeps it: the opposite of {@link textsIn}. */
+export function textMemory(texts: readonly string[]): { data: Uint32Array; dtype: string } {
+  const codes = texts.map((text) => Array.from(text, (sign) => sign.codePointAt(0) as number));
+  const width = codes.reduce((most, { length }) => Math.max(most, length), 1);
+  const data = new Uint32Array(texts.length * width);
+  for (const [i, text] of codes.entries()) data.set(text, i * width);
+  return { data, dtype: `<U${width}` };
+}
+
+/** An array of Dask's own serializer, by the fields of its header. */
+export function arrayFromHeader(
+  fields: ReadonlyMap<unknown, unknown>,
+  bytes: Uint8Array,
+): ArrayData | PythonArray | undefined {
+  const [described, inBytes] = [fields.get("dtype"), fields.get("strides")];
+  const shape = lengthsIn(fields.get("broadcast_to") ?? fields.get("shape"));
+  if (!Array.isArray(described) || !Array.isArray(inBytes) || shape === undefined) return undefined;
+  const [isCustom, dtype] = described;
+  if (isCustom !== 0 || typeof dtype !== "string") return undefined;
+  // An axis without neighbours may have any stride, also a negative one.
+  const isUsed = (axis: number) => shape[axis] !== 1 && bytes.byteLength > 0;
+  const strides = inBytes.map((stride, axis) => (isUsed(axis) ? stride / itemBytesOf(dtype) : 0));
+  return arrayOf({ dtype, shape, strides, bytes });
+}
+
+/**
+ * An array of pickle protocol 5: `_frombuffer(memory, dtype, shape, order, axes)`. With order `K`, the
+ * shape is that of the memory, and the array is its transpose by `axes`.
+ */
 export function arrayFromBuffer({ args }: PyObject): ArrayData | PythonArray | undefined {
-  const [bytes, dtype, shape, order] = args;
-  const name = dtypeName(dtype);
-  const lengths = integers(shape);
-  if (!(bytes instanceof Uint8Array) || name === undefined || lengths === undefined) {
-    return undefined;
-  }
-  return arrayOf({ dtype: name, shape: lengths, order: order === "F" ? "F" : "C", bytes });
+  const [bytes, dtype, shape, order, axisOrder = null, ...unknown] = args;
+  const memory = memoryOf(dtypeName(dtype), shape, order === "K" ? "C" : order, bytes);
+  if (memory === undefined || unknown.length > 0) return undefined;
+  if (order !== "K") return axisOrder === null ? arrayOf(memory) : undefined;
+  const axes = lengthsIn(axisOrder);
+  if (axes?.length !== memory.shape.length) return undefined;
+  if (!axes.every((_, axis) => axes.includes(axis))) return undefined;
+  const permuted = (values: readonly number[]) => axes.map((axis) => values[axis]!);
+  return arrayOf({ ...memory, shape: permuted(memory.shape), strides: permuted(memory.strides) });
 }
 
 /** An array that is pickled as `_reconstruct(...)` and a state `(version, shape, dtype, F, bytes)`. */
 export function arrayFromState({ state }: PyObject): ArrayData | PythonArray | undefined {
   if (!(state instanceof PyTuple) || state.items.length !== 5) return undefined;
-  const [, shape, dtype, isFortran, data] = state.items;
-  const name = dtypeName(dtype);
-  const lengths = integers(shape);
-  const bytes = bytesOf(data);
-  if (name === undefined || lengths === undefined || bytes === undefined) return undefined;
-  return arrayOf({ dtype: name, shape: lengths, order: isFortran === true ? "F" : "C", bytes });
+  const [version, shape, dtype, isFortran, data] = state.items;
+  if (version !== 1 || typeof isFortran !== "boolean") return undefined;
+  const memory = memoryOf(dtypeName(dtype), shape, isFortran ? "F" : "C", data);
+  return memory && arrayOf(memory);
 }
 
-/** `numpy.ndarray(shape, dtype, buffer, offset, strides, order)`, as this package writes them. */
+/** `numpy.ndarray(shape, dtype, buffer, 0, None, order)`, as this package writes them. */
 export function arrayFromCall({ args }: PyObject): ArrayData | PythonArray | undefined {
-  const [shape, dtype, bytes, , , order] = args;
-  const lengths = integers(shape);
-  if (typeof dtype !== "string" || !(bytes instanceof Uint8Array) || lengths === undefined) {
-    return undefined;
-  }
-  return arrayOf({ dtype, shape: lengths, order: order === "F" ? "F" : "C", bytes });
+  const [shape, dtype, bytes, offset = 0, strides = null, order = "C"] = args;
+  if (typeof dtype !== "string" || offset !== 0 || strides !== null) return undefined;
+  const memory = memoryOf(dtype, shape, order, bytes);
+  return memory && arrayOf(memory);
+}
+
+function memoryOf(
+  dtype: string | undefined,
+  lengths: PickleNode | undefined,
+  order: PickleNode | undefined,
+  data: PickleNode | undefined,
+): ArrayMemory | undefined {
+  const [shape, bytes] = [lengthsIn(lengths), bytesOf(data)];
+  if (dtype === undefined || shape === undefined || bytes === undefined) return undefined;
+  if (order !== "C" && order !== "F") return undefined;
+  return { dtype, shape, strides: stridesOf(shape, order), bytes };
 }
 
 /** A scalar: `scalar(dtype, bytes)`. */
@@ -188,7 +264,7 @@ export function numpyScalar({ args }: PyObject): unknown {
   const dtype = dtypeName(args[0]);
   const bytes = bytesOf(args[1]);
   if (dtype === undefined || bytes === undefined) return undefined;
-  const array = arrayOf({ dtype, shape: [1], order: "C", bytes });
+  const array = arrayOf({ dtype, shape: [1], strides: [1], bytes });
   if (array === undefined) return undefined;
   if (ArrayBuffer.isView(array)) return exactNumber(array[0]!);
   const { data, dtype: name } = array;
@@ -211,10 +287,11 @@ function dtypeName(node: PickleNode | undefined): string | undefined {
   return typeof name === "string" && /^[a-zA-Z]\d+$/.test(name) ? `${order}${name}` : undefined;
 }
 
-function integers(node: PickleNode | undefined): number[] | undefined {
-  if (!(node instanceof PyTuple)) return undefined;
-  const fits = (item: PickleNode) => Number.isSafeInteger(item) && (item as number) >= 0;
-  return node.items.every(fits) ? (node.items as number[]) : undefined;
+/** A length for each dimension. */
+function lengthsIn(node: unknown): number[] | undefined {
+  const items = node instanceof PyTuple ? node.items : node;
+  const isShape = Array.isArray(items) && items.length <= pickleLimits.dimensions;
+  return isShape && items.every(isLength) ? items : undefined;
 }
 
 /** Bytes, also as protocol 2 writes them: text of which each character is one. */

@@ -3,7 +3,6 @@
 // of acme's own codec are not its business.
 import type { InspectOptions } from "node:util";
 import {
-  decodeNumpy,
   type Inflate,
   isNumpy,
   LimitError,
@@ -20,8 +19,8 @@ import { readPickle } from "../pickle/read-pickle.js";
 import {
   arrayFromBuffer,
   arrayFromCall,
+  arrayFromHeader,
   arrayFromState,
-  arrayOf,
   bytesOf,
   numpyScalar,
 } from "./arrays.js";
@@ -154,37 +153,7 @@ function readArray(
   if (fields.get("pickle") === true) {
     return new ValueReader(payload, path).read(readPickle(part.frames[0]!, part.frames.slice(1)));
   }
-  const [isCustom, dtype] = (fields.get("dtype") ?? []) as [unknown, unknown];
-  if (isCustom !== 0 || typeof dtype !== "string") return undefined;
-  if (fields.has("broadcast_to")) return readBroadcast(part);
-  const shape = fields.get("shape") as number[];
-  const strides = fields.get("strides") as number[];
-  const bytes = part.frames[0] ?? new Uint8Array(0);
-  return arrayOf({ dtype, shape, order: orderOf(shape, strides), bytes });
-}
-
-/** Written out; only for the plainest dtypes. */
-function readBroadcast(part: ValuePart): unknown {
-  try {
-    const { dtype, shape, data } = decodeNumpy(part);
-    const bytes = new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
-    return arrayOf({ dtype, shape, order: "C", bytes });
-  } catch (error) {
-    if (error instanceof WireFormatError) return undefined;
-    throw error;
-  }
-}
-
-/** Dask sends contiguous memory only: what is not in C order is in Fortran's. */
-function orderOf(shape: readonly number[], strides: readonly number[]): "C" | "F" {
-  let step: number | undefined;
-  for (let axis = shape.length - 1; axis >= 0; axis--) {
-    const length = shape[axis] as number;
-    if (length <= 1) continue;
-    if (step !== undefined && strides[axis] !== step) return "F";
-    step = (strides[axis] as number) * length;
-  }
-  return "C";
+  return arrayFromHeader(fields, part.frames[0] ?? new Uint8Array(0));
 }
 
 /** Reads the values of one payload. */

@@ -6,7 +6,14 @@ import { PythonValueError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyBuffer, PyObject, PyTuple, pyCall, pyGlobal } from "../pickle/nodes.js";
 import { type PickleOptions, writePickle } from "../pickle/write-pickle.js";
-import { type ArrayData, dtypeOfData, entriesOf, shortDtype } from "./arrays.js";
+import {
+  type ArrayData,
+  dtypeOfData,
+  entriesOf,
+  isContiguous,
+  shortDtype,
+  textMemory,
+} from "./arrays.js";
 import { writeDate } from "./dates.js";
 import { PythonException } from "./exceptions.js";
 import { PythonObject } from "./read-value.js";
@@ -48,7 +55,7 @@ export function writePython(value: unknown): Serialized {
 }
 
 /** Elements that their typed array names by itself. */
-const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|c\d+)$/.test(dtype);
+const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype);
 
 const asBytes = ({ buffer, byteOffset, byteLength }: Uint8ClampedArray): Uint8Array =>
   new Uint8Array(buffer, byteOffset, byteLength);
@@ -77,12 +84,16 @@ export function describedArray(
   value: object,
 ): { data: ArrayData; dtype: string; shape: readonly number[]; order: "C" | "F" } | undefined {
   const { data, shape, dtype } = value as Record<string, unknown>;
-  if (!ArrayBuffer.isView(data) || !Array.isArray(shape) || data instanceof DataView) return;
+  if (!Array.isArray(shape)) return undefined;
+  const size = shape.reduce((product: number, length) => product * Number(length), 1);
+  const isText = dtype === "str" && Array.isArray(data) && data.length === size;
+  if (isText && data.every((text) => typeof text === "string")) {
+    return { ...textMemory(data), shape, order: orderOf(value, shape) };
+  }
+  if (!ArrayBuffer.isView(data) || data instanceof DataView) return undefined;
   const short = typeof dtype === "string" ? shortDtype(dtype) : dtypeOfData(data);
   const array = data as ArrayData;
-  if (short === undefined) return undefined;
-  const count = shape.reduce((size: number, length) => size * Number(length), entriesOf(short));
-  if (count !== array.length) return undefined;
+  if (short === undefined || size * entriesOf(short) !== array.length) return undefined;
   return { data: array, dtype: short, shape, order: orderOf(value, shape) };
 }
 
@@ -91,17 +102,8 @@ function orderOf(value: object, shape: readonly number[]): "C" | "F" {
   const given = strides ?? stride;
   if (given === undefined) return "C";
   const steps = Array.from(given as ArrayLike<number>);
-  const isFilled = (axes: readonly number[]) => {
-    let step = 1;
-    return axes.every((axis) => {
-      const fits = shape[axis]! <= 1 || steps[axis] === step;
-      step *= shape[axis]!;
-      return fits;
-    });
-  };
-  const axes = [...shape.keys()];
-  if ((offset ?? 0) === 0 && isFilled([...axes].reverse())) return "C";
-  if ((offset ?? 0) === 0 && isFilled(axes)) return "F";
+  const order = (["C", "F"] as const).find((one) => isContiguous({ shape, strides: steps }, one));
+  if ((offset ?? 0) === 0 && order !== undefined) return order;
   throw new PythonValueError(
     `an array with strides [${steps}] cannot be sent to Python: copy it into one without gaps`,
   );
