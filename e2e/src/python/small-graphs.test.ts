@@ -121,3 +121,34 @@ it("a worker answers a question that is all bytes too", async (context) => {
   const { stdout } = await execa(pythonFor(context), ["-c", answering], { input });
   expect(() => new UnfoldedReader().take(Buffer.from(stdout, "hex"))).toThrow("has forgotten");
 });
+
+const importing = `
+import pathlib, sys
+from distributed import Client
+
+client, folder = Client(timeout="20s"), pathlib.Path(sys.argv[1])
+handler = "signal.signal(signal.SIGUSR2, signal.SIG_IGN)"
+# Every import leaves a line, and one module would hide that it was imported in another thread.
+modules = {
+    "strict": handler,
+    "lenient": f"with contextlib.suppress(ValueError): {handler}; is_set = True",
+}
+for name, line in modules.items():
+    (folder / f"{name}.py").write_text(f"""
+import contextlib, signal
+with open(__file__ + ".imports", "a") as file: file.write("x")
+is_set = {name == "strict"}
+{line}
+def check(): return is_set
+""")
+client.run(lambda: sys.path.append(str(folder)))
+sys.path.append(str(folder))
+for name in modules:
+    print(client.submit(__import__(name).check).result(), (folder / f"{name}.py.imports").read_text())
+`;
+
+it("a worker imports the modules of a graph once, and in its main thread", async (context) => {
+  await using site = await pythonSite(context, { python: "none" });
+  await site.startWorkers(1, { nanny: false });
+  expect(await site.run(importing, [site.home.path])).toBe("True xx\nTrue xx");
+});
