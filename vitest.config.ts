@@ -55,7 +55,7 @@ const long = [
   "e2e/src/functions/younger-nodes.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
-  "e2e/src/python/{js-from-python,map-calls,mixed}.test.ts",
+  "e2e/src/python/{failed-transfers,js-from-python,map-calls,mixed,numpy}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
   "e2e/src/resilience/{full-spill-disk,much-data,open-files,service,shared-pages,ten-kills}.test.ts",
   "e2e/src/security/commands.test.ts",

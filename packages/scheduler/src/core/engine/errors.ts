@@ -2,10 +2,17 @@
 // value codec is needed to make or to read one; whoever knows pickle may translate them for Python
 // clients.
 import { type Death, plainErrorOf, Serialized } from "@acme/protocol";
+import { firstOf } from "./collections.js";
 import type { ClientState, Rare, Task, WorkerState } from "./model.js";
 
 type SchedulerErrorCode =
-  "KILLED_WORKER" | "NO_VALID_WORKER" | "ACTOR_LOST" | "JS_ERROR" | "BAD_GRAPH" | "CYCLIC_GRAPH";
+  | "KILLED_WORKER"
+  | "NO_VALID_WORKER"
+  | "ACTOR_LOST"
+  | "TRANSFER_FAILED"
+  | "JS_ERROR"
+  | "BAD_GRAPH"
+  | "CYCLIC_GRAPH";
 
 function schedulerError(code: SchedulerErrorCode, message: string, fields = {}): Serialized {
   return plainErrorOf({ code, message, ...fields });
@@ -50,6 +57,16 @@ export function noValidWorker(task: Task, waitedMs: number, wanted: string): Ser
 export function actorLost(task: Task): Serialized {
   const message = `The worker that held actor ${show(task)} was lost, and its state with it.`;
   return schedulerError("ACTOR_LOST", message, { key: show(task) });
+}
+
+/** An input cannot be brought to where the task may run. */
+export function transferFailed(task: Task, input: Task, to: WorkerState, why: string): Serialized {
+  const from = firstOf(input.whoHas)?.address;
+  const message =
+    `Task ${show(task)} cannot run: its input ${show(input)} could not be sent from ${from} to ` +
+    `${to.address}: ${why}. Return a value that can be serialized and check that the workers ` +
+    "reach each other (see their logs), or make and use the value on one worker (`workers`).";
+  return schedulerError("TRANSFER_FAILED", message, { key: show(task), input: show(input) });
 }
 
 /** What a task threw, as the texts of it: for those who cannot open the payload itself. */

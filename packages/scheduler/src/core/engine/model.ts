@@ -70,10 +70,12 @@ export const flag = Object.freeze({
   earmarked: 4096,
   /** dask's loose restrictions: it goes to the workers that it names, and others may steal it. */
   loose: 8192,
+  /** Its value could not be sent to a worker: tasks that need it run where it is, if they may. */
+  pinned: 16384,
 });
 
 /** Four bits above the flags hold the recommended state while a step works through its list. */
-export const recommendationShift = 14;
+export const recommendationShift = 15;
 
 /** Where a task runs, from dispatch until it leaves `processing`. */
 export interface Processing {
@@ -90,6 +92,8 @@ export interface Processing {
   claims: { readonly resources: ReadonlyMap<string, number>; readonly loadUs: number } | null;
   /** It has waited far too long for an input, and others may go before it. */
   stalled: boolean;
+  /** An input that its worker got from no holder, and when it first said so. */
+  missed: { readonly input: Task; readonly sinceMs: number } | null;
   isolated: boolean;
   longRunning: boolean;
   /** When it left its slot, if it has. */

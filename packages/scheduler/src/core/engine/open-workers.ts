@@ -3,7 +3,15 @@
 // budget of work under way. Corresponds to dask's idle, saturated and valid_workers.
 import type { ConstraintSpec } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { Buckets, type Constraint, sixteenths, type WorkerState } from "./model.js";
+import {
+  Buckets,
+  type Constraint,
+  flag,
+  isSet,
+  sixteenths,
+  type Task,
+  type WorkerState,
+} from "./model.js";
 import { hasRoom } from "./resources.js";
 import type { EngineState } from "./state.js";
 
@@ -127,6 +135,12 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
   constraint.version = state.workersVersion;
   return constraint.valid;
 }
+
+/** Whether a task may be moved to a worker: with loose restrictions also to one that it does not name. */
+export const mayRunOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
+  isSet(task, flag.loose)
+    ? fits(task.constraint.spec, worker)
+    : validWorkers(state, task.constraint).has(worker);
 
 /** Whether a worker fits all but `workers`; paused and leaving workers are sorted out elsewhere. */
 export function fits(spec: ConstraintSpec, worker: WorkerState): boolean {

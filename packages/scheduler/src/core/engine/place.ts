@@ -5,6 +5,7 @@
 import { coreLimits } from "../limits.js";
 import { each, has, sizeOf, takeSome } from "./collections.js";
 import { dispatch } from "./dispatch.js";
+import { pinnedWorker } from "./failed-transfers.js";
 import { formerWorker } from "./former-runs.js";
 import {
   byPriority,
@@ -23,6 +24,7 @@ import {
   bytesToFetch,
   fetchUs,
   isKnown,
+  keepsInputsClose,
   loadUs,
   specBytes,
   specBytesMax,
@@ -90,9 +92,9 @@ function placeOne(turn: Turn, task: Task): void {
     size === 0 ? noWorker(turn, task) : queueAlone(turn, task);
     return;
   }
-  const former = formerWorker(turn, task);
-  if (former !== null) {
-    dispatch(turn, task, former);
+  const bound = formerWorker(turn, task) ?? pinnedWorker(state, task);
+  if (bound !== null) {
+    dispatch(turn, task, bound);
     return;
   }
   if (!isQueueable(turn, task)) {
@@ -319,8 +321,8 @@ function chooseWorker(state: EngineState, task: Task): WorkerState | null {
   const idle = openWorker(state, task.constraint);
   if (holders.size === 0) return idle ?? cheapest(state, task, sample(state, task.constraint));
   // Fetching may be faster than waiting, and is cheaper than being stolen later.
-  if (idle !== null) holders.add(idle);
-  return cheapest(state, task, holders);
+  if (idle !== null && !keepsInputsClose(task, idle)) holders.add(idle);
+  return cheapest(state, task, holders) ?? idle;
 }
 
 /** Actors stay where they are: spread them, whatever happens to be idle now. */

@@ -39,6 +39,7 @@ export function beginProcessing(
     slots: slotsOf(task),
     claims: resources === undefined ? null : { resources, loadUs: slotLoadUs(task) },
     stalled: false,
+    missed: null,
     isolated,
     longRunning: false,
     leftSlotMs: Number.POSITIVE_INFINITY,
@@ -202,6 +203,13 @@ export const believedUs = (seconds: number): number =>
   seconds > 0 ? Math.min(Math.round(seconds * 1e6), coreLimits.longestDurationMs * 1000) : 0;
 
 export const isKnown = (task: Task): boolean => task.group.prefix.durationUs >= 0;
+
+/**
+ * Whether a guess of its duration is no reason to take a task from its inputs. Python's workers hold live
+ * objects, such as sockets, and programs written for Dask count on quick tasks running where those are.
+ */
+export const keepsInputsClose = (task: Task, worker: WorkerState): boolean =>
+  worker.acme === 0 && task.dependencies !== null && !isKnown(task);
 
 /** Expected duration: the average, else twice the longest running time seen, else a guess. */
 export const durationUs = (task: Task): number => prefixDurationUs(task.group.prefix);

@@ -13,6 +13,7 @@ import { freeKey, type Turn } from "./turn.js";
 export function addReplica(turn: Turn, task: Task, worker: WorkerState): void {
   if (has(task.whoHas, worker)) return;
   task.whoHas = added(task.whoHas, worker);
+  task.flags &= ~flag.pinned;
   worker.hasWhat.add(task);
   worker.heldBytes += bytesOf(task);
   noteReplicated(turn, task, worker);

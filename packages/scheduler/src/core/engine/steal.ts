@@ -5,6 +5,7 @@ import { taskKey, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { heapPop, heapPush, takeSome } from "./collections.js";
 import { recallAfter, sendCompute } from "./dispatch.js";
+import { hasPinnedInput } from "./failed-transfers.js";
 import {
   type Buckets,
   flag,
@@ -13,13 +14,14 @@ import {
   type Task,
   type WorkerState,
 } from "./model.js";
-import { fits, isRunning, validWorkers } from "./open-workers.js";
+import { isRunning, mayRunOn } from "./open-workers.js";
 import {
   backlogUs,
   durationUs,
   endProcessing,
   followingUs,
   isKnown,
+  keepsInputsClose,
   loadUs,
   slotsOf,
   takenShare,
@@ -91,11 +93,6 @@ function stealFor(
   return asked;
 }
 
-const maySteal = ({ state }: Turn, task: Task, thief: WorkerState): boolean =>
-  isSet(task, flag.loose)
-    ? fits(task.constraint.spec, thief)
-    : validWorkers(state, task.constraint).has(thief);
-
 function isWorthMoving(
   turn: Turn,
   candidate: Candidate,
@@ -104,7 +101,7 @@ function isWorthMoving(
 ): boolean {
   const { task, computeUs } = candidate;
   const state = turn.state;
-  if (!maySteal(turn, task, thief)) return false;
+  if (!mayRunOn(turn.state, task, thief)) return false;
   if (thief.busySlots + slotsOf(task) > thief.nthreads) return false;
   if (thief.claimed.size > 0 && !isFreeFor(thief, task)) return false;
   const fetchUs = transferUs(state, task, thief);
@@ -182,7 +179,7 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
 
 function move(turn: Turn, task: Task, thief: WorkerState): void {
   const canRun = isRunning(thief) && thief.link >= 0 && thief.reservedFor === null;
-  if (!canRun || !maySteal(turn, task, thief)) {
+  if (!canRun || !mayRunOn(turn.state, task, thief)) {
     recommend(turn, task, "released");
     runTransitions(turn);
     return;
@@ -268,7 +265,8 @@ function asVictim(turn: Turn, worker: WorkerState): Victim {
     if (runs) threads -= processing.slots;
     else looks -= 1;
     const isLate = isOverdue || turn.nowMs - processing.sentAtMs >= coreLimits.overdueMinMs;
-    if (!runs && mayMove(task, computeUs, isLate)) candidates.push({ task, computeUs, aheadUs });
+    if (!runs && mayMove(turn, task, computeUs, isLate))
+      candidates.push({ task, computeUs, aheadUs });
     workUs += Math.max(0, computeUs - processing.durationUs);
     aheadUs += computeUs;
   }
@@ -276,9 +274,14 @@ function asVictim(turn: Turn, worker: WorkerState): Victim {
 }
 
 /** @param isLate - it is held up: short tasks are then not all as short as the last ones were */
-function mayMove(task: Task, computeUs: number, isLate: boolean): boolean {
-  const { steal, started } = task.processing as Processing;
+function mayMove(turn: Turn, task: Task, computeUs: number, isLate: boolean): boolean {
+  const { steal, started, worker, sentAtMs } = task.processing as Processing;
   if (steal !== null || started || isSet(task, flag.actor | flag.suspect)) return false;
+  if (hasPinnedInput(task)) return false;
+  if (!isLate && keepsInputsClose(task, worker)) {
+    wakeBy(turn, sentAtMs + coreLimits.overdueMinMs);
+    return false;
+  }
   return isLate || !isKnown(task) || computeUs >= coreLimits.stealMinMs * 1000;
 }
 

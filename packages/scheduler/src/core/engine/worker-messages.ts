@@ -7,6 +7,7 @@ import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { each, has } from "./collections.js";
 import { recall } from "./dispatch.js";
+import { transferMissed, transferRaised } from "./failed-transfers.js";
 import { endedEarly, failedEarly } from "./former-runs.js";
 import { executorDied } from "./interrupted.js";
 import { flag, rareOf, type Task, type WorkerState } from "./model.js";
@@ -100,8 +101,10 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
   const task = turn.state.tasks.get(key);
   failedEarly(turn, key, worker);
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
-  if (task.processing?.worker !== worker) return;
-  if (task.runId !== message.run_id) recommend(turn, task, "released");
+  if (task.state === "memory" && worker.acme === 0) {
+    transferRaised(turn, worker, task, message.exception_text);
+  } else if (task.processing?.worker !== worker) return;
+  else if (task.runId !== message.run_id) recommend(turn, task, "released");
   else if (message.died === true) {
     for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, false);
     executorDied(turn, task, worker, { death: message.death, words: message.exception_text });
@@ -176,18 +179,22 @@ function reschedule(turn: Turn, worker: WorkerState, { key }: Message<"reschedul
 function refreshWhoHas(
   turn: Turn,
   worker: WorkerState,
-  { keys }: Message<"request-refresh-who-has">,
+  { keys, stimulus_id }: Message<"request-refresh-who-has">,
 ): void {
   const whoHas = new Map<WireKey, string[]>();
+  // Python also asks when all holders have answered that they are busy.
+  const hasFailed = !stimulus_id.startsWith("gather-dep-busy");
   for (const wire of keys) {
     const task = turn.state.tasks.get(taskKey(wire));
-    if (task === undefined) freeKey(turn, worker, taskKey(wire));
-    else
-      whoHas.set(
-        wire,
-        Array.from(each(task.whoHas), (one) => one.address),
-      );
+    if (task === undefined) {
+      freeKey(turn, worker, taskKey(wire));
+      continue;
+    }
+    const holders = Array.from(each(task.whoHas), (one) => one.address);
+    whoHas.set(wire, holders);
+    if (hasFailed) transferMissed(turn, worker, task);
   }
+  runTransitions(turn);
   if (whoHas.size === 0) return;
   toWorker(turn, worker, {
     op: "refresh-who-has",
