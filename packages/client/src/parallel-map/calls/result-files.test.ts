@@ -150,7 +150,7 @@ result = [d.is_virtual, [s.file_name for s in d.virtual_sources()], shown(d), f[
   // A group for each of so many takes longer to write than people like to wait.
   const few = Array.from({ length: 20_001 }, (_, i) => content.results[i]);
   const groups = { ...content, layout: null, count: 20_001, results: few };
-  expect(await endContainer(groups)).toMatchObject({ holds: false });
+  expect(await endContainer(groups)).toMatchObject({ linkedBecause: "too-large" });
 });
 
 test("the folder can be moved", async (context) => {
