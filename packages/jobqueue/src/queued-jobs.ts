@@ -70,7 +70,7 @@ async function askSystem(system: BatchSystem, commands: Commands): Promise<Queue
   // SLURM would name the jobs of all users as JSON.
   const { poll, parsePoll } = driver.fallback ?? driver;
   try {
-    return groupJobs(system, parsePoll(await commands.run(poll([]))));
+    return groupJobs(system, parsePoll(await commands.run(poll([])), Date.now()));
   } catch (error) {
     if (error instanceof CommandError && error.isMissing) return null;
     throw error;

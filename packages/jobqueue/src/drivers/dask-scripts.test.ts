@@ -37,7 +37,8 @@ const ours: Readonly<Record<BatchSystem, readonly RegExp[]>> = {
     /^#SBATCH --signal=/,
   ],
   pbs: [/^#PBS -[eo] /, /^#PBS -j oe$/],
-  moab: [/^#PBS -[eo] /, /^#PBS -j oe$/],
+  // Torque, which is mostly below it, would give a selection one core.
+  moab: [/^#PBS -[eo] /, /^#PBS -j oe$/, /^#PBS -l nodes=1:ppn=/],
   sge: [/^#\$ -[eo] /, /^#\$ -S /, /^#\$ -r n$/, /^#\$ -notify$/],
   lsf: [/^#BSUB -o /, /^#BSUB -rn$/],
   // dask-jobqueue does not know it.
@@ -118,6 +119,7 @@ describe.each(Object.entries(examples))("%s", (_, { system, settings, script }) 
     const missing = script.filter((line) => line !== "" && !lines.includes(line));
     const isSaid = settings.includes("walltime:");
     const known = [...theirs, clock.theirs, ...(isSaid ? [] : [defaultWalltime])];
+    if (system === "moab") known.push(/^#PBS -l select=/);
     expect(missing.filter((line) => !isNamed(line, known))).toEqual([]);
   });
 

@@ -113,8 +113,13 @@ export interface SiteArguments {
 export interface Poll {
   /** Asks for all of them at once. */
   poll(refs: readonly JobRef[]): Command;
-  /** Jobs that the answer does not name are unknown. @throws BatchOutputError, CommandError */
-  parsePoll(stdout: string): JobStatus[];
+  /**
+   * Jobs that the answer does not name are unknown.
+   *
+   * @param nowMs - for times that are printed without their year
+   * @throws BatchOutputError, CommandError
+   */
+  parsePoll(stdout: string, nowMs?: number): JobStatus[];
 }
 
 /** What has a default is for systems that need it. */

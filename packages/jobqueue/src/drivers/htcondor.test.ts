@@ -56,6 +56,26 @@ it("finds in the analysis of a job why it can never run", () => {
   expect(whyNever?.(analysis.split("Run analysis")[0] ?? "")).toBeNull();
 });
 
+it("reads the analysis of newer releases, which count slots", () => {
+  const analysis = (drained: number) => `
+         Slots      If
+Step   Matched   Drained  Condition
+----- --------- --------- ---------
+[0]           0         2  TARGET.Memory >= RequestMemory
+[1]           0         ${drained}  TARGET.Cpus >= RequestCpus
+
+022.000:  Run analysis summary ignoring user priority.  Of 6 slots on 2 machines,
+      6 slots are rejected by your job's requirements
+      0 slots reject your job because of their own requirements
+      0 slots match and are willing to run your job
+      ${drained} slots would match if drained
+`;
+  expect(htcondor.prospects?.whyNever(analysis(0))).toBe(
+    "no machine matches the job's requirements: none has TARGET.Cpus >= RequestCpus",
+  );
+  expect(htcondor.prospects?.whyNever(analysis(2))).toBeNull();
+});
+
 it("knows the jobs of a submission", () => {
   const stdout = "WARNING: something\n12.0 - 12.2\n";
   expect(htcondor.parseSubmit(stdout, 3)).toEqual(

@@ -176,10 +176,16 @@ const quoted = (text: string): string =>
 
 /** From the table of conditions with the number of slots that meet each. */
 function whyNever(stdout: string): string | null {
-  const [, machines, rejected] =
-    /Of (\d+) machines,\s+(\d+) are rejected by your job's requirements/.exec(stdout) ?? [];
+  // Newer releases count slots, and those that would match once their present jobs have ended.
+  const summary =
+    /Of (\d+) (?:slots on \d+ )?machines,\s+(\d+) (?:slots )?are rejected by your job's/;
+  const [, machines, rejected] = summary.exec(stdout) ?? [];
+  if (/^ *[1-9]\d* slots would match if drained/m.test(stdout)) return null;
   if (machines === undefined || machines === "0" || machines !== rejected) return null;
-  const unmet = [...stdout.matchAll(/^\[\d+\] +0 +(.+)$/gm)].map(([, condition]) => condition);
+  const row = /If\s+Step +Matched +Drained/.test(stdout)
+    ? /^\[\d+\] +0 +0 +(.+)$/gm
+    : /^\[\d+\] +0 +(.+)$/gm;
+  const unmet = [...stdout.matchAll(row)].map(([, condition]) => condition);
   const which = unmet.length === 0 ? "" : `: none has ${unmet.join(", ")}`;
   return `no machine matches the job's requirements${which}`;
 }

@@ -20,6 +20,7 @@ function jobOf(options: JobOptions) {
 describe("bjobs", () => {
   const jobs = lsf.parsePoll(
     readFileSync(new URL("./fixtures/bjobs.txt", import.meta.url), "utf8"),
+    Date.parse("2026-02-08T11:00"),
   );
 
   it.each([
@@ -29,8 +30,7 @@ describe("bjobs", () => {
     [4, { state: "ended", outcome: "completed" }],
     [5, { state: "pending", reason: "Job slot limit reached;", nodes: "", startMs: null }],
     [6, { state: "held" }],
-    // Without a year nobody knows when that was.
-    [7, { state: "running", word: "SSUSP", startMs: null }],
+    [7, { state: "running", word: "SSUSP", startMs: Date.parse("2026-02-08T10:31") }],
     [8, { state: "ended", outcome: "out-of-memory" }],
     [9, { state: "ended", outcome: "cancelled", reason: "TERM_OWNER: job killed by owner" }],
   ])("tells of element %i", (index, expected) => {
@@ -42,6 +42,14 @@ describe("bjobs", () => {
     const { startMs, endMs } = jobs[0] as { startMs: number; endMs: number };
     expect(startMs).toBe(Date.parse("2026-02-08T10:31:17"));
     expect(endMs - startMs).toBe(2 * 3_600_000);
+  });
+
+  it.each(["2026-12-31T23:50", "2027-01-01T00:10"])("reads times without a year at %s", (now) => {
+    const line = "1^RUN^-^node07^Dec 31 23:30^Jan  1 01:30 L^-^w^-";
+    expect(lsf.parsePoll(line, Date.parse(now))[0]).toMatchObject({
+      startMs: Date.parse("2026-12-31T23:30"),
+      endMs: Date.parse("2027-01-01T01:30"),
+    });
   });
 
   it("has no jobs when there are none, and a job without a number is no answer", () => {

@@ -161,13 +161,13 @@ const outcomes: readonly (readonly [reason: RegExp, outcome: BatchOutcome])[] = 
 ];
 
 /** @throws BatchOutputError */
-const parseBjobs = (stdout: string): JobStatus[] =>
+const parseBjobs = (stdout: string, nowMs?: number): JobStatus[] =>
   stdout
     .split("\n")
     .filter((line) => line.includes("^"))
-    .map(statusOf);
+    .map((line) => statusOf(line, nowMs));
 
-function statusOf(line: string): JobStatus {
+function statusOf(line: string, nowMs: number | undefined): JobStatus {
   const [id = "", word = "", exit = "", ...rest] = line.split("^").map(known);
   const [nodes = "", start = "", end = "", exitReason = "", name = "", ...reason] = rest;
   const jobId = /^\d+/.exec(id)?.[0];
@@ -187,8 +187,8 @@ function statusOf(line: string): JobStatus {
     exitCode: code !== null && code <= 128 ? code : null,
     signal: code !== null && code > 128 ? code - 128 : null,
     nodes,
-    startMs: timeOf(start),
-    endMs: timeOf(end),
+    startMs: timeOf(start, nowMs),
+    endMs: timeOf(end, nowMs),
     restarts: 0,
     comment: "",
   };
@@ -202,10 +202,17 @@ function outcomeOf(word: string, reason: string): BatchOutcome {
   return outcomes.find(([pattern]) => pattern.test(reason))?.[1] ?? "failed";
 }
 
-/** `Feb  8 10:31:17 2026`; a letter after it says what the end of a job that runs was taken from. */
-function timeOf(text: string): number | null {
-  const ms = /\b\d{4}( [A-Z])?$/.test(text) ? Date.parse(text.replace(/ [A-Z]$/, "")) : Number.NaN;
-  return Number.isNaN(ms) ? null : ms;
+/**
+ * `Feb  8 10:31`, at some sites with seconds and year; a letter after it says what the end of a job that
+ * runs was taken from. Without a year it is in the one that brings it nearest to now.
+ */
+function timeOf(text: string, nowMs = Number.NaN): number | null {
+  const [, time, year] = /^(\w{3} +\d+ +[\d:]+)(?: +(\d{4}))?(?: +[A-Z])?$/.exec(text) ?? [];
+  if (time === undefined) return null;
+  const thisYear = new Date(nowMs).getFullYear();
+  const years = year === undefined ? [thisYear - 1, thisYear, thisYear + 1] : [Number(year)];
+  const times = years.map((each) => Date.parse(`${time} ${each}`)).filter(Number.isFinite);
+  return times.sort((a, b) => Math.abs(a - nowMs) - Math.abs(b - nowMs))[0] ?? null;
 }
 
 export const lsf: BatchDriver = lsfDriver("kb");

@@ -2,8 +2,10 @@
 // Arrays), answers in the form in which clusters with Moab have published them. No job is a real one.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
+import { loadConfig } from "@acme/config";
 import { describe, expect, it } from "vitest";
 import type { ResolvedJob } from "../options/job-options.js";
+import { resolveJob } from "../options/resolve-job.js";
 import { moab } from "./moab.js";
 
 const refused = expect.objectContaining({ code: "BATCH_OUTPUT" });
@@ -33,6 +35,15 @@ describe("showq --xml", () => {
     expect(() => moab.parsePoll(xml.slice(0, 900))).toThrow(refused);
     expect(() => moab.parsePoll("ERROR:  client timed out after 30 seconds\n")).toThrow(refused);
   });
+});
+
+it("asks for cores as Torque understands it", () => {
+  const config = loadConfig({ env: {}, homeDir: "/nowhere" });
+  const paths = { nodePath: "node", logDirectory: "/logs", homeDir: "/home/ada" };
+  const eight = resolveJob({ cores: 8, memory: "15 GiB" }, { system: "moab", config, ...paths });
+  expect(moab.script(eight, { tag: "t", workerCommand: "w" })).toContain(
+    "#PBS -l nodes=1:ppn=8,mem=15GB\n",
+  );
 });
 
 describe("msub and canceljob", () => {

@@ -139,6 +139,11 @@ describe("Torque", () => {
     expect(torque.poll(refs).argv).toEqual(["qstat", "-f", "-t", "7[]"]);
   });
 
+  it("forgives the deletion of a job that is gone", () => {
+    const [cancel] = torque.cancel([{ jobId: "12", index: null }]);
+    expect("qdel: nonexistent job id: 12.server").toMatch(cancel?.forgives as RegExp);
+  });
+
   it("asks for cores of a node, and not for a selection that it would not heed", () => {
     const job = { ...scriptable, cores: 4, memoryBytes: 2 ** 34, gpus: 1 } as ResolvedJob;
     const script = torque.script(job, { tag: "t", workerCommand: "w" });

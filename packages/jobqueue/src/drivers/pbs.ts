@@ -78,11 +78,11 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
   };
 }
 
-/** Of all systems that read `#PBS`. */
+/** Of all systems that read `#PBS`. Below Moab there is mostly Torque. */
 export const pbsScript = (
   job: ResolvedJob,
   context: ScriptContext,
-  dialect: PbsDialect = openPbs,
+  dialect: PbsDialect = torque,
 ): string => scriptText({ prefix: "#PBS", directives: directivesOf(job, dialect), job, context });
 
 function parseSubmit(stdout: string, count: number): JobRef[] {
@@ -158,7 +158,7 @@ interface PbsDialect {
 /** We start workers again ourselves; twice would be one too many. */
 const rerunnable = ({ requeue }: ResolvedJob): string[] => ["-r", requeue ? "y" : "n"];
 
-const unknown = /unknown job ?id|has finished|invalid (for )?state/i;
+const unknown = /(unknown|nonexistent) job ?id|has finished|invalid (for )?state/i;
 
 const openPbs: PbsDialect = {
   selects: true,

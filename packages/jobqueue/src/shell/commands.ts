@@ -107,7 +107,8 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     argv,
     exitCode,
     stderr,
-    transient: timedOut || isTransient(stderr),
+    // Under nohup this process outlives its terminal, and the command that it has just started does not.
+    transient: timedOut || result.signal === "SIGHUP" || isTransient(stderr),
     isMissing: code === "ENOENT",
     why: reason({ timedOut, timeoutMs: timeout, exitCode, code, said }),
   });
@@ -244,7 +245,7 @@ export class QueuePoll {
   }
 
   async #askBy(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
-    return way.parsePoll(await this.#commands.run(way.poll(refs)));
+    return way.parsePoll(await this.#commands.run(way.poll(refs)), Date.now());
   }
 }
 
