@@ -1,6 +1,7 @@
 // A cluster of jobs without a batch system: processes of this machine, with all that holds for others.
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
+import { rmSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
 import { LocalJobCluster } from "@acme/jobqueue";
@@ -82,4 +83,22 @@ it("beside workers of others it shrinks while they idle, and does not grow for w
   await expect.poll(phases, { timeout: 15_000 }).toEqual(["over"]);
   await client.gather(client.map((ms: number) => sleep(ms), [[1_000, 1_000]]));
   expect(phases()).toEqual(["over"]);
+});
+
+it("tells once of a line of the prologue that fails, and keeps the logs", async () => {
+  const jobScriptPrologue = ["grep -q none /dev/null", "source ./misspelt/bin/activate"];
+  const cluster = await LocalJobCluster.start({ ...small, jobScriptPrologue });
+  const warnings: string[] = [];
+  cluster.on("log", ({ level, text }) => level === "warn" && warnings.push(text));
+  await cluster.scale(1);
+  await cluster.waitForWorkers(1);
+  await cluster.close();
+  expect(warnings).toEqual([
+    expect.stringContaining("exit code 1: source ./misspelt/bin/activate"),
+  ]);
+  const logs = warnings[0]?.split("its output is in ")[1] as string;
+  expect(execFileSync("grep", ["-rh", "misspelt", logs], { encoding: "utf8" })).toContain(
+    "No such",
+  );
+  rmSync(logs, { recursive: true });
 });

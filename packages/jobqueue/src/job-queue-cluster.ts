@@ -15,6 +15,7 @@ import {
 import type { ClusterParts } from "./cluster-parts.js";
 import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js";
 import { ClusterClosedError, JobClusterError } from "./errors.js";
+import { prologueFailures, prologueNotes } from "./prologue.js";
 import {
   type ClusterContact,
   contactOf,
@@ -72,6 +73,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   /** Keeps the process alive, whatever the jobs and the scheduler do. */
   readonly #awake = setInterval(() => {}, shellLimits.awakeMs);
   #hasFailed = false;
+  readonly #failedLines = new Set<string>();
   /** What clients are told when it is over. */
   #whyClosed = "the cluster of jobs was closed";
   #isOver = false;
@@ -103,6 +105,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onChanged: (job) => {
         this.emit("job", job);
         this.#tell({ type: "job", job, atMs: Date.now() });
+        if (job.phase === "up") void this.#tellFailedPrologue();
       },
       onNews: (news) => this.#tell({ ...news, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
@@ -357,9 +360,24 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     else this.#leaveToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();
+    await this.#tellFailedPrologue();
     directory.remove();
     this.#endEvents();
     if (ownLogs !== null && !this.#hasFailed) rmSync(ownLogs, { recursive: true, force: true });
+  }
+
+  /** As any warning does, this keeps the logs. */
+  async #tellFailedPrologue(): Promise<void> {
+    const { directory, job } = this.#parts;
+    if (job.prologue.length === 0) return;
+    const notes = await readTail(prologueNotes(directory.name), shellLimits.tailBytes);
+    const logs = job.logDirectory === null ? "" : `; its output is in ${job.logDirectory}`;
+    for (const failure of prologueFailures(job.prologue, notes)) {
+      if (this.#failedLines.has(failure)) continue;
+      this.#failedLines.add(failure);
+      const advice = "The job goes on without it. Correct the line, or add || true if it may fail";
+      this.#log({ level: "warn", text: `${failure}\n${advice}${logs}` });
+    }
   }
 
   async #closeScheduler(): Promise<boolean> {

@@ -13,6 +13,7 @@ import { drivers } from "./drivers/drivers.js";
 import { JobOptionError } from "./errors.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import { resolveJob, withSchedulerSettings } from "./options/resolve-job.js";
+import { prologueNotes, watchedPrologue } from "./prologue.js";
 import {
   accessTo,
   type Elsewhere,
@@ -61,7 +62,7 @@ export async function startParts(
     watchdog = new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
     // Some options make no sense to a system alone: that shows before there is a scheduler.
-    const script = scriptOf(driver, job, { tag, folder: directory.folder, address: null });
+    const script = scriptOf(driver, job, { tag, ...directory, address: null });
     const scheduler = await (place.in === "job" ? inJob(system, making, place) : inProcess(making));
     return { ...making, job, ownLogs, scheduler, script, adopted: null };
   } catch (error) {
@@ -127,18 +128,22 @@ async function partsElsewhere(
 }
 
 interface ScriptPlace {
+  /** Of the cluster. */
+  readonly name: string;
   readonly tag: string;
   readonly folder: string | null;
   readonly address: string | null;
 }
 
-function scriptOf(driver: BatchDriver, job: ResolvedJob, { tag, folder, address }: ScriptPlace) {
+function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
+  const { name, tag, folder, address } = where;
   const { slotExpression } = driver;
   const entry = require.resolve("@acme/worker/cli");
   const place = { entry, clusterFolder: folder, address, slotExpression };
   const python = pythonCommand(job, place);
-  const withPython = python === undefined ? job : { ...job, prologue: [...job.prologue, python] };
-  return driver.script(withPython, { tag, workerCommand: workerCommand(job, place) });
+  const prologue = watchedPrologue(job.prologue, prologueNotes(name));
+  if (python !== undefined) prologue.push(python);
+  return driver.script({ ...job, prologue }, { tag, workerCommand: workerCommand(job, place) });
 }
 
 export function jobOf(system: BatchSystem, options: JobQueueOptions, name: string) {

@@ -37,7 +37,8 @@ export type ReconcileEvent =
       nextTaskMs?: number;
     }
   /** The workers of a slot have handed over what they held. */
-  | { type: "retired"; slot: number; ok: boolean }
+  /** `isLost`: some were gone before they had finished and handed over. */
+  | { type: "retired"; slot: number; ok: boolean; isLost?: boolean }
   | { type: "wait"; requestId: RequestId; workers: number; timeoutMs: number | null }
   | { type: "request-gone"; requestId: RequestId }
   | { type: "log-tail"; slot: number; text: string }

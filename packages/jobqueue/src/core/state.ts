@@ -164,6 +164,8 @@ export interface Slot {
   expiring: boolean;
   /** Its workers have ended all they had begun, and wait for others to take over what they hold. */
   isDone: boolean;
+  /** Its workers had tasks when they were last seen, and have not retired in good order since. */
+  hasWork: boolean;
   /** The batch system takes its place away, and will start it again. */
   isPreempted: boolean;
   /** When what it is doing has to be over. */
@@ -188,6 +190,7 @@ export function newSlot(id: number, submission: number, nowMs: number): Slot {
     leaving: null,
     expiring: false,
     isDone: false,
+    hasWork: false,
     isPreempted: false,
     deadlineMs: Number.POSITIVE_INFINITY,
   };

@@ -79,7 +79,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       sawWorkers(turn, event.bySlot, event.isFresh ?? false);
       return;
     case "retired":
-      retired(turn, event.slot, event.ok);
+      retired(turn, event.slot, event.ok, event.isLost);
       return;
     case "log-tail":
       tailed(turn, event.slot, event.text);

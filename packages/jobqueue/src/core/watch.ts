@@ -59,7 +59,7 @@ function overdue(turn: Turn, slot: Slot): void {
 }
 
 /** The workers have left, or nobody could be asked. */
-export function retired(turn: Turn, id: number, ok: boolean): void {
+export function retired(turn: Turn, id: number, ok: boolean, isLost = false): void {
   const { state, nowMs } = turn;
   const slot = state.slots.get(id);
   if (slot?.phase !== "draining") return;
@@ -73,6 +73,7 @@ export function retired(turn: Turn, id: number, ok: boolean): void {
     cancel(turn, slot, slot.leaving ?? "unwanted");
     return;
   }
+  slot.hasWork &&= isLost;
   slot.deadlineMs = nowMs + state.limits.exitMs;
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
@@ -151,6 +152,10 @@ const innocent = new Set<BatchOutcome | "lost" | null>(["timeout", "preempted", 
 const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
   innocent.has(outcome) || (outcome === "lost" && phase !== "queued" && phase !== "starting");
 
+const atTimeLimit =
+  "timeout, at its time limit. Tasks that were running start again from their beginning: if one " +
+  "takes longer than a job may run, ask for a longer walltime, or a partition that allows one";
+
 function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
   const { state, out, nowMs } = turn;
   state.slots.delete(slot.id);
@@ -162,7 +167,12 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   }
   state.past.push(report);
   if (state.past.length > pastJobs) state.past.shift();
-  if (slot.leaving !== null || state.closing !== null) return;
+  if (state.closing !== null) return;
+  if (slot.leaving === "expired" ? slot.hasWork : outcome === "timeout" && slot.leaving === null) {
+    noteEnd(turn, nameOf(slot), atTimeLimit, "warn");
+    return;
+  }
+  if (slot.leaving !== null) return;
   const ending = story(slot, outcome);
   const isDone = slot.phase === "up" && outcome === "completed";
   noteEnd(turn, nameOf(slot), ending, isDone ? "info" : "warn");
@@ -197,6 +207,7 @@ export function sawWorkers(
     if (workers.length > 0 || slot.workers.length > 0) tell(turn, slot, workers);
     slot.workers = workers;
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
+    if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
     slot.isDone = isIdle && isFinishing(slot);
     noteWorkers(turn, slot);
   }

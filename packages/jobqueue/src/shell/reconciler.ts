@@ -221,15 +221,16 @@ export class Reconciler {
     const { feed, onLog } = this.#options;
     const workers = retirements.flatMap((one) => one.workers);
     const withinMs = Math.max(...retirements.map((one) => one.withinMs));
-    let staying: ReadonlySet<string> = new Set(workers);
+    let left: Awaited<ReturnType<WorkerFeed["retire"]>> = { staying: workers, lost: [] };
     try {
-      staying = await feed.retire(workers, { timeoutMs: withinMs, untaken });
+      left = await feed.retire(workers, { timeoutMs: withinMs, untaken });
     } catch (error) {
       onLog({ level: "warn", text: `workers were not retired: ${(error as Error).message}` });
     }
     for (const { slot, workers: members } of retirements) {
-      const ok = members.every((address) => !staying.has(address));
-      this.#loop.post({ type: "retired", slot, ok });
+      const ok = members.every((address) => !left.staying.includes(address));
+      const isLost = members.some((address) => left.lost.includes(address));
+      this.#loop.post({ type: "retired", slot, ok, isLost });
     }
   }
 

@@ -70,21 +70,22 @@ export class WorkerFeed {
    * Resolves when what they run has ended and what they hold is handed over. Those of a job leave
    * together: it would go on with a part of its workers, or end under those of Python.
    *
-   * @returns those that could not leave
+   * @returns those that could not leave, and those that were gone before they could
    */
   async retire(
     workers: readonly string[],
     { timeoutMs, untaken }: RetireOptions,
-  ): Promise<ReadonlySet<string>> {
+  ): Promise<{ readonly staying: readonly string[]; readonly lost: readonly string[] }> {
     const way = { close_workers: true, remove: true, drain: true, untaken, together: true };
     const request = { op: "retire_workers", workers, ...way };
     const retired = (await this.#pool.call(this.#address(), request, { timeoutMs })) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
-    if (rest.length === 0) return new Set();
+    if (rest.length === 0) return { staying: [], lost: [] };
     // Those that have gone meanwhile are not in the answer either.
     const bySlot = await this.look();
     const here = new Set([...bySlot.values()].flatMap((all) => all.map(({ address }) => address)));
-    return new Set(rest.filter((address) => here.has(address)));
+    const staying = rest.filter((address) => here.has(address));
+    return { staying, lost: rest.filter((address) => !here.has(address)) };
   }
 
   /** For all who wait for workers, wherever they are connected. An older scheduler, or dask's, does not ask. */

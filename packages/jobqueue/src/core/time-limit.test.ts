@@ -1,0 +1,27 @@
+// What is said of a job that reaches its time limit: only what has cost work is worth a warning.
+import { expect, it } from "vitest";
+import { idle, running } from "./fixtures/bench.js";
+import { slotName } from "./state.js";
+
+const advice = { level: "warn", text: expect.stringMatching(/time limit.*longer walltime/) };
+
+it("names the limit that has ended a job without notice", () => {
+  const { bench, refs } = running(1);
+  bench.say(refs[0]!, { state: "ended", outcome: "timeout" });
+  expect(bench.poll().log).toEqual([advice]);
+});
+
+it.each([
+  [true, [advice]],
+  [false, []],
+])("a job that leaves before its limit, its busy workers lost: %s", (isLost, log) => {
+  const { bench, refs } = running(1);
+  const ref = refs[0]!;
+  bench.workers.set(slotName(ref), [{ ...idle("tls://busy"), occupancyS: 9 }]);
+  bench.see();
+  bench.say(ref, { startMs: bench.nowMs - 600_000, endMs: bench.nowMs + 30_000 });
+  const [retire] = bench.poll().retire;
+  bench.do({ type: "retired", slot: retire!.slot, ok: true, isLost });
+  bench.say(ref, { state: "ended", outcome: "completed" });
+  expect(bench.poll().log).toEqual(log);
+});
