@@ -54,6 +54,7 @@ const long = [
   "e2e/src/front/{connect,map-command,page}.test.ts",
   "e2e/src/functions/younger-nodes.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
+  "e2e/src/map/stopped-calls.test.ts",
   "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
   "e2e/src/python/{failed-transfers,js-from-python,map-calls,mixed,numpy}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",

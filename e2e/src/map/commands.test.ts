@@ -169,3 +169,21 @@ test("too few inputs are refused before anything runs", () => {
     "cp has places for 2 inputs, but 1 were given",
   );
 });
+
+test("each call of client.map and client.submit has a seed of its own", async () => {
+  const echo = command("echo", ["{taskId} {seed} {seed31}"], { output: "numbers" });
+  const futures = [...site.client.map(echo, [[0, 0, 0]]), site.client.submit(echo, [])];
+  const rows = await site.client.gather(futures);
+  expect(rows.map(([taskId]) => taskId)).toEqual([0, 1, 2, 0]);
+  for (const at of [1, 2]) expect(new Set(rows.map((row) => row[at])).size).toBe(4);
+  expect(() => site.client.map(echo, [[1, 2]], { pure: true })).toThrow("{taskId} would be 0");
+});
+
+test("standard error and warnings of a program that succeeds are in the log of its call", async () => {
+  const outputDir = temporaryFolder();
+  const odd = command("sh", ["-c", "echo did not converge >&2; sleep 60 &"], { output: "numbers" });
+  await new ParallelMap(odd, [1]).compute({ ...here(), outputDir, gracePeriodMs: 100 });
+  expect(readFileSync(join(outputDir, ".acme", "logs", "sh_0.log"), "utf8")).toMatch(
+    /^did not converge\nWARNING: sh left sleep behind.*\nWARNING: sh wrote no number/,
+  );
+});

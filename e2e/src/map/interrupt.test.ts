@@ -1,6 +1,6 @@
 // Ctrl-C and SIGTERM as a person or a batch system sends them to a program with a map: what is done
 // stays, the exit code tells, nothing is left behind.
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
@@ -51,6 +51,7 @@ function processesWith(mark: string): number[] {
 test.each([
   ["SIGINT", 130, "Ctrl-C"],
   ["SIGTERM", 143, "SIGTERM"],
+  ["SIGHUP", 129, "SIGHUP"],
 ] as const)("%s cancels, keeps what is done, and exits with %i", async (signal, code, name) => {
   const { running, outputDir, mark } = await begun();
   expect(processesWith(mark).length).toBeGreaterThan(1);
@@ -64,6 +65,18 @@ test.each([
     [0, 1, 2, 3].map((i) => `map_${i}.h5`),
   );
   await expect.poll(() => processesWith(mark), { timeout: 10_000 }).toEqual([]);
+});
+
+test("under nohup a map goes on after SIGHUP to its process group", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "nohup-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const text = `const { command, ParallelMap } = await import(${JSON.stringify(import.meta.resolve("@acme/client"))});
+    const hangsUp = command("sh", ["-c", "kill -s HUP -- -" + process.pid + "; sleep 0.2; echo {0}"]);
+    const options = { output: "memory", nWorkers: 1, progress: false };
+    console.log(JSON.stringify(await new ParallelMap(hangsUp, [1, 2]).compute(options)));`;
+  writeFileSync(join(folder, "map.mjs"), text);
+  await execa("sh", ["-c", "exec nohup node map.mjs >out 2>&1"], { cwd: folder, detached: true });
+  expect(readFileSync(join(folder, "out"), "utf8")).toContain('["1","2"]');
 });
 
 test("calls that end while they are cancelled are counted, and the container has them", async () => {

@@ -1,7 +1,7 @@
 // The command `acme`. What it tells people goes to stderr; stdout has only what shells and programs
 // read. The only file of this package that may use signals and process exit.
 import { createRequire } from "node:module";
-import { plaintextWarning } from "@acme/comm";
+import { isUnderNohup, plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { isAcmeError } from "@acme/protocol";
@@ -34,10 +34,14 @@ function give({ lines, exitCode }: MapOutcome): void {
   process.exitCode = exitCode;
 }
 
+// Also while inputs are read and results are printed, when no map listens.
+const ignoresHangup = isUnderNohup();
+if (ignoresHangup) process.on("SIGHUP", () => {});
+
 function stoppedBySignals(): AbortController {
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"] as const) {
-    process.on(signal, () => stop.abort());
+    if (signal !== "SIGHUP" || !ignoresHangup) process.on(signal, () => stop.abort());
   }
   return stop;
 }

@@ -171,6 +171,7 @@ async function compute(
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),
+      ...(flags.gracePeriod === undefined ? {} : { gracePeriodMs: flags.gracePeriod * 1_000 }),
       ...(acceptNewCode ? { resume: { acceptNewCode } } : {}),
       progress: quiet !== true,
       onError,

@@ -15,6 +15,7 @@ export interface ClusterFlags {
   onError: "throw" | "continue" | "fail-fast";
   retries?: number;
   timeLimit?: number;
+  gracePeriod?: number;
   setupTimeout?: number;
   /** False: nobody is asked anything. */
   interactive: boolean;
@@ -241,6 +242,7 @@ function addCluster(command: Command): void {
     )
     .option("--retries <n>", "further attempts of a call that failed", count)
     .option("--time-limit <seconds>", "that one attempt of a call may take", seconds)
+    .option("--grace-period <seconds>", "between SIGTERM and SIGKILL (default: 5)", seconds)
     .option("--accept-new-code", "keep results of an earlier version of the function")
     .option("--paths", "print the path of each call's result instead of the container's")
     .option("-q, --quiet", "tell nothing but errors");

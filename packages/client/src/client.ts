@@ -226,7 +226,8 @@ export class Client {
     const keys = mapKeys(fn, rows.length, options);
     const calls = { fn, rows, shared: (options.args ?? []) as readonly unknown[] };
     const argumentsOf = (i: number) => [...(rows[i] as unknown[]), ...calls.shared];
-    refuseCommandCalls(fn, { count: rows.length, argumentsOf, areNumbered: false });
+    const areNumbered = keys !== null && !Array.isArray(options.key);
+    refuseCommandCalls(fn, { count: rows.length, argumentsOf, areNumbered });
     const submission = submitCalls(this.#session, calls, keys, options);
     return rows.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
   }

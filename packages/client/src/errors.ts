@@ -102,6 +102,20 @@ export class CallTimeoutError extends AcmeError {
   }
 }
 
+/** A signal to the whole job may have cut a call short; a map runs it again, a few times. */
+export class CallInterruptedError extends AcmeError {
+  readonly code = "CALL_INTERRUPTED";
+  readonly signal: string;
+
+  constructor(signal: string) {
+    super(
+      `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
+        "time limit: if the call takes longer than a job may run, ask for a longer walltime",
+    );
+    this.signal = signal;
+  }
+}
+
 /** More calls of this client are unfinished than it allows: nothing was submitted. */
 export class TooManyPendingError extends AcmeError {
   readonly code = "TOO_MANY_PENDING";

@@ -6,6 +6,14 @@ import type { Security } from "@acme/comm";
 /** The task as the executor of a worker shows it. */
 interface RunningTask {
   readonly key: string;
+  readonly workerAddress: string;
+  readonly slotBytes?: number;
+  readonly signal: AbortSignal;
+  readonly isCancelled: boolean;
+  /** The name of a signal to the whole job that may have cut its work short. */
+  interruption?(): Promise<string | undefined> | string | undefined;
+  /** Once it is cancelled: it needs this long to stop. */
+  cleansUp?(ms: number): void;
   secede(): void;
   hold?(): () => void;
   cluster(): Promise<Omit<TaskCluster, "task">>;
@@ -20,7 +28,9 @@ export interface TaskCluster {
 }
 
 const taskKey = Symbol.for("acme.task");
-const runningTask = (): RunningTask | undefined =>
+
+/** Undefined outside of tasks. */
+export const runningTask = (): RunningTask | undefined =>
   (globalThis as { [taskKey]?: RunningTask })[taskKey];
 
 /** Whether this code runs as part of a task. */

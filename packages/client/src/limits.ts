@@ -160,6 +160,8 @@ export const mapLimits = Object.freeze({
   memoryFactor: 2,
   /** Longest time limit of a call: what a timer can wait. */
   timeLimitMaxMs: 2 ** 31 - 1,
+  /** Different warnings about programs that one map prints; the logs of calls have all. */
+  programWarnings: 10,
   /** Names of fallback files in the note at the end. */
   fallbacksTold: 5,
   /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */

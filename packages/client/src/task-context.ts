@@ -1,6 +1,8 @@
 // What a function may ask about the call that it was made by. Users' functions call this where they
 // run, so that next to nothing is loaded here; who makes calls publishes the answer.
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import { runningTask } from "./in-task.js";
+import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
 /** The call that runs; see {@link getTaskContext}. */
 export interface TaskContext {
@@ -23,12 +25,26 @@ export interface TaskContext {
   log(...values: readonly unknown[]): void;
 }
 
+/** What programs are told besides; members of an MPI team have none of it. */
+export interface ProgramContext extends TaskContext {
+  /** As `seed`, but below 2^31. */
+  readonly seed31?: number;
+  /** The map's, for programs without one of their own. */
+  readonly gracePeriodMs?: number | undefined;
+  /** Adds to the log of the call. */
+  write?(data: string | Uint8Array): void;
+  /** Tells whoever runs the map. */
+  warn?(text: string): void;
+  /** A call whose time is over waits for this. */
+  stopsWith?(programEnded: Promise<unknown>): void;
+}
+
 /** Where whoever makes calls keeps the one that runs. */
 const callKey = Symbol.for("acme.call");
 
 /**
- * Tells a function about the call that runs it. Outside of a map it is told what a first call would
- * be told, so that a function can be tried by hand.
+ * Tells a function about the call that runs it. Tasks of `client.submit` and `client.map` have a seed
+ * of their own too. Elsewhere it is told what a first call would be, so that it can be tried by hand.
  *
  * @example
  * ```ts
@@ -41,13 +57,20 @@ const callKey = Symbol.for("acme.call");
  * ```
  */
 export function getTaskContext(): TaskContext {
+  return programContext();
+}
+
+export function programContext(): ProgramContext {
   const shared = globalThis as { [callKey]?: { getStore(): TaskContext | undefined } };
   const current = shared[callKey]?.getStore();
   if (current !== undefined) return current;
+  const task = runningTask();
+  const { runSeed, index } = placeOfKey(task?.key ?? "");
   return {
-    taskId: 0,
-    seed: 0,
-    signal: new AbortController().signal,
+    taskId: index,
+    seed: seedOf(runSeed, index),
+    seed31: seed31Of(runSeed, index),
+    signal: task?.signal ?? new AbortController().signal,
     attempt: 1,
     outputDir: undefined,
     comm: soloCommunicator(),

@@ -40,6 +40,8 @@ export {
 } from "./logger.js";
 
 export { leaveLostFolder } from "./lost-folder.js";
+export { machineMemoryBytes } from "./machine-memory.js";
+export { isUnderNohup } from "./nohup.js";
 export { onAbort } from "./on-abort.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
 export {

@@ -252,6 +252,15 @@ export class PublishBatch {
     this.#folders.add(dirname(path));
   }
 
+  /** Removes the files that wait, so that they never get their names. */
+  async discard(): Promise<void> {
+    this.#bytes = 0;
+    for (const { temporary } of this.#waiting.splice(0)) {
+      await closeAnyhow(temporary.handle);
+      await unlinkIfThere(temporary.path, blockingCalls);
+    }
+  }
+
   /**
    * Gives all files their names.
    *

@@ -12,6 +12,7 @@ import io
 import json
 import logging
 import os
+import resource
 import select
 import sys
 import threading
@@ -30,6 +31,7 @@ def run(call, rules, args, keywords):
     index, attempt, *args = args
     output = Output(rules, index, attempt)
     start = time.perf_counter()
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
     try:
         with output:
             kind, value = _evaluated(rules["stored"])(call(*args, **keywords), rules["form"])
@@ -39,6 +41,10 @@ def run(call, rules, args, keywords):
         notes = [note for note in getattr(error, "__notes__", ()) if not note.startswith(_mark)]
         error.__notes__ = [*notes, _mark + json.dumps([output.tail, output.shown])]
         raise
+    finally:
+        # A signal to the whole job may have cut a child process short, and ends this worker next.
+        if resource.getrusage(resource.RUSAGE_CHILDREN) != children:
+            time.sleep(min((time.perf_counter() - start) * 0.05, 0.5))
 
 
 _mark = "acme output: "

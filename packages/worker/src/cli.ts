@@ -3,7 +3,15 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism, hostname } from "node:os";
-import { addressTowards, parseAddress, plaintextWarning, readSecurity, Timer } from "@acme/comm";
+import {
+  addressTowards,
+  isUnderNohup,
+  machineMemoryBytes,
+  parseAddress,
+  plaintextWarning,
+  readSecurity,
+  Timer,
+} from "@acme/comm";
 import { refuseUnlessEncrypted } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { CommanderError } from "commander";
@@ -13,13 +21,12 @@ import { allowLateCompiling } from "./exec/tiny-tasks.js";
 import { type FoundScheduler, findScheduler } from "./find-scheduler.js";
 import { exitCodes, shellLimits } from "./limits.js";
 import { runWithNannies } from "./nanny/nanny-server.js";
-import { machineMemoryBytes } from "./shell/machine.js";
 import { exitCodeOf } from "./shell/scheduler-link.js";
 import type { WorkerServerOptions } from "./shell/worker-options.js";
 import { startWorker, type WorkerServer } from "./shell/worker-server.js";
 
 /** USR1 and USR2: how Grid Engine announces that a job will be stopped or killed. */
-const signalExit = { SIGINT: 130, SIGTERM: 143, SIGUSR1: 138, SIGUSR2: 140 } as const;
+const signalExit = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143, SIGUSR1: 138, SIGUSR2: 140 } as const;
 
 async function main(): Promise<number> {
   const [, , first, ...rest] = process.argv;
@@ -27,8 +34,11 @@ async function main(): Promise<number> {
   const program = command().parse();
   const flags = program.opts<Flags>();
   const leave = new AbortController();
+  const ignoresHangup = isUnderNohup();
   for (const [signal, exitCode] of Object.entries(signalExit)) {
     process.on(signal, () => {
+      // A terminal that closes may send it twice.
+      if (signal === "SIGHUP" && (ignoresHangup || leave.signal.aborted)) return;
       // Whoever asks a second time does not want to wait.
       if (leave.signal.aborted) process.exit(exitCode);
       leave.abort(signal);
@@ -131,6 +141,7 @@ async function runAlone(options: WorkerServerOptions, leave: AbortSignal): Promi
   }
   const graceMs = options.leaveGraceMs ?? shellLimits.leaveGraceMs;
   const go = () => worker.leave(graceMs, String(leave.reason));
+  for (const signal of Object.keys(signalExit)) process.on(signal, () => worker.signalled(signal));
   leave.addEventListener("abort", go, { once: true });
   if (leave.aborted) go();
   const { exitCode, message } = await worker.ended;

@@ -60,6 +60,8 @@ export const workerLimits = Object.freeze({
   spillRetryFreedMs: 200,
   /** A worker that can open no file for this long ends, since nobody can connect to it either. */
   outOfFilesMs: 10_000,
+  /** Once a leaving worker may go: for running tasks to end, and their programs to clean up. */
+  lastTasksMs: 5_000,
   /** Without the scheduler the worker says so after this long, … */
   tellLossMs: 1_000,
   /** … and gives up after this long. */
@@ -209,6 +211,16 @@ export const execLimits = Object.freeze({
 });
 export type ExecLimits = Numbers<typeof execLimits>;
 
+/** Of telling whether a signal to the whole job has cut a task short. */
+export const signalLimits = Object.freeze({
+  /** A task that took less than this has not waited for a child process. */
+  childMs: 2,
+  /** A signal reaches all processes of a job within this time. */
+  spreadMs: 500,
+  /** After a child process has ended, a task waits for that signal for at most this part of its time. */
+  waitShare: 0.05,
+});
+
 /** Of the text that tells what a failed task was called with. */
 export const argumentLimits = Object.freeze({
   /** Objects in each other, and items of each. */
@@ -247,8 +259,6 @@ export const shellLimits = Object.freeze({
   orphanGraceMs: 1_000,
   /** The same at the end of --lifetime, which nobody is in a hurry about. */
   lifetimeGraceMs: 30_000,
-  /** For executors to end when the worker does. */
-  closeExecutorsMs: 2_000,
   /** What a nanny grants its worker beyond the worker's own grace, before it kills it. */
   nannyExtraMs: 3_000,
   /** How often a contact file that is not there yet is looked for. */

@@ -16,7 +16,7 @@ interface ProgramEnd {
   /** Undefined if a signal ended it. */
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
-  /** The last lines of its standard error. */
+  /** The last lines of its standard error; of its standard output if that is all it wrote. */
   readonly errorTail: string;
   /** Its log, if it has one. */
   readonly log: string | undefined;
@@ -127,12 +127,13 @@ export const programLimits = Object.freeze({
   errorTailBytes: 16 * KiB,
   /** Lines of that which a message shows. */
   errorTailLines: 20,
-  /** Between SIGTERM and SIGKILL for a cancelled call; its executor has 500 ms altogether. */
-  cancelGraceMs: 300,
-  /** The same for one whose time is over. */
-  timeLimitGraceMs: 5_000,
-  /** What a program leaves behind in its group, such as a `tee`, may go on writing this long. */
-  leftoverMs: 2_000,
+  /** Between SIGTERM and SIGKILL, and for helpers that outlive a program, unless an option says. */
+  gracePeriodMs: 5_000,
+  gracePeriodMaxMs: 86_400_000,
+  /** Between two looks whether they have ended. */
+  pollMs: 100,
+  /** A daemon that a program has started may go on writing to its streams this long. */
+  daemonMs: 2_000,
   /** Lists and objects inside each other in an input that becomes text; more are a circle. */
   inputDepth: 100,
   /** Characters of an output that a message shows. */

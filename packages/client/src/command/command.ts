@@ -4,6 +4,7 @@ import { basename } from "node:path";
 import { checkOptions } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import type { All } from "../known-options.js";
+import { programLimits } from "./command-errors.js";
 import {
   type ProgramCalls,
   refuseProgramCalls,
@@ -30,6 +31,11 @@ export interface CommandOptions<O extends CommandOutput = CommandOutput> {
   readonly exitCodes?: readonly number[] | undefined;
   /** Milliseconds that the program may take; then it is ended, with all that it started. */
   readonly timeLimitMs?: number | undefined;
+  /**
+   * Milliseconds between SIGTERM and SIGKILL however the program is stopped, and that its helpers may
+   * outlive it; default: that of the map, or 5,000.
+   */
+  readonly gracePeriodMs?: number | undefined;
   /** Variables added to the environment of the worker. */
   readonly env?: Readonly<Record<string, string>> | undefined;
   /**
@@ -57,6 +63,7 @@ const commandNames = Object.keys({
   output: true,
   exitCodes: true,
   timeLimitMs: true,
+  gracePeriodMs: true,
   env: true,
   cwd: true,
   stdin: true,
@@ -75,8 +82,8 @@ export type CommandFunction<T> = (...inputs: unknown[]) => Promise<T>;
  * @param program - its name, looked up in `PATH` where it runs, or its path
  * @param args - its arguments. `{0}`, `{1}` are inputs by position, `{subject}` is that field of an
  *   input that is an object, `{0.path}` a field of the first; `{files...}` becomes one argument per
- *   entry of a list. Other lists and objects become JSON. `{taskId}`, `{seed}`, `{attempt}` and
- *   `{outputDir}` tell of the call. A brace itself is doubled: `{{`, `}}`
+ *   entry of a list. Other lists and objects become JSON. `{taskId}`, `{seed}`, `{seed31}`,
+ *   `{attempt}` and `{outputDir}` tell of the call. A brace itself is doubled: `{{`, `}}`
  * @param options - what its output is, which exit codes mean success, how long it may take, …
  * @returns a function of the inputs; it throws CommandFailedError (exit code, signal, end of standard
  *   error), CommandStartError, CommandTimeoutError, CommandOutputError, CommandInputError
@@ -110,6 +117,7 @@ export function command<O extends CommandOutput = "text">(
     stdin: template(options.stdin),
     log: template(options.log),
     ...(options.ranks === undefined ? {} : { ranks: options.ranks }),
+    ...(options.gracePeriodMs === undefined ? {} : { gracePeriodMs: options.gracePeriodMs }),
   };
   const fn = runCommand.bind(null, spec) as CommandFunction<CommandValues[O]>;
   const name = options.name ?? basename(program.replaceAll(/[{}]/g, "_"));
@@ -166,11 +174,19 @@ function check(program: string, args: readonly string[], options: CommandOptions
   if (exitCodes.length === 0 || exitCodes.some((code) => !Number.isInteger(code) || code < 0)) {
     throw new ArgumentError("exitCodes is a list of whole numbers from 0 on, as [0, 1]");
   }
+  if (options.gracePeriodMs !== undefined && !isGracePeriod(options.gracePeriodMs)) {
+    throw new ArgumentError(`gracePeriodMs is ${options.gracePeriodMs}: give ${gracePeriods}`);
+  }
   // Longer ones wrap round in timers, and would end the program at once.
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs < 2 ** 31)) {
     throw new ArgumentError(`timeLimitMs is ${timeLimitMs}: give milliseconds from 1 to 2^31`);
   }
 }
+
+export const isGracePeriod = (value: unknown): boolean =>
+  typeof value === "number" && value >= 0 && value <= programLimits.gracePeriodMaxMs;
+
+export const gracePeriods = "milliseconds from 0 up to a day";
 
 /** Numbers of threads and file URLs are easily given as such. */
 function refuseNoText({ env = {}, cwd, stdin, log }: CommandOptions): void {

@@ -35,8 +35,19 @@ export function refuseProgramCalls(spec: CommandSpec, calls: ProgramCalls): void
   const { count, argumentsOf } = calls;
   if (count === 0) return;
   if (argumentsOf !== undefined) refuseUnfilled(spec, count, argumentsOf);
+  if (!calls.areNumbered && count > 1) refuseTaskId(spec, argumentsOf?.(0) ?? []);
   const { log, cwd } = spec;
   if (log !== null && count > 1) refuseSharedLog(log, cwd ?? [], calls);
+}
+
+function refuseTaskId(spec: CommandSpec, inputs: readonly unknown[]): void {
+  if (!inputs.every(isKnown) || inputs.some((one) => isPlainObject(one) && "taskId" in one)) return;
+  const parts = templatesOf(spec).flat();
+  if (!parts.some((part) => typeof part !== "string" && part.text === "{taskId}")) return;
+  throw new ArgumentError(
+    "{taskId} would be 0 in all calls, since with pure or a list of keys they have no numbers: " +
+      "leave that option out, or give the numbers as an input",
+  );
 }
 
 /** One row of a table may have a gap, which fails its call alone; the first and the last have none. */
@@ -73,6 +84,7 @@ function isKnown(value: unknown): boolean {
 const factsOf = (taskId: number): CallFacts => ({
   taskId,
   seed: taskId,
+  seed31: taskId,
   attempt: 1,
   outputDir: "",
 });
@@ -80,7 +92,7 @@ const factsOf = (taskId: number): CallFacts => ({
 function refuseSharedLog(log: Template, cwd: Template, calls: ProgramCalls): void {
   const { count, argumentsOf, areNumbered } = calls;
   const places = [...cwd, ...log].filter((part) => typeof part !== "string");
-  const isOwn = ({ text }: { text: string }) => text === "{taskId}" || text === "{seed}";
+  const isOwn = ({ text }: { text: string }) => /^\{(?:taskId|seed|seed31)\}$/.test(text);
   if (areNumbered && places.some(isOwn)) return;
   const written = templateText(log);
   const better = written.replace(/(\.[^./{}]*)?$/, areNumbered ? ".{taskId}$1" : ".{0}$1");
@@ -101,7 +113,8 @@ function refuseSharedLog(log: Template, cwd: Template, calls: ProgramCalls): voi
   }
 }
 
-const isSame = ({ text }: { text: string }) => /^\{(?:taskId|seed|attempt|outputDir)\}$/.test(text);
+const isSame = ({ text }: { text: string }) =>
+  /^\{(?:taskId|seed|seed31|attempt|outputDir)\}$/.test(text);
 
 /** Undefined if the call cannot be made, or has inputs that are not there yet. */
 function pathOf(templates: readonly Template[], inputs: readonly unknown[], index: number) {

@@ -12,11 +12,15 @@ export class ProgramOutput {
   readonly #log: number | undefined;
   readonly #output: Uint8Array[] = [];
   readonly #errors = new TextTail(programLimits.errorTailBytes);
+  readonly #outputTail = new TextTail(programLimits.errorTailBytes);
+  readonly #toCallLog: (chunk: Uint8Array) => void;
   #outputBytes = 0;
   #fault: string | undefined;
   #stop: (() => void) | undefined;
 
-  constructor(call: ProgramCall) {
+  /** @param toCallLog - gets its standard error */
+  constructor(call: ProgramCall, toCallLog: (chunk: Uint8Array) => void) {
+    this.#toCallLog = toCallLog;
     this.#call = call;
     this.#keeps = call.spec.output !== "none";
     this.#log = call.log === undefined ? undefined : openLog(call, call.log);
@@ -24,11 +28,11 @@ export class ProgramOutput {
 
   /** For whoever starts the program. */
   get listeners(): Pick<ProgramStart, "onOutput" | "onError"> {
-    const isWanted = this.#keeps || this.#log !== undefined;
     return {
-      onOutput: isWanted ? (chunk) => this.#onOutput(chunk) : undefined,
+      onOutput: (chunk) => this.#onOutput(chunk),
       onError: (chunk) => {
         this.#write(chunk);
+        this.#toCallLog(chunk);
         this.#errors.push(chunk);
       },
     };
@@ -42,6 +46,7 @@ export class ProgramOutput {
 
   #onOutput(chunk: Uint8Array): void {
     this.#write(chunk);
+    this.#outputTail.push(chunk);
     if (!this.#keeps || this.#fault !== undefined) return;
     this.#output.push(chunk);
     this.#outputBytes += chunk.byteLength;
@@ -70,8 +75,10 @@ export class ProgramOutput {
     return Buffer.concat(this.#output).toString("utf8");
   }
 
+  /** Fortran and MATLAB write why they fail to standard output. */
   get errorTail(): string {
-    return this.#errors.lines(programLimits.errorTailLines);
+    const { errorTailLines } = programLimits;
+    return this.#errors.lines(errorTailLines) || this.#outputTail.lines(errorTailLines);
   }
 
   close(): void {

@@ -15,7 +15,7 @@ import type { Template } from "./template.js";
 interface Written {
   /** To its standard output, unless nobody wants that. */
   readonly text: string;
-  /** The last lines of its standard error. */
+  /** The last lines of its standard error, or else of its standard output. */
   readonly errorTail: string;
   /** What went wrong with it, as the end of a sentence about the program. */
   readonly fault: string | undefined;
@@ -154,6 +154,7 @@ export interface CommandSpec {
   readonly log: Template | null;
   /** Processes of MPI; undefined: it is a program like any other. */
   readonly ranks?: number | undefined;
+  readonly gracePeriodMs?: number | undefined;
 }
 
 /** One call, filled in. */

@@ -4,10 +4,10 @@ import { once } from "node:events";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { type CommandOptions, command, commandNotes, refuseCommandCalls } from "./command.js";
+import { guardProgram, isGroupThere } from "./process-group.js";
 import type { CommandOutput } from "./program-result.js";
-import { guardProgram, isGroupThere } from "./run-command.js";
 
 function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "command-"));
@@ -88,7 +88,7 @@ it("refuses a log that calls would write at once, and places that nothing fills"
     /all calls would write the log all.log .* all.\{taskId\}.log$/,
   );
   expect(refusal("all", ids, false)).toThrow(/as in all.\{0\}$/);
-  expect(refusal("{taskId}.log", ids, false)).toThrow("all calls would");
+  expect(refusal("{taskId}.log", ids, false)).toThrow("{taskId} would be 0 in all calls");
   const sessions = [{ id: "a" }, { id: "b" }, { id: "a" }];
   expect(refusal("{id}.log", sessions)).toThrow("calls 0 and 2 would both write the log {id}.log");
   for (const log of ["{0}.log", "{taskId}.log", "logs/{seed}"]) refusal(log, ids)();
@@ -155,6 +155,34 @@ it("an exit code that is not accepted is an error that shows the end of standard
   expect(await script("echo fine; exit 3", { exitCodes: [0, 3] })("")).toBe("fine");
 });
 
+it.each(["text", "none"] as const)(
+  "a failure shows standard output if that is all: %s",
+  async (output) => {
+    const error = await failure(script("echo matrix is singular; exit 1", { output })(""));
+    expect(error.errorTail).toBe("matrix is singular");
+  },
+);
+
+it("a program that ignores SIGTERM is killed after its grace period", async () => {
+  const stubborn = script("trap '' TERM; sleep 60", { timeLimitMs: 300, gracePeriodMs: 200 });
+  expect(await failure(stubborn(""))).toMatchObject({ code: "COMMAND_TIMEOUT" });
+  expect(() => command("x", [], { gracePeriodMs: -1 })).toThrow("gracePeriodMs is -1");
+});
+
+it("takes the EPERM of macOS for a group that is gone", async () => {
+  const kill = process.kill.bind(process);
+  const asMac = vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
+    try {
+      return kill(pid, signal);
+    } catch {
+      throw Object.assign(new Error("kill EPERM"), { code: "EPERM" });
+    }
+  });
+  onTestFinished(() => asMac.mockRestore());
+  const error = await failure(script("exec sleep 60", { timeLimitMs: 50 })(""));
+  expect(error).toMatchObject({ code: "COMMAND_TIMEOUT" });
+});
+
 it("a signal is told as such", async () => {
   const error = await failure(script("kill -s SEGV $$")(""));
   expect(error).toMatchObject({ code: "COMMAND_FAILED", exitCode: undefined, signal: "SIGSEGV" });
@@ -198,8 +226,13 @@ it("what takes too long is ended with all that it has started", async () => {
 
 it("what is left of a program does not outlive it, and helpers may finish", async () => {
   const folder = temporaryFolder();
-  const leaves = script('echo $$ > "$1/pid"; (sleep 0.3; touch "$1/helper") & sleep 60 & echo out');
-  expect(await leaves(folder)).toBe("out");
+  const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warnings.mockRestore());
+  const text = 'echo $$ > "$1/pid"; (sleep 0.1; touch "$1/helper") & sleep 60 & echo out';
+  expect(await script(text, { gracePeriodMs: 1_500 })(folder)).toBe("out");
+  expect(warnings.mock.calls.map(([text]) => text)).toEqual([
+    expect.stringMatching(/^sh left sleep behind, still running after 1.5 s and then ended/),
+  ]);
   expect(existsSync(join(folder, "helper"))).toBe(true);
   const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
   await expectGone(pid);
@@ -207,7 +240,7 @@ it("what is left of a program does not outlive it, and helpers may finish", asyn
 
 it("a program is ended too if nobody is left to tell the guard of it", async () => {
   const guard = spawn("/bin/sh", ["-c", guardProgram], { stdio: ["pipe", "ignore", "ignore"] });
-  guard.stdin.write("7\n");
+  guard.stdin.write("7 5\n");
   const env = { ...process.env, ACME_GUARD: `${guard.pid}.7` };
   const program = spawn("sleep", ["60"], { detached: true, stdio: "ignore", env });
   guard.stdin.end();

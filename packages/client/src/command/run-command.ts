@@ -1,13 +1,13 @@
 // Runs one program as one call, where tasks run. Sent by reference: workers import this module. How a
 // program is started and what it writes are not known here.
-import { type ChildProcess, spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
 import { exportsOf } from "@acme/serialize";
-import { getTaskContext } from "../task-context.js";
+import { runningTask } from "../in-task.js";
+import { type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
+import { GroupGuard, ProcessGroup } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
   type CommandSpec,
@@ -31,34 +31,66 @@ import { fillText, fillWords, type Template } from "./template.js";
  * @throws CommandInputError, CommandStartError, CommandFailedError, CommandTimeoutError,
  *   CommandOutputError; the reason of the task's signal
  */
-export async function runCommand(spec: CommandSpec, ...inputs: unknown[]): Promise<unknown> {
-  const call = fillCall(spec, inputs);
-  const signal = callSignal();
-  signal?.throwIfAborted();
+export function runCommand(spec: CommandSpec, ...inputs: unknown[]): Promise<unknown> {
+  const context = programContext();
+  const result = runProgram(spec, inputs, context);
+  context.stopsWith?.(result);
+  return result;
+}
+
+async function runProgram(
+  spec: CommandSpec,
+  inputs: readonly unknown[],
+  context: ProgramContext,
+): Promise<unknown> {
+  const call = fillCall(spec, inputs, context);
+  const { signal } = context;
+  signal.throwIfAborted();
   refuseFolder(call);
   const words = await wordsOf(call);
   const startProgram = await programStarter();
-  signal?.throwIfAborted();
-  const output = new ProgramOutput(call);
+  signal.throwIfAborted();
+  const graceMs = spec.gracePeriodMs ?? context.gracePeriodMs ?? programLimits.gracePeriodMs;
+  const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
   const guard = GroupGuard.take();
   try {
-    const env = Object.assign(words.env, { ACME_GUARD: guard.begin() });
+    const env = Object.assign(words.env, { ACME_GUARD: guard.begin(graceMs) });
     const { folder, stdin } = call;
     const start = { ...words, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {
       throw notStarted(call, error);
     });
-    guard.watch(program.pid);
-    output.whenUseless(() => void endGroup(program.pid, programLimits.cancelGraceMs));
+    const group = new ProcessGroup(program.pid, guard, graceMs);
+    output.whenUseless(() => void group.stop());
     const { timeLimitMs } = spec;
-    const { isTimeUp, ...end } = await overseeEnd(program, { timeLimitMs, signal });
-    signal?.throwIfAborted();
+    const rules = { timeLimitMs, graceMs, signal };
+    const { isTimeUp, stopped, ...end } = await overseeEnd(program, group, rules);
+    signal.throwIfAborted();
     if (isTimeUp) throw new CommandTimeoutError(call, timeLimitMs as number, output.errorTail);
-    return readResult(call, end, output);
+    if (stopped.length > 0) warn(context, leftBehindText(call, stopped, graceMs));
+    const value = readResult(call, end, output);
+    if (spec.output === "numbers" && (value as Float64Array).length === 0) {
+      warn(context, `${call.program} wrote no number to its standard output: the result is empty`);
+    }
+    return value;
   } finally {
     guard.release();
     output.close();
   }
+}
+
+/** Only the calls of a map on workers have a way to its terminal. */
+function warn(context: ProgramContext, text: string): void {
+  if (context.warn !== undefined && runningTask() !== undefined) context.warn(text);
+  else process.emitWarning(text, "AcmeWarning");
+}
+
+function leftBehindText({ program }: ProgramCall, names: readonly string[], graceMs: number) {
+  return (
+    `${program} left ${[...new Set(names)].sort().join(", ")} behind, still running after ` +
+    `${graceMs / 1_000} s and then ended. If that wrote results, they may be incomplete: let the ` +
+    "script wait for it, or give a longer gracePeriodMs (--grace-period)"
+  );
 }
 
 /** What is started: the program, or for one of MPI what starts it several times. */
@@ -79,9 +111,13 @@ function ownEnvironment(): Record<string, string | undefined> {
   return copy;
 }
 
-function fillCall(spec: CommandSpec, inputs: readonly unknown[]): ProgramCall {
-  const { taskId, seed, attempt, outputDir } = getTaskContext();
-  const facts = { taskId, seed, attempt, outputDir };
+function fillCall(
+  spec: CommandSpec,
+  inputs: readonly unknown[],
+  context: ProgramContext,
+): ProgramCall {
+  const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
+  const facts = { taskId, seed, seed31, attempt, outputDir };
   const fill = (template: Template | null) =>
     template === null ? undefined : fillText(template, inputs, facts);
   const given = fill(spec.cwd);
@@ -102,167 +138,51 @@ function fillCall(spec: CommandSpec, inputs: readonly unknown[]): ProgramCall {
   };
 }
 
-/** Ends the call: its task was cancelled, or its time is over. Told by those who make it. */
-function callSignal(): AbortSignal | undefined {
-  const places = globalThis as {
-    [task]?: { readonly signal: AbortSignal };
-    [limit]?: AbortSignal | undefined;
-  };
-  const signals = [places[task]?.signal, places[limit]].filter((signal) => signal !== undefined);
-  return signals.length < 2 ? signals[0] : AbortSignal.any(signals);
-}
-
-const task = Symbol.for("acme.task");
-const limit = Symbol.for("acme.call-signal");
-
-// A program with all that it starts: a process group of its own, which is ended as a whole, and
-// which a guard ends if the thread or process that watches over it is gone without a word.
-
-/**
- * Holds the other end of our pipe, which closes however we end, and is told of one program after the
- * other: its number, its group, and that it is done. Should the pipe close before the group is told, the
- * program is known by a word in its environment; one that is just being started has that word a
- * moment later. The text is fixed: no word of a user gets near it.
- */
-export const guardProgram = `
-while read -r number; do
-  if read -r group; then
-    [ "$group" = done ] || read -r done || kill -s KILL -- "-$group"
-  else
-    for pause in 0 1; do
-      sleep $pause
-      for file in $(grep -lsxz "ACME_GUARD=$$.$number" /proc/[0-9]*/environ); do
-        leader=\${file#/proc/}
-        kill -s KILL -- "-\${leader%/environ}"
-      done
-    done
-  fi
-done 2>/dev/null`;
-
-/** Ends a group once this thread or process is gone. Used again, since to start one takes long. */
-class GroupGuard {
-  static readonly #idle: GroupGuard[] = [];
-  readonly #shell: ChildProcess;
-  #programs = 0;
-
-  static take(): GroupGuard {
-    return GroupGuard.#idle.pop() ?? new GroupGuard();
-  }
-
-  private constructor() {
-    this.#shell = spawn("/bin/sh", ["-c", guardProgram], {
-      detached: true,
-      cwd: "/",
-      stdio: ["pipe", "ignore", "ignore"],
-    });
-    // Without a guard the program runs all the same.
-    this.#shell.on("error", () => {});
-    this.#shell.stdin?.on("error", () => {});
-    this.#shell.unref();
-  }
-
-  /**
-   * To be called before the program is started, so that there is no moment without a guard.
-   *
-   * @returns the value that the program is to have in its environment
-   */
-  begin(): string {
-    this.#programs += 1;
-    this.#tell(this.#programs);
-    return `${this.#shell.pid}.${this.#programs}`;
-  }
-
-  watch(pid: number): void {
-    this.#tell(pid);
-  }
-
-  /** Nothing is to be ended any more. */
-  release(): void {
-    this.#tell("done");
-    if (this.#shell.stdin?.writable) GroupGuard.#idle.push(this);
-  }
-
-  #tell(word: number | string): void {
-    this.#shell.stdin?.write(`${word}\n`);
-  }
-}
-
-/** Signals all of the group `pid`; one that is gone is no error. */
-function signalGroup(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
-  try {
-    process.kill(-pid, signal);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
-  }
-}
-
-/** SIGTERM, and SIGKILL for those that do not heed it in time. */
-async function endGroup(pid: number, graceMs: number): Promise<void> {
-  signalGroup(pid, "SIGTERM");
-  const stepMs = Math.min(20, graceMs);
-  for (let waitedMs = 0; waitedMs < graceMs && isGroupThere(pid); waitedMs += stepMs) {
-    await delay(stepMs);
-  }
-  signalGroup(pid, "SIGKILL");
-}
-
-/** Whether anybody is in the group `pid`. */
-export function isGroupThere(pid: number): boolean {
-  try {
-    process.kill(-pid, 0);
-    return true;
-  } catch {
-    return false;
-  }
+interface EndRules {
+  readonly timeLimitMs: number | null;
+  readonly graceMs: number;
+  readonly signal: AbortSignal;
 }
 
 /**
- * Waits for a program, and ends it when it should end: when its call is cancelled, when its time is
- * over, and with all that it has started. Nothing of it is left when this resolves.
+ * Waits for a program, and stops it with all that it has started when its call is cancelled or its
+ * time is over. Nothing of it is left when this resolves.
+ *
+ * @returns also the names of the helpers that outlived it and were stopped
  */
 async function overseeEnd(
   program: RunningProgram,
-  rules: { readonly timeLimitMs: number | null; readonly signal: AbortSignal | undefined },
-): Promise<ProgramEnd & { readonly isTimeUp: boolean }> {
-  const { pid } = program;
-  const { timeLimitMs, signal } = rules;
-  const { cancelGraceMs, timeLimitGraceMs, leftoverMs } = programLimits;
-  const timers: NodeJS.Timeout[] = [];
+  group: ProcessGroup,
+  { timeLimitMs, graceMs, signal }: EndRules,
+): Promise<ProgramEnd & { readonly isTimeUp: boolean; readonly stopped: readonly string[] }> {
+  const task = runningTask();
+  const stop = () => void group.stop();
+  // With its executor our ends of the pipes would go, and SIGPIPE end a program that says goodbye.
+  const keepExecutor = () => task?.cleansUp?.(graceMs);
+  const listening = [onAbort(signal, stop), task && onAbort(task.signal, keepExecutor)];
   let isTimeUp = false;
-  let isKilled = false;
-  const cancel = () => void endGroup(pid, cancelGraceMs);
-  signal?.addEventListener("abort", cancel, { once: true });
-  if (signal?.aborted) cancel();
   const timeUp = () => {
     isTimeUp = true;
-    void endGroup(pid, timeLimitGraceMs);
+    stop();
   };
-  if (timeLimitMs !== null) timers.push(setTimeout(timeUp, timeLimitMs));
+  const limit = timeLimitMs === null ? undefined : setTimeout(timeUp, timeLimitMs);
   const end = await program.ended;
-  // Somebody else has our end of its streams, and may have it for ever.
-  const letGo = () => {
-    isKilled = true;
-    signalGroup(pid, "SIGKILL");
-    // A daemon is in a group of its own.
-    program.letGo();
-  };
-  timers.push(setTimeout(letGo, leftoverMs));
+  clearTimeout(limit);
+  const stopped = await group.finish();
+  // A daemon is in a group of its own, and may keep the streams for ever.
+  const letGo = setTimeout(() => program.letGo(), programLimits.daemonMs);
   await program.closed;
-  for (const timer of timers) clearTimeout(timer);
-  signal?.removeEventListener("abort", cancel);
-  const isOver = !isKilled && !signal?.aborted && (await leftoversEnd(pid));
-  if (!isOver) signalGroup(pid, "SIGKILL");
-  return { ...end, isTimeUp };
+  clearTimeout(letGo);
+  for (const stopListening of listening) stopListening?.();
+  return { ...end, isTimeUp, stopped };
 }
 
-/** Helpers such as `tee` end by themselves, a moment later. @returns whether all have */
-async function leftoversEnd(pid: number): Promise<boolean> {
-  const untilMs = performance.now() + programLimits.leftoverMs;
-  for (let waitMs = 1; isGroupThere(pid); waitMs *= 2) {
-    if (performance.now() > untilMs) return false;
-    await delay(waitMs);
-  }
-  return true;
+/** By a signal of its own, since node warns of many listeners. @returns how to stop listening */
+function onAbort(source: AbortSignal, listener: () => void): () => void {
+  const signal = AbortSignal.any([source]);
+  if (signal.aborted) listener();
+  signal.addEventListener("abort", listener);
+  return () => signal.removeEventListener("abort", listener);
 }
 
 exportsOf(import.meta.url, { runCommand });

@@ -126,11 +126,4 @@ describe.each(ways)("by $way", ({ startProgram }) => {
     const { output } = await shell("cut -d ' ' -f 1,5,6 /proc/$$/stat");
     expect(new Set(output.trim().split(" ")).size).toBe(1);
   });
-
-  it("discards an output that nobody wants", async () => {
-    expect(await shell("echo out; echo err >&2", { onOutput: undefined })).toMatchObject({
-      output: "",
-      errors: "err\n",
-    });
-  });
 });

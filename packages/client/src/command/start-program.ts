@@ -21,8 +21,8 @@ export interface ProgramStart {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Undefined: there is nothing to read. */
   readonly stdin: string | undefined;
-  /** Gets what it writes to its standard output; undefined: nobody wants that. */
-  readonly onOutput: Listener | undefined;
+  /** Gets what it writes to its standard output. */
+  readonly onOutput: Listener;
   /** Gets what it writes to its standard error. */
   readonly onError: Listener;
 }
@@ -62,7 +62,7 @@ export async function startByNode(start: ProgramStart): Promise<RunningProgram> 
     cwd: folder,
     env,
     detached: true,
-    stdio: [stdin === undefined ? "ignore" : "pipe", onOutput ? "pipe" : "ignore", "pipe"],
+    stdio: [stdin === undefined ? "ignore" : "pipe", "pipe", "pipe"],
   });
   const { pid } = child;
   if (pid === undefined) throw (await once(child, "error"))[0];
@@ -72,7 +72,7 @@ export async function startByNode(start: ProgramStart): Promise<RunningProgram> 
     signal: signal ?? undefined,
   }));
   const { stdout, stderr } = child;
-  if (stdout !== null && onOutput !== undefined) stdout.on("data", onOutput);
+  stdout?.on("data", onOutput);
   stderr?.on("data", onError);
   return { pid, ended, ...handleOf([stdout, stderr].filter((stream) => stream !== null)) };
 }
@@ -183,13 +183,15 @@ function startByLibc(prepared: Prepared, start: ProgramStart): RunningProgram {
   };
   try {
     const input = stdin === undefined ? undefined : pipe();
-    const output = onOutput === undefined ? undefined : pipe();
+    const output = pipe();
     const errors = pipe();
-    const theirs = [input?.from ?? nothing, output?.to ?? nothing, errors.to];
+    const theirs = [input?.from ?? nothing, output.to, errors.to];
     const pid = spawnFound(prepared, start, theirs);
     for (const end of theirs.filter((each) => opened.delete(each))) libc.close(end);
-    const sources: Source[] = [{ end: errors.from, listener: onError }];
-    if (output && onOutput) sources.push({ end: output.from, listener: onOutput });
+    const sources: Source[] = [
+      { end: errors.from, listener: onError },
+      { end: output.from, listener: onOutput },
+    ];
     if (input !== undefined) give(new Socket({ fd: keep(input.to), readable: false }), stdin);
     const open = input === undefined ? readSoon(libc, sources) : sources;
     const handle = handleOf(open.map(({ end, listener }) => streamFrom(keep(end), listener)));

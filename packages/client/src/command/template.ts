@@ -82,7 +82,7 @@ function badBrace(word: string): ArgumentError {
 /** What a place may be filled with that no input has a field for. */
 export type CallFacts = Readonly<Record<(typeof factNames)[number], unknown>>;
 
-const factNames = ["taskId", "seed", "attempt", "outputDir"] as const;
+const factNames = ["taskId", "seed", "seed31", "attempt", "outputDir"] as const;
 const isFact = (name: string | undefined): name is (typeof factNames)[number] =>
   factNames.some((fact) => fact === name);
 

@@ -4,6 +4,7 @@ import { inspect } from "node:util";
 import type { Attributes } from "@acme/hdf5";
 import { checkOptions } from "@acme/protocol";
 import type { Client } from "../client.js";
+import { gracePeriods, isGracePeriod } from "../command/command.js";
 import { isClient } from "../current-client.js";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
@@ -62,6 +63,11 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   /** Milliseconds that one attempt of a call may take where it runs; default: any. */
   readonly timeLimitMs?: number | undefined;
   /**
+   * Milliseconds between SIGTERM and SIGKILL however a program of `command()` is stopped, and that its
+   * helpers may outlive it; default 5,000.
+   */
+  readonly gracePeriodMs?: number | undefined;
+  /**
    * Calls that are read from the inputs and not yet taken from `run()`; default 10,000, on
    * large clusters 8 per slot.
    */
@@ -69,7 +75,7 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   /** Calls that run at a time at most, such as the number of licences; default: as many as there are slots. */
   readonly parallelism?: number | undefined;
   /**
-   * true (default): Ctrl-C and SIGTERM end the map in good order and then the process, unless the
+   * true (default): Ctrl-C, SIGTERM and SIGHUP end the map in good order and then the process, unless the
    * program listens for them itself. false: they are left alone.
    */
   readonly handleSignals?: boolean | undefined;
@@ -242,6 +248,7 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   advice: [(value) => value === "program" || value === "shell", '"program" or "shell"'],
   onError: true,
   timeLimitMs: true,
+  gracePeriodMs: [isGracePeriod, gracePeriods],
   maxInFlight: true,
   parallelism: true,
   handleSignals: true,

@@ -285,6 +285,7 @@ export async function taskOfMap(
     outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
     logs: folder?.paths.logs ?? null,
     isShown: !isHere && verbose === true && progress !== false,
+    gracePeriodMs: options.gracePeriodMs,
   };
   const isPython = !isHere && pythonFacts(fn) !== undefined;
   const called = isPython

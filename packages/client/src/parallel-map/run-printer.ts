@@ -2,7 +2,7 @@
 // file, and Ctrl-C. Everything goes to standard error; the program's own output stays its own.
 import { appendFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { standardError } from "@acme/comm";
+import { isUnderNohup, standardError } from "@acme/comm";
 import { formatStamp } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { ArgumentError } from "../errors.js";
@@ -379,11 +379,9 @@ export class LogFile {
   }
 }
 
-type SignalName = "SIGINT" | "SIGTERM";
+const exitCodes = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 
-const exitCodes: Readonly<Record<SignalName, number>> = { SIGINT: 130, SIGTERM: 143 };
-
-const signalNames = Object.keys(exitCodes) as SignalName[];
+type SignalName = keyof typeof exitCodes;
 
 /** Ends a map that runs; resolves when nothing of it is left that has to be put in order. */
 type Interrupt = (name: SignalName) => Promise<void>;
@@ -392,25 +390,41 @@ const running = new Set<Interrupt>();
 
 let first: SignalName | undefined;
 
+let stopListening: (() => void) | undefined;
+
 /**
- * Ctrl-C and SIGTERM while maps run: the first one lets them end in good order and the process after them, the
- * second one ends it at once. A program that listens for them itself is left alone.
+ * Ctrl-C, SIGTERM and SIGHUP while maps run: the first one lets them end in good order and the process after
+ * them, the second one ends it at once. A program that listens for them itself is left alone.
  *
- * @returns how to stop it, or undefined if somebody else listens
+ * @returns how to stop it
  */
-export function handleInterrupts(interrupt: Interrupt): (() => void) | undefined {
-  if (signalNames.some((name) => process.listenerCount(name) > 0) && running.size === 0)
-    return undefined;
-  if (running.size === 0) for (const name of signalNames) process.on(name, interrupted);
+export function handleInterrupts(interrupt: Interrupt): () => void {
+  stopListening ??= listen();
   running.add(interrupt);
   return () => {
     running.delete(interrupt);
     if (running.size > 0 || first !== undefined) return;
-    for (const name of signalNames) process.off(name, interrupted);
+    stopListening?.();
+    stopListening = undefined;
+  };
+}
+
+function listen(): () => void {
+  const isFree = (name: SignalName) => process.listenerCount(name) === 0;
+  const isOurs = isFree("SIGINT") && isFree("SIGTERM");
+  const listeners = new Map<SignalName, (name: SignalName) => void>();
+  if (isOurs) listeners.set("SIGINT", interrupted).set("SIGTERM", interrupted);
+  if (isUnderNohup()) listeners.set("SIGHUP", () => {});
+  else if (isOurs && isFree("SIGHUP")) listeners.set("SIGHUP", interrupted);
+  for (const [name, listener] of listeners) process.on(name, listener);
+  return () => {
+    for (const [name, listener] of listeners) process.off(name, listener);
   };
 }
 
 function interrupted(name: SignalName): void {
+  // A terminal that closes may send it twice.
+  if (first !== undefined && name === "SIGHUP") return;
   if (first !== undefined) process.exit(exitCodes[name]);
   first = name;
   const all = [...running].map((interrupt) => interrupt(name));

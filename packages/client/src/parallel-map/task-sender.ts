@@ -60,6 +60,8 @@ export class TaskSender implements CallSender {
   /** While the scheduler has a task of a template, it has the template too. */
   readonly #held = new Map<string, Held>();
   #hasToldRemaining = false;
+  /** Without the numbers of calls, so that a thousand equal ones are one line. */
+  readonly #warnings = new Set<string>();
 
   constructor(client: Client, task: MapTask, listener: SenderListener) {
     this.#session = client.session;
@@ -179,6 +181,7 @@ export class TaskSender implements CallSender {
     if (kept !== null) this.#session.release(kept);
     const ended = (report: CallsReport) => {
       for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
+      this.#warnOnce(indexes, report);
       callEnds(indexes, report)
         .then((ends) => this.#listener.onEvent({ type: "task-ended", taskId, ends }))
         .catch(this.#listener.onFatal);
@@ -208,6 +211,13 @@ export class TaskSender implements CallSender {
     });
   }
 
+  #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
+    if (warning === undefined || this.#warnings.has(warning.text)) return;
+    if (this.#warnings.add(warning.text).size > mapLimits.programWarnings) return;
+    const message = `call ${indexes[warning.at]}, and perhaps others: ${warning.text}`;
+    this.#session.warnOnce("program", message);
+  }
+
   async #gaveNothing(
     type: "task-failed" | "task-forgotten",
     { taskId, indexes }: Pick<TaskOrder, "taskId" | "indexes">,
@@ -220,8 +230,9 @@ export class TaskSender implements CallSender {
     this.#listener.onEvent({ type, taskId, fault: await this.#faults.of(error) });
   }
 
-  /** Of a task that needs others, a new scheduler may miss those alone. */
+  /** Its calls are not at fault. Of a task that needs others, a new scheduler may miss those alone. */
   #isForgotten(error: Error, connection: number): boolean {
+    if (errorCodeOf(error) === "CALL_INTERRUPTED") return true;
     if (!(error instanceof CancelledError)) return false;
     if (error.reason === unknownKeyReason) return true;
     return error.reason === lostInputsReason && connection !== this.#session.connectionChanges;

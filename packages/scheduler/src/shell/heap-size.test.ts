@@ -5,8 +5,7 @@ import { schedulerHeapMb } from "./memory.js";
 const GiB = 2 ** 30;
 
 it("takes half of what there is", () => {
-  expect(schedulerHeapMb(64 * GiB, 0)).toBe(32 * 1024);
-  expect(schedulerHeapMb(64 * GiB, 4 * GiB)).toBe(2 * 1024);
-  expect(schedulerHeapMb(64 * GiB, 2 ** 63)).toBe(32 * 1024);
-  expect(schedulerHeapMb(GiB / 4, 0)).toBe(512);
+  expect(schedulerHeapMb(64 * GiB)).toBe(32 * 1024);
+  expect(schedulerHeapMb(4 * GiB)).toBe(2 * 1024);
+  expect(schedulerHeapMb(GiB / 4)).toBe(512);
 });

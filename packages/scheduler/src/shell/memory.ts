@@ -1,8 +1,9 @@
 // The memory of a scheduler's process: that of large frames is used again, and that of the heap is given
 // back while there is nothing to do, and has a limit. What it is used for is not known here.
-import { totalmem } from "node:os";
+
 import { performance } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
+import { machineMemoryBytes } from "@acme/comm";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { shellLimits } from "./limits.js";
 
@@ -147,14 +148,9 @@ const heapShare = 0.5;
 const heapMbMin = 512;
 
 /**
- * @param machineBytes - memory of the machine
- * @param cgroupBytes - what a batch system or container allows; 0 or huge: no limit
+ * @param bytes - memory of the machine, or of the job
  * @returns MiB
  */
-export function schedulerHeapMb(
-  machineBytes: number = totalmem(),
-  cgroupBytes: number = process.constrainedMemory() ?? 0,
-): number {
-  const bytes = cgroupBytes > 0 ? Math.min(machineBytes, cgroupBytes) : machineBytes;
+export function schedulerHeapMb(bytes: number = machineMemoryBytes()): number {
   return Math.max(heapMbMin, Math.floor((bytes * heapShare) / 2 ** 20));
 }

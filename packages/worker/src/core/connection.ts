@@ -217,7 +217,7 @@ export function handBackUnstarted(core: Core): void {
 export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
-  if (state.orders.size === 0 && (state.link === null || !hasValues(core))) {
+  if (state.orders.size === 0 && (state.link === null || state.mayGo || !hasValues(core))) {
     leaveNow(core, "Left: everything is handed over");
     return;
   }
@@ -238,6 +238,13 @@ export function leaveNow(core: Core, message: string): void {
 
 /** The scheduler's `close`: of this worker alone, or of everybody. */
 export function closeOrdered(core: Core, reason: string): void {
+  const { state } = core;
+  // The answer to our own leaving does not wait for tasks, but their clients should hear how they end.
+  if (reason === "left" && state.leaveAtMs !== null && state.orders.size > 0) {
+    state.mayGo = true;
+    state.leaveAtMs = Math.min(state.leaveAtMs, core.nowMs + state.limits.lastTasksMs);
+    return;
+  }
   const [word, ...details] = reason.split(": ");
   if (word !== schedulerCloseReason) leaveNow(core, `The scheduler closed this worker: ${reason}`);
   else {

@@ -81,6 +81,8 @@ export class WorkerState {
   untoldLoss: string | null = null;
   /** When to be gone at the latest. */
   leaveAtMs: number | null = null;
+  /** The scheduler needs none of its values any more: it stays for its running tasks alone. */
+  mayGo = false;
 
   readonly tasks = new Map<TaskKey, Task>();
   readonly templates = new Map<string, Template>();

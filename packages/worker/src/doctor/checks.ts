@@ -1,5 +1,6 @@
 // What a doctor looks at, one line for each thing, with what to do where it is not well: this
 // machine, and the way from it to a scheduler. Changes nothing here or there.
+
 import { X509Certificate } from "node:crypto";
 import { lookup } from "node:dns/promises";
 import { accessSync, constants, readFileSync } from "node:fs";
@@ -7,12 +8,19 @@ import { statfs } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
-import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@acme/comm";
+import {
+  addressTowards,
+  connect,
+  machineMemoryBytes,
+  parseAddress,
+  RpcPool,
+  type Security,
+} from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
 import { packageVersion } from "../shell/identity.js";
-import { claimWorkFolder, machineMemoryBytes, WorkFolderError } from "../shell/machine.js";
+import { claimWorkFolder, WorkFolderError } from "../shell/machine.js";
 
 export interface Finding {
   readonly about: string;

@@ -13,6 +13,7 @@ import {
   BatchWriter,
   type ClusterContact,
   formed,
+  type JobSignal,
   noTemplate,
   payloadOf,
   type Report,
@@ -41,6 +42,9 @@ export interface ExecContext {
   readonly copiesAhead: CopiesAhead;
   readonly logger: Logger | undefined;
   cluster(): ClusterContact;
+  signal(): JobSignal | null;
+  /** A cancelled task keeps its executor for this long. */
+  cleansUp(ms: number): void;
   emit(event: ExecEvent): void;
   /** Ends a run: its event, and for `ok` the value that waits for the store. */
   end(run: Run, outcome: Outcome, value?: StoredValue): void;
@@ -179,12 +183,17 @@ export abstract class Executor {
     this.#cells?.swap(run.cell, cellState.running, cellState.cancelled);
     this.#writer.add({ type: "cancel", orderId: run.order.orderId });
     this.flush();
-    this.#killTimer ??= setTimeout(() => {
+    if (this.#killTimer === undefined) this.#killAfter(run, 0);
+  }
+
+  #killAfter(run: Run, cleanUpMs: number): void {
+    clearTimeout(this.#killTimer);
+    this.#killTimer = setTimeout(() => {
       this.#killTimer = undefined;
       if (!this.runs.has(run.order.orderId)) return;
-      this.owner?.onDoomed(this);
       this.kill();
-    }, this.context.limits.cancelGraceMs);
+      this.owner?.onDoomed(this);
+    }, cleanUpMs + this.context.limits.cancelGraceMs);
   }
 
   /** Ends the executor; what became of its runs is told when it is gone. */
@@ -252,6 +261,13 @@ export abstract class Executor {
         this.#writer.add({ type: "cluster", contact: this.context.cluster() });
         this.flush();
         return;
+      case "asks-signal":
+        // A signal that came before the question is handled within this turn of the event loop.
+        setImmediate(() => {
+          this.#writer.add({ type: "signal", signal: this.context.signal() });
+          this.flush();
+        });
+        return;
       case "stray":
         this.context.logger?.error(
           { slot: this.owner?.number, error: report.text },
@@ -265,7 +281,10 @@ export abstract class Executor {
         const run = this.runs.get(report.orderId);
         if (run === undefined) return;
         if (report.type === "seceded") this.owner?.onSeceded(this, run);
-        else this.#onEnd(run, report);
+        else if (report.type === "cleans-up") {
+          this.#killAfter(run, report.ms);
+          this.context.cleansUp(report.ms + this.context.limits.cancelGraceMs);
+        } else this.#onEnd(run, report);
       }
     }
   }

@@ -5,8 +5,8 @@
 // The shell builds one `Executors`, queues each event for its next turn, hands `out.exec` to
 // `apply` after every step (after `out.store`), and after a step that saw an `ok` outcome calls
 // `takeResult(orderId)` once, for the store to keep or for nobody.
-import { availableParallelism, totalmem } from "node:os";
-import type { Logger } from "@acme/comm";
+import { availableParallelism } from "node:os";
+import { type Logger, machineMemoryBytes } from "@acme/comm";
 import { assert, assertNever, Pickled, type Serialized, type TaskKey } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
 import { OrderMap } from "../core/order-map.js";
@@ -14,7 +14,7 @@ import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";
 import { type ExecLimits, execLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
 import { CopiesAhead, type ExecContext, type ExecEvent } from "./executor.js";
-import { type ClusterContact, shareFrame } from "./messages.js";
+import { type ClusterContact, type JobSignal, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";
 import type { CallTree, SampleQuery } from "./profile/samples.js";
 import {
@@ -41,6 +41,10 @@ export interface ExecutorsOptions {
   readonly workerAddress?: string | undefined;
   /** What a task gets that connects to the cluster that runs it; asked each time. */
   readonly cluster?: (() => ClusterContact) | undefined;
+  /** The latest signal from outside; asked when a task with child processes ends. */
+  readonly signal?: (() => JobSignal | null) | undefined;
+  /** Called when a cancelled task needs this long to stop its programs. */
+  readonly onCleanUp?: ((ms: number) => void) | undefined;
   /** GPUs that tasks may see, shared out among the slots; undefined: nothing is said about any. */
   readonly gpus?: readonly string[] | undefined;
   /** Called when an executor cannot be ended: the process should be restarted. */
@@ -126,15 +130,11 @@ export class Executors {
     return this.#sampler.tree(query);
   }
 
-  /**
-   * Gives back what has not started, lets the rest end, then ends all threads and processes.
-   *
-   * @param options - `graceMs`: how long running tasks may take; they are aborted after it
-   */
-  async close({ graceMs }: { graceMs: number }): Promise<void> {
+  /** Gives back what has not started, cancels the rest, then ends all threads and processes. */
+  async close(): Promise<void> {
     this.#spares.close();
     this.#sampler.end();
-    await Promise.all(this.#slots.map((slot) => slot.close(graceMs)));
+    await Promise.all(this.#slots.map((slot) => slot.close()));
   }
 
   #apply(order: ExecOrder): void {
@@ -237,12 +237,14 @@ export class Executors {
       memoryLimitBytes: options.memoryLimitBytes,
       slotBytes:
         options.memoryLimitBytes === undefined
-          ? totalmem() / availableParallelism()
+          ? machineMemoryBytes() / availableParallelism()
           : options.memoryLimitBytes / options.nthreads,
       workerAddress: options.workerAddress ?? "",
       copiesAhead: new CopiesAhead(limits),
       logger,
       cluster: options.cluster ?? (() => ({ address: "", security: undefined })),
+      signal: options.signal ?? (() => null),
+      cleansUp: options.onCleanUp ?? (() => {}),
       emit: onEvent,
       end: ({ order }, outcome, value) => this.#end(order, outcome, value),
       fail: ({ order }, type, error) => this.#fail(order, type, error),

@@ -203,21 +203,17 @@ it("forgets a function and learns it again", async () => {
   }
 });
 
-it("closes with a grace for what runs, and gives back the rest", async () => {
+it("cancels what runs when it closes, and gives back the rest", async () => {
   room = await Room.open({ nthreads: 2 });
-  const folder = mkdtempSync(join(tmpdir(), "closing-"));
-  onTestFinished(() => rmSync(folder, { recursive: true }));
-  const template = await room.teach(async (path: string) => {
+  const template = await room.teach(async (heedsSignal: boolean) => {
+    const { signal } = Reflect.get(globalThis, Symbol.for("acme.task"));
     console.log("begun");
-    while (!existsSync(path)) await sleep(5);
+    while (!(heedsSignal && signal.aborted)) await sleep(5);
   });
-  const [soon, never] = [join(folder, "soon"), join(folder, "never")];
-  const rows = [[soon], [never], [soon], [soon]];
+  const rows = [[true], [false], [true], [true]];
   const orders = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
   while (room.output !== "begun\nbegun\n") await sleep(5);
-  const closing = room.executors.close({ graceMs: 2_000 });
-  writeFileSync(soon, "");
-  await closing;
+  await room.executors.close();
   const types = orders.map((orderId) => room.outcomes.get(orderId)?.type);
-  expect(types).toEqual(["ok", "aborted", "returned", "returned"]);
+  expect(types).toEqual(["aborted", "aborted", "returned", "returned"]);
 });

@@ -80,6 +80,13 @@ export interface ClusterContact {
   readonly security: Security | undefined;
 }
 
+/** A signal from outside, which other processes of the job may have got too. */
+export interface JobSignal {
+  readonly name: string;
+  /** By `Date.now()`. */
+  readonly atMs: number;
+}
+
 export type Command =
   | { type: "learn"; template: TemplateNumber; frames: readonly Uint8Array[] }
   | { type: "forget"; template: TemplateNumber }
@@ -89,7 +96,9 @@ export type Command =
   /** It has a slot again after a task has seceded; the runs before this were all taken back. */
   | { type: "rejoin" }
   /** The answer to a report that asks for it. */
-  | { type: "cluster"; contact: ClusterContact };
+  | { type: "cluster"; contact: ClusterContact }
+  /** Likewise: the latest signal that the worker got. */
+  | { type: "signal"; signal: JobSignal | null };
 
 /** What a task returned, with what the scheduler wants to know about it. */
 export interface Result extends FormedValue {
@@ -124,6 +133,9 @@ export type Report =
   | { type: "rescheduled" | "aborted" | "outdated" | "seceded"; orderId: OrderId }
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
+  | { type: "asks-signal" }
+  /** A cancelled task needs this long to stop its programs. */
+  | { type: "cleans-up"; orderId: OrderId; ms: number }
   /** Something failed outside of any task; told once, the executor is replaced after it. */
   | { type: "stray"; text: string }
   /** Not to be given further orders: its state is doubtful. Nothing runs in it any more. */

@@ -30,7 +30,7 @@ process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));
 // A terminal and batch systems signal the whole group; the worker hands over and decides.
 const groupSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
-for (const signal of groupSignals) process.on(signal, () => {});
+for (const signal of groupSignals) process.on(signal, () => runner.signals.received(signal));
 
 const parser = batchParser((batch) => runner.receive(batch));
 pipe.on("data", (chunk: Uint8Array) => parser.push(chunk));

@@ -85,17 +85,18 @@ export class Slot implements ExecutorOwner {
     for (const executor of this.#executors) executor.collectGarbage();
   }
 
-  /** Gives back what has not started, waits for the rest, then ends all executors. */
-  async close(graceMs: number): Promise<void> {
+  /** Gives back what has not started, cancels the rest, then ends all executors. */
+  async close(): Promise<void> {
     this.#isClosing = true;
     clearTimeout(this.#startTimer);
     clearTimeout(this.#idleTimer);
     this.#returnWaiting();
-    await this.#until(() => [...this.#executors].every(({ runs }) => runs.size === 0), graceMs);
     for (const executor of this.#executors) {
-      for (const run of executor.runs.values()) run.cancelled = true;
-      executor.kill();
+      for (const run of executor.runs.values()) executor.cancel(run);
     }
+    // An executor whose task does not stop in its time is killed by `cancel`.
+    await this.#until(() => this.executors.every((one) => one.runs.size === 0 || !one.isReady));
+    for (const executor of this.#executors) executor.kill();
     await this.#until(() => this.#executors.size === 0, this.#context.limits.stuckMs);
   }
 
@@ -135,6 +136,7 @@ export class Slot implements ExecutorOwner {
 
   onDoomed(executor: Executor): void {
     if (executor === this.#thread) this.#lose();
+    this.#onChange?.();
   }
 
   onGone(executor: Executor, exit: ExecutorExit): void {
@@ -277,11 +279,11 @@ export class Slot implements ExecutorOwner {
     this.#startTimer = setTimeout(() => this.#startThread(), pauseMs);
   }
 
-  async #until(isDone: () => boolean, timeoutMs: number): Promise<void> {
+  async #until(isDone: () => boolean, timeoutMs?: number): Promise<void> {
     if (isDone()) return;
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, timeoutMs);
+      if (timeoutMs !== undefined) timer = setTimeout(resolve, timeoutMs);
       this.#onChange = () => {
         if (isDone()) resolve();
       };

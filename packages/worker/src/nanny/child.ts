@@ -27,6 +27,8 @@ export class Child {
   #process: ChildProcess | undefined;
   #spare: ChildProcess | undefined;
   #keepsAlive = true;
+  /** The last process that has registered: it listens to messages, and may have tasks. */
+  #registered: ChildProcess | undefined;
 
   constructor(options: ChildOptions) {
     this.#options = options;
@@ -56,7 +58,10 @@ export class Child {
       if (child.pid !== undefined) kill(-child.pid, "SIGKILL");
       onEvent({ type: "exited", code, signal });
     });
-    child.on("message", (message) => onMessage(message as FromWorkerProcess));
+    child.on("message", (message: FromWorkerProcess) => {
+      if (message.type === "registered") this.#registered = child;
+      onMessage(message);
+    });
     const { scheduler, ...known } = options;
     tell(child, { type: "start", options: known });
     void Promise.resolve(scheduler).then(
@@ -89,8 +94,11 @@ export class Child {
   }
 
   signal(signal: "SIGTERM" | "SIGKILL"): void {
-    const pid = this.#process?.pid;
-    if (pid !== undefined) kill(signal === "SIGKILL" ? -pid : pid, signal);
+    const child = this.#process;
+    if (child?.pid === undefined) return;
+    if (signal === "SIGKILL") kill(-child.pid, signal);
+    else if (child === this.#registered && child.connected) tell(child, { type: "leave" });
+    else kill(child.pid, signal);
   }
 }
 
@@ -101,9 +109,12 @@ function tell(child: ChildProcess, message: ToWorkerProcess): void {
 /** Signals a process or, if negative, a group; one that is gone is no error. */
 function kill(pid: number, signal: "SIGTERM" | "SIGKILL"): void {
   try {
-    process.kill(pid, signal);
+    // Windows has no groups: there the worker alone is ended.
+    process.kill(process.platform === "win32" ? Math.abs(pid) : pid, signal);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
+    // macOS answers EPERM for a group of zombies.
+    const { code } = error as NodeJS.ErrnoException;
+    if (code !== "ESRCH" && code !== "EPERM") throw error;
   }
 }
 

@@ -1,10 +1,10 @@
 // What a program needs that keeps workers in processes of their own: nannies, and nothing that a
 // worker itself would load.
 
+export { machineMemoryBytes } from "@acme/comm";
 export {
   claimWorkFolder,
   defaultWorkFolder,
-  machineMemoryBytes,
   WorkFolderError,
 } from "../shell/machine.js";
 

@@ -201,6 +201,7 @@ class Nanny implements NannyServer {
 
   #hear(message: FromWorkerProcess): void {
     if (message.type === "ready") this.#sayReady();
+    else if (message.type === "cleans-up") this.#loop.post(message);
     else if (message.type === "registered") {
       this.#loop.post({ type: "registered" });
       this.#options.onRegistered?.();

@@ -5,27 +5,28 @@ import { once } from "node:events";
 import { expect, it } from "vitest";
 import { ProcessTree } from "./process-tree.js";
 
-/** Elsewhere there is no /proc: nothing is found, so nothing is ever ended for its memory. */
-const isMeasured = process.platform === "linux";
 const hungry =
   "const a = Buffer.alloc(150e6, 1); console.log(process.pid); setInterval(() => a, 1000)";
 const inThread = `require("node:child_process").spawn(process.execPath, ["-e", ${JSON.stringify(hungry)}],
   { stdio: ["ignore", "inherit", "inherit"] })`;
 const parent = `new (require("node:worker_threads").Worker)(${JSON.stringify(inThread)}, { eval: true })`;
 
-it("finds a child process of a thread", async () => {
-  const root = spawn(process.execPath, ["-e", parent], { stdio: ["ignore", "pipe", "inherit"] });
-  const pid = Number(String(await once(root.stdout, "data")));
-  try {
-    const { largest, treeBytes } = await new ProcessTree(root.pid as number, 0).measure();
-    if (isMeasured) expect(largest).toMatchObject({ pid });
-    expect((largest?.bytes ?? 0) > 150e6).toBe(isMeasured);
-    expect(treeBytes).toBeGreaterThanOrEqual(largest?.bytes ?? 0);
-  } finally {
-    process.kill(pid, "SIGKILL");
-    root.kill("SIGKILL");
-  }
-  // The system takes a moment to free what a killed process had.
-  const left = async () => (await new ProcessTree(pid, 0).measure()).treeBytes;
-  await expect.poll(left, { timeout: 10_000 }).toBe(0);
-});
+it.each(["measure", "measureByPs"] as const)(
+  "%s finds a child process of a thread",
+  async (way) => {
+    const root = spawn(process.execPath, ["-e", parent], { stdio: ["ignore", "pipe", "inherit"] });
+    const pid = Number(String(await once(root.stdout, "data")));
+    try {
+      const { largest, treeBytes } = await new ProcessTree(root.pid as number, 0)[way]();
+      expect(largest).toMatchObject({ pid });
+      expect(largest?.bytes).toBeGreaterThan(150e6);
+      expect(treeBytes).toBeGreaterThanOrEqual(largest?.bytes ?? 0);
+    } finally {
+      process.kill(pid, "SIGKILL");
+      root.kill("SIGKILL");
+    }
+    // The system takes a moment to free what a killed process had.
+    const left = async () => (await new ProcessTree(pid, 0)[way]()).treeBytes;
+    await expect.poll(left, { timeout: 10_000 }).toBe(0);
+  },
+);

@@ -1,6 +1,8 @@
-// Real memory of a process and all its descendants, from /proc. Typed arrays are outside V8's
+// Real memory of a process and all its descendants, from /proc or `ps`. Typed arrays are outside V8's
 // heap limit, so only the operating system knows what a worker takes.
+import { execFile } from "node:child_process";
 import { readdir, readFile, readlink } from "node:fs/promises";
+import { promisify } from "node:util";
 import type { DescendantMemory } from "./core/nanny.js";
 
 /** Finding descendants takes many reads, so it is done once in so many measurements. */
@@ -38,6 +40,7 @@ export class ProcessTree {
 
   /** Memory of the process and its descendants. */
   async measure(): Promise<TreeMemory> {
+    if (process.platform !== "linux") return this.measureByPs();
     if (this.#measurements % measurementsPerSearch === 0) {
       this.#descendants = await descendantsOf(this.#pid);
     }
@@ -57,6 +60,22 @@ export class ProcessTree {
     this.#sharedBytes = resident.treeBytes - exact.treeBytes;
     this.#sharedUntilMs = startMs + (performance.now() - startMs) / exactShare;
     return exact;
+  }
+
+  /** Without /proc, as on macOS. Starts a program, so it looks only now and then, and gives 0 between. */
+  async measureByPs(): Promise<TreeMemory> {
+    if (this.#measurements++ % measurementsPerSearch > 0) return { treeBytes: 0 };
+    const listing = promisify(execFile)("ps", ["-A", "-o", "pid=", "-o", "ppid=", "-o", "rss="]);
+    const { stdout } = await listing.catch(() => ({ stdout: "" }));
+    const rows = stdout.split("\n").map((line) => line.trim().split(/\s+/).map(Number));
+    const bytesOf = new Map(rows.map(([pid, , kibibytes = 0]) => [pid, kibibytes * 1024]));
+    const tree = [this.#pid];
+    for (const parent of tree) {
+      for (const [pid = 0, its] of rows) if (its === parent) tree.push(pid);
+    }
+    const [own, ...others] = tree.map((pid) => ({ pid, bytes: bytesOf.get(pid) ?? 0 }));
+    const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, own?.bytes ?? 0);
+    return { treeBytes, largest: others.sort((a, b) => b.bytes - a.bytes)[0] };
   }
 
   async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {

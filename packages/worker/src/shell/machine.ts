@@ -1,16 +1,10 @@
-// What this process may use of the machine it runs on: memory, and a folder for values that do not
-// fit in it. How much each worker gets is decided elsewhere.
+// What this process may use of the machine it runs on: a folder for values that do not fit in
+// memory. How much each worker gets is decided elsewhere.
 import { lstatSync } from "node:fs";
-import { tmpdir, totalmem } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { makeFolder, nameForProcess, removeLeftovers } from "@acme/credentials/process-space";
 import { AcmeError } from "@acme/protocol";
-
-/** Bytes of memory: the machine's, or what a batch system or container allows if that is less. */
-export function machineMemoryBytes(): number {
-  const constrained = process.constrainedMemory() ?? 0;
-  return constrained > 0 ? Math.min(totalmem(), constrained) : totalmem();
-}
 
 /** The folder for values that do not fit in memory cannot be used. */
 export class WorkFolderError extends AcmeError {

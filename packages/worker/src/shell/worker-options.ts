@@ -47,6 +47,8 @@ export type ToWorkerProcess =
   | { type: "start"; options: Omit<WorkerServerOptions, "scheduler"> }
   /** Where the scheduler is: a worker gets ready while that comes into being. */
   | { type: "scheduler"; address: string }
+  /** In place of SIGTERM, which the worker takes for a signal to the whole job. */
+  | { type: "leave" }
   /** One of its own processes takes too much memory and is about to be ended. */
   | { type: "ends-for-memory"; pid: number };
 
@@ -60,5 +62,7 @@ export type FromWorkerProcess =
   | { type: "scheduler-ended" }
   /** If it was told to tell. */
   | { type: "log"; record: LogRecord }
+  /** Programs of its tasks need this long to stop. */
+  | { type: "cleans-up"; ms: number }
   /** An executor hangs in native code: only the end of the whole process helps. */
   | { type: "stuck"; reason: string };

@@ -17,6 +17,7 @@ const tell = (message: FromWorkerProcess, then = () => {}): void => {
 
 // Before there is a worker there is nothing to hand over.
 let leave: (graceMs: number, reason: string) => void = () => process.exit(exitCodes.asked);
+let signalled: (name: string) => void = () => {};
 let leaveGraceMs: number = shellLimits.leaveGraceMs;
 let orphanGraceMs: number = shellLimits.orphanGraceMs;
 
@@ -34,12 +35,14 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   try {
     const hooks = {
       onStuck: (reason: string) => tell({ type: "stuck", reason }),
+      onCleanUp: (ms: number) => tell({ type: "cleans-up", ms }),
       onRegistered: () => tell({ type: "registered" }),
       onReady: () => tell({ type: "ready" }),
       ...(options.tellsLog ? { onLog: (record: LogRecord) => tell({ type: "log", record }) } : {}),
     };
     const worker = await startWorker({ ...options, scheduler }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
+    signalled = (name) => worker.signalled(name);
     const { exitCode, schedulerEnded } = await worker.ended;
     if (schedulerEnded) await new Promise<void>((sent) => tell({ type: "scheduler-ended" }, sent));
     return exitCode;
@@ -57,9 +60,13 @@ process.execArgv.push(...process.argv.splice(2));
 allowLateCompiling();
 // What tasks print goes there. Its reader may leave, and a disk may be full: no reason to lose them.
 process.stderr.on("error", () => {});
-process.on("SIGTERM", () => leave(leaveGraceMs, "SIGTERM"));
-// Batch systems send these to the whole job; the nanny has them too, and decides.
-for (const signal of ["SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => {});
+for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const) {
+  process.on(signal, () => {
+    signalled(signal);
+    // Batch systems send the others to the whole job; the nanny has them too, and decides.
+    if (signal === "SIGTERM" || signal === "SIGINT") leave(leaveGraceMs, signal);
+  });
+}
 // The nanny is gone, and with it whoever would restart or stop this process.
 process.once("disconnect", () => {
   if (orphanGraceMs === 0) process.exit(exitCodes.asked);
@@ -67,6 +74,7 @@ process.once("disconnect", () => {
 });
 process.on("message", (message: ToWorkerProcess) => {
   if (message.type === "ends-for-memory") endsForMemory(message.pid);
+  else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
   else if (message.type === "scheduler") schedulerFound(message.address);
   else void run(message.options).then((code) => process.exit(code));
 });

@@ -19,6 +19,7 @@ import { isAcmeError, workerAddress } from "@acme/protocol";
 import * as core from "../core/index.js";
 import { Executors } from "../exec/executors.js";
 import { GarbageWatch } from "../exec/garbage.js";
+import type { JobSignal } from "../exec/messages.js";
 import { Translator } from "../exec/translator.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { ValueStore } from "../store/value-store.js";
@@ -41,11 +42,15 @@ export interface WorkerServer {
   readonly ended: Promise<WorkerEnd>;
   /** Finishes or hands over what it has within this time, then ends. */
   leave(graceMs: number, reason: string): void;
+  /** This process got a signal, and so may those of its tasks: what they give now does not count. */
+  signalled(name: string): void;
 }
 
 export interface WorkerHooks {
   /** An executor hangs in native code, or tasks keep too many files open: only the end of the process helps. */
   onStuck?: ((reason: string) => void) | undefined;
+  /** A cancelled task needs this long to stop its programs. */
+  onCleanUp?: ((ms: number) => void) | undefined;
   /** After each registration: the first, and those after the connection was lost. */
   onRegistered?: (() => void) | undefined;
   /** Once: an executor can run tasks. Usually a moment after the registration. */
@@ -111,6 +116,7 @@ class RunningWorker implements WorkerServer {
   #end!: (end: WorkerEnd) => void;
   #ending = false;
   #isReady = false;
+  #signal: JobSignal | null = null;
 
   constructor(options: WorkerServerOptions, hooks: WorkerHooks) {
     this.name = options.name;
@@ -132,6 +138,10 @@ class RunningWorker implements WorkerServer {
 
   leave(graceMs: number, reason: string): void {
     this.#post({ type: "leave", graceMs, reason });
+  }
+
+  signalled(name: string): void {
+    this.#signal = { name, atMs: Date.now() };
   }
 
   async start(): Promise<void> {
@@ -245,6 +255,8 @@ class RunningWorker implements WorkerServer {
       memoryLimitBytes: memoryLimitBytes ?? undefined,
       workerAddress: address,
       cluster: () => ({ address: this.#link.address, security: this.#options.security }),
+      signal: () => this.#signal,
+      onCleanUp: this.#hooks.onCleanUp,
       gpus: this.#options.gpus,
       onStuck: ({ message }) => this.#hooks.onStuck?.(message),
       logger: this.#logger,
@@ -368,11 +380,13 @@ class RunningWorker implements WorkerServer {
     clearInterval(this.#memoryProbe);
     this.#replies.rejectAll(message);
     this.#loop?.stop();
+    // First, since a nanny waits only for programs that it knows to be cleaning up.
+    const executorsClosed = this.#executors?.close();
     await this.#link?.close(message);
     await this.#listener?.close();
     const closing = [...this.#connections].map((peer) => peer.close({ reason: message }));
     await Promise.all([...closing, this.#pool.close()]);
-    await this.#executors?.close({ graceMs: shellLimits.closeExecutorsMs });
+    await executorsClosed;
     await this.#store?.close();
     await this.#translator.close();
     this.#end({ exitCode, message, ...(schedulerEnded && { schedulerEnded }) });

@@ -1,11 +1,13 @@
 // What a call is told about itself, and where what it writes goes.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { decodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { mapLimits } from "../../limits.js";
+import { placeOfKey, seed31Of, seedOf } from "../../seeds.js";
 import { getTaskContext } from "../../task-context.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
-import { type ContextRules, CurrentCall, seedOf } from "./current-call.js";
+import { type ContextRules, CurrentCall } from "./current-call.js";
 import { runEach } from "./make-calls.js";
 
 const rules: ContextRules = { name: "f", seed: 7, outputDir: "/out", logs: null, isShown: false };
@@ -27,6 +29,25 @@ test("every call has a seed of its own, the same each time", () => {
   expect(bits / 999).toBeLessThan(17);
 });
 
+test("seeds are those of earlier releases", () => {
+  expect([seedOf(7, 0), seedOf(7, 3), seedOf(2 ** 32 - 1, 99_999)]).toEqual([
+    1303805657, 1944741002, 3175594684,
+  ]);
+});
+
+test("seeds of 31 bits fit signed integers, and differ for all calls of a run", () => {
+  const seeds = Array.from({ length: 300_000 }, (_, i) => seed31Of(2 ** 32 - 5, i));
+  expect(new Set(seeds).size).toBe(seeds.length);
+  expect(seeds.every((seed) => Number.isInteger(seed) && seed >= 0 && seed < 2 ** 31)).toBe(true);
+});
+
+test("the key of a task gives its number and the seed of its map", () => {
+  const run = "f-0b0f5c1e-5a4e-4f7e-9d57-123456789012";
+  expect(placeOfKey(`${run}-17`)).toEqual({ runSeed: placeOfKey(run).runSeed, index: 17 });
+  expect(placeOfKey(run).index).toBe(0);
+  expect(placeOfKey(run.replace("0b", "0c")).runSeed).not.toBe(placeOfKey(run).runSeed);
+});
+
 test("calls that overlap are told of themselves, also after they have waited", async () => {
   const told = async () => {
     const before = getTaskContext().taskId;
@@ -43,11 +64,16 @@ test("outside of a map a function is told what a first call would be", () => {
   expect(getTaskContext().signal.aborted).toBe(false);
 });
 
-test("the signal aborts when the time of the call is over", async () => {
-  const call = new CurrentCall(rules, { index: 0, attempt: 1, timeLimitMs: 20 });
-  const { signal } = call.run(getTaskContext);
-  await new Promise((done) => signal.addEventListener("abort", done));
-  expect(signal.aborted).toBe(true);
+test("what a call returns in answer to its time limit is no result", async () => {
+  const fn = async () => {
+    const { signal } = getTaskContext();
+    await new Promise((done) => signal.addEventListener("abort", done));
+    return "half";
+  };
+  const job = { fn, calls: { ownCount: 0, arguments: [] }, timeLimitMs: 20 };
+  const report = await runEach(job, { attempt: 1, rows: [[0], [1], [2]] }, []);
+  expect(report.values).toEqual([null, null, null]);
+  expect(decodeError(report.failures[0]!.error)).toMatchObject({ code: "CALL_TIMEOUT" });
 });
 
 test("a call's log is a file of its own, bounded, with its end for the report", async () => {

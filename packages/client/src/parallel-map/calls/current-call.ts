@@ -7,8 +7,10 @@ import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import { isInTask, runningTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
-import type { TaskContext } from "../../task-context.js";
+import { seed31Of, seedOf } from "../../seeds.js";
+import type { ProgramContext } from "../../task-context.js";
 
 /** What all calls of a run may be told. */
 export interface ContextRules extends LogRules {
@@ -16,6 +18,7 @@ export interface ContextRules extends LogRules {
   readonly seed: number;
   /** Folder of the results; null where there is none. */
   readonly outputDir: string | null;
+  readonly gracePeriodMs?: number | undefined;
 }
 
 interface CallFacts {
@@ -26,20 +29,17 @@ interface CallFacts {
 
 const callKey = Symbol.for("acme.call");
 
-const taskKey = Symbol.for("acme.task");
-
-const shared = globalThis as {
-  [callKey]?: AsyncLocalStorage<CurrentCall>;
-  [taskKey]?: { readonly signal: AbortSignal };
-};
+const shared = globalThis as { [callKey]?: AsyncLocalStorage<CurrentCall> };
 
 /** One call; what costs something is made only when it is asked for. */
-export class CurrentCall implements TaskContext {
+export class CurrentCall implements ProgramContext {
   readonly taskId: number;
   readonly attempt: number;
+  /** The first one; all are in its log. */
+  warning: string | undefined;
   readonly #rules: ContextRules;
-  readonly #timeLimitMs: number | undefined;
-  readonly #startMs = performance.now();
+  readonly #timeUp: AbortController | undefined;
+  #programs: Promise<void> | undefined;
   #signal: AbortSignal | undefined;
   #log: CallLog | undefined;
   #shown = "";
@@ -49,11 +49,15 @@ export class CurrentCall implements TaskContext {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;
-    this.#timeLimitMs = timeLimitMs;
+    this.#timeUp = timeLimitMs === undefined ? undefined : new AbortController();
   }
 
   get seed(): number {
     return seedOf(this.#rules.seed, this.taskId);
+  }
+
+  get seed31(): number {
+    return seed31Of(this.#rules.seed, this.taskId);
   }
 
   get outputDir(): string | undefined {
@@ -65,15 +69,33 @@ export class CurrentCall implements TaskContext {
     return soloCommunicator();
   }
 
+  get gracePeriodMs(): number | undefined {
+    return this.#rules.gracePeriodMs;
+  }
+
   get signal(): AbortSignal {
     if (this.#signal !== undefined) return this.#signal;
-    const task = shared[taskKey]?.signal ?? new AbortController().signal;
-    const leftMs = (this.#timeLimitMs ?? 0) - (performance.now() - this.#startMs);
-    this.#signal =
-      this.#timeLimitMs === undefined
-        ? task
-        : AbortSignal.any([task, AbortSignal.timeout(Math.max(0, Math.floor(leftMs)))]);
+    const signals = [runningTask()?.signal, this.#timeUp?.signal].filter(
+      (one) => one !== undefined,
+    );
+    this.#signal = signals.length === 1 ? (signals[0] as AbortSignal) : AbortSignal.any(signals);
     return this.#signal;
+  }
+
+  warn(text: string): void {
+    this.write(`WARNING: ${text}\n`);
+    this.warning ??= text;
+  }
+
+  stopsWith(programEnded: Promise<unknown>): void {
+    if (this.#timeUp === undefined) return;
+    this.#programs = Promise.allSettled([this.#programs, programEnded]).then(() => {});
+  }
+
+  /** Its time is over. Resolves when its programs have stopped, so that no other attempt meets them. */
+  async timeOut(): Promise<void> {
+    this.#timeUp?.abort(new DOMException("The call's time limit is over", "TimeoutError"));
+    await this.#programs;
   }
 
   readonly log = (...values: readonly unknown[]): void => {
@@ -116,19 +138,11 @@ export class CurrentCall implements TaskContext {
   }
 }
 
-/** Different for each call of a run, and spread over all 32 bits. */
-export function seedOf(runSeed: number, index: number): number {
-  let bits = Math.imul(runSeed ^ (runSeed >>> 15), 0x2c1b3c6d) ^ index;
-  bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
-  bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);
-  return (bits ^ (bits >>> 16)) >>> 0;
-}
-
 let isCaptured = false;
 
 /** In an executor, what a call prints is its own; a process of the user's prints as it always does. */
 function captureOnce(calls: AsyncLocalStorage<CurrentCall>): void {
-  if (isCaptured || shared[taskKey] === undefined) return;
+  if (isCaptured || !isInTask()) return;
   isCaptured = true;
   captureOutput((data) => {
     const call = calls.getStore();

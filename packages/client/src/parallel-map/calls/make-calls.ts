@@ -2,14 +2,15 @@
 // ended. A call that fails harms no other. Sent by reference; loads nothing that writes files, and
 // does not know who asked.
 import { hostname } from "node:os";
-import { Script } from "node:vm";
 import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
-import { CallTimeoutError } from "../../errors.js";
+import { CallInterruptedError } from "../../errors.js";
+import { runningTask } from "../../in-task.js";
 import { ResultValueError } from "../map-errors.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type ResultLayout, resultArrays, tuple } from "./result-values.js";
+import { withTimeLimit } from "./time-limit.js";
 
 /** Where one argument of the mapped function comes from. */
 export type ArgumentSource =
@@ -76,6 +77,8 @@ export interface CallsReport {
   readonly failures: readonly CallFailure[];
   /** What calls wrote, if that is to be shown. */
   readonly logs: readonly { readonly at: number; readonly text: string }[];
+  /** The first warning about a program; older workers tell none. */
+  readonly warning?: { readonly at: number; readonly text: string } | undefined;
 }
 
 /** One call that failed. */
@@ -107,6 +110,8 @@ export interface ResultStore {
   readonly isDue?: boolean;
   /** What became of each value since the last time, in the order of `put`. */
   flush?(): Promise<readonly PromiseSettledResult<unknown>[]>;
+  /** Drops what it holds up. */
+  discard?(): Promise<void>;
 }
 
 /** @param store - default: the value itself goes back */
@@ -127,7 +132,7 @@ export async function runEach(
 }
 
 /** A report while it grows. */
-type Growing<T> = { [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
+type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
 
 /** The calls of one task, and what there is to tell of them so far. */
 class TaskCalls {
@@ -138,6 +143,8 @@ class TaskCalls {
   /** Calls whose results are written but not yet safe: they are told of only when they are. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
   #spentMs = 0;
+  /** The signal that has made everything since the last flush doubtful. */
+  #interruption: string | undefined;
   /** Of the frames and texts in the report. */
   #bytes = 0;
 
@@ -156,7 +163,7 @@ class TaskCalls {
   async make({ rows, attempt }: SentCalls): Promise<void> {
     const { context = nobody, timeLimitMs, handBackMs = Number.POSITIVE_INFINITY } = this.#job;
     const { handBackShare = Number.POSITIVE_INFINITY } = this.#job;
-    const handBackBytes = handBackShare * (currentTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
+    const handBackBytes = handBackShare * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
     const store = this.#store;
     for (const [index, ...own] of rows) {
       const startMs = performance.now();
@@ -169,6 +176,8 @@ class TaskCalls {
           value = this.#call(call, own);
           // What microtasks of the call print is shown with the rest.
           if (isPromise(value) || context.isShown) value = await value;
+          // A function that heeds its signal returns early, with a part of its result.
+          throwIfCancelled();
           value = this.#keep(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
@@ -188,7 +197,7 @@ class TaskCalls {
 
   #call(call: CurrentCall, own: readonly unknown[]): unknown {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    return call.run(() => callOnce(this.#job, args));
+    return call.run(() => callOnce(this.#job, call, args));
   }
 
   /**
@@ -223,24 +232,37 @@ class TaskCalls {
     const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
     if (isOthers || this.#job.throws) throw error;
     const { failures, values } = this.report;
-    failures.push({ at: values.length, error: this.#hold(encodeError(error).frames), logTail });
+    // The error of a program shows the end of what it wrote.
+    const { errorTail } = (error ?? {}) as { errorTail?: string };
+    const own = errorTail && logTail.trimEnd().endsWith(errorTail) ? "" : logTail;
+    failures.push({
+      at: values.length,
+      error: this.#hold(encodeError(error).frames),
+      logTail: own,
+    });
   }
 
   /** @throws Error if the task was cancelled meanwhile */
-  #end({ shownLog }: CurrentCall, value: unknown, durationMs: number): void {
+  #end({ shownLog, warning }: CurrentCall, value: unknown, durationMs: number): void {
     const { logs, values, durationsMs } = this.report;
     if (shownLog !== "") logs.push({ at: values.length, text: shownLog });
+    if (warning !== undefined) this.report.warning ??= { at: values.length, text: warning };
     values.push(value);
     durationsMs.push(durationMs);
     this.#spentMs += durationMs;
     this.#bytes += shownLog.length + (typeof value === "string" ? value.length : 0);
-    if (currentTask()?.isCancelled) throw new Error("cancelled between two calls");
+    throwIfCancelled();
   }
 
-  /** Makes safe what was stored, and tells of it. */
+  /** Makes safe what was stored, and tells of it. @throws CallInterruptedError */
   async flush(): Promise<void> {
     const unflushed = this.#unflushed;
     this.#unflushed = [];
+    this.#interruption ??= await runningTask()?.interruption?.();
+    if (this.#interruption !== undefined) {
+      await this.#store?.discard?.();
+      throw new CallInterruptedError(this.#interruption);
+    }
     const outcomes = (await this.#store?.flush?.()) ?? [];
     for (const [k, outcome] of outcomes.entries()) {
       const { at, logTail } = unflushed[k] as (typeof unflushed)[number];
@@ -251,13 +273,17 @@ class TaskCalls {
   }
 }
 
+function throwIfCancelled(): void {
+  if (runningTask()?.isCancelled) throw new Error("the task was cancelled");
+}
+
 /** For calls that were sent without a word about their run. */
 const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, isShown: false };
 
-function callOnce(job: CallJob, args: readonly unknown[]): unknown {
+function callOnce(job: CallJob, call: CurrentCall, args: readonly unknown[]): unknown {
   const fn = job.fn as (...args: readonly unknown[]) => unknown;
   if (job.timeLimitMs === undefined) return awaitResult(fn(...args));
-  return withTimeLimit(job.timeLimitMs, () => awaitResult(fn(...args)));
+  return withTimeLimit(job.timeLimitMs, call, () => awaitResult(fn(...args)));
 }
 
 /**
@@ -273,80 +299,13 @@ function isPlain(value: unknown): boolean {
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
 }
 
-interface WorkerTask {
-  readonly workerAddress: string;
-  readonly isCancelled: boolean;
-  readonly slotBytes?: number;
-}
-
-function currentTask(): WorkerTask | undefined {
-  return (globalThis as { [task]?: WorkerTask })[task];
-}
-
-/** Where a worker keeps the task that runs. */
-const task = Symbol.for("acme.task");
-
 function whereabouts(): Whereabouts {
   const { SLURM_JOB_ID, PBS_JOBID, JOB_ID } = process.env;
   return {
-    worker: currentTask()?.workerAddress ?? "",
+    worker: runningTask()?.workerAddress ?? "",
     host: hostname(),
     jobId: SLURM_JOB_ID ?? PBS_JOBID ?? JOB_ID ?? "",
   };
-}
-
-/** Only code that a script runs can be interrupted from outside. */
-const callSymbol = Symbol.for("acme.timed-call");
-
-/** Where code that is called finds the signal of its time limit, until it waits for the first time. */
-const signalSymbol = Symbol.for("acme.call-signal");
-
-const script = new Script("globalThis[Symbol.for('acme.timed-call')]()");
-
-const calls = globalThis as {
-  [callSymbol]?: (() => unknown) | undefined;
-  [signalSymbol]?: AbortSignal | undefined;
-};
-
-/**
- * The value of a call, or of its promise, if it comes in time.
- *
- * @throws CallTimeoutError; what the call throws
- */
-async function withTimeLimit(timeLimitMs: number, call: () => unknown): Promise<unknown> {
-  const startMs = performance.now();
-  const over = new AbortController();
-  calls[signalSymbol] = over.signal;
-  const returned = runInterruptibly(timeLimitMs, call);
-  const leftMs = Math.max(0, timeLimitMs - (performance.now() - startMs));
-  let timer: NodeJS.Timeout | undefined;
-  const timeUp = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => {
-      const error = new CallTimeoutError(timeLimitMs);
-      over.abort(error);
-      reject(error);
-    }, leftMs);
-  });
-  try {
-    return await Promise.race([returned, timeUp]);
-  } finally {
-    clearTimeout(timer);
-  }
-}
-
-function runInterruptibly(timeLimitMs: number, call: () => unknown): unknown {
-  calls[callSymbol] = call;
-  try {
-    return script.runInThisContext({ timeout: Math.max(1, Math.ceil(timeLimitMs)) });
-  } catch (error) {
-    if ((error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT") {
-      throw new CallTimeoutError(timeLimitMs);
-    }
-    throw error;
-  } finally {
-    calls[callSymbol] = undefined;
-    calls[signalSymbol] = undefined;
-  }
 }
 
 /** The value itself, or a promise of it. */

@@ -209,6 +209,10 @@ export class ResultFiles implements ResultStore {
     return performance.now() - this.#sinceMs >= togetherMs;
   }
 
+  discard(): Promise<void> {
+    return this.#batch.discard();
+  }
+
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
     const waiting = this.#waiting;
     this.#waiting = [];

@@ -214,7 +214,7 @@ export const mapCoreLimits = Object.freeze({
   crumbShareMax: 1 / 8,
   taskCalls: 1_000,
   taskBytes: 4 * 2 ** 20,
-  /** How often a call is sent again because its scheduler was started anew. */
+  /** How often a call is sent again because its scheduler was started anew or its job was signalled. */
   forgottenTimes: 5,
   /** How often the scheduler is told what remains; it forgets that after five times as long. */
   remainingMs: 1_000,

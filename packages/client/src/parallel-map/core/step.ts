@@ -127,7 +127,7 @@ function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
   else for (const index of indexes) failed(turn, index, fault);
 }
 
-/** The calls go again, as if for the first time; but some may be why the scheduler had to be started. */
+/** The calls go again, as if for the first time; but some may end every scheduler, or outlast every job. */
 function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   const { state } = turn;
   const indexes = state.tasks.get(taskId)?.indexes ?? [];

@@ -14,6 +14,7 @@ import {
   type RunCommand,
   readBatch,
 } from "../messages.js";
+import { JobSignals } from "./job-signals.js";
 import {
   decodeInputs,
   encodeResult,
@@ -75,6 +76,7 @@ type Call = () => unknown;
 
 /** One executor's queue and the task it runs. */
 export class TaskRunner {
+  readonly signals = new JobSignals(() => this.#port.tell({ type: "asks-signal" }));
   readonly #port: RunnerPort;
   readonly #templates = new Map<number, Template>();
   readonly #queue: TaskRun[] = [];
@@ -151,6 +153,9 @@ export class TaskRunner {
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
         for (const tell of this.#askers.splice(0)) tell(this.#contact as ClusterContact);
         return;
+      case "signal":
+        this.signals.answered(command.signal);
+        return;
       case "rejoin":
         this.#isAway = false;
         return;
@@ -167,11 +172,16 @@ export class TaskRunner {
       run.startMs = this.#clockMs + nowMs;
       this.#running = run;
       let report: Report | undefined;
+      let isReported = false;
       try {
         report = await this.#call(run);
       } catch (error) {
         report = this.#threw(run, error);
+        // A map counts the interruptions of its calls itself.
+        isReported = isAcmeError(error, "CALL_INTERRUPTED");
       }
+      const signal = isReported || run.ended ? undefined : this.#interruption(run);
+      if (signal && (await signal)) report = { type: "rescheduled", orderId: run.command.orderId };
       if (report && !run.ended) this.#ended(this.#end(run, report), run.command.cell);
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
@@ -283,6 +293,10 @@ export class TaskRunner {
     return this.#isCancelled(run) ? { type: "aborted", orderId: run.command.orderId } : report;
   }
 
+  #interruption(run: TaskRun): ReturnType<JobSignals["during"]> {
+    return this.signals.during(this.#nowMs() - run.startMs);
+  }
+
   #isCancelled(run: TaskRun): boolean {
     return run.cancelled || this.#port.isCancelled(run.command.cell);
   }
@@ -290,6 +304,8 @@ export class TaskRunner {
   #currentTask(run: TaskRun): CurrentTask {
     run.current ??= new CurrentTask(run.command.key, this.#port, {
       isCancelled: () => this.#isCancelled(run),
+      interruption: () => this.#interruption(run),
+      cleansUp: (ms) => this.#port.tell({ type: "cleans-up", orderId: run.command.orderId, ms }),
       secede: () => {
         if (run.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
@@ -335,6 +351,8 @@ class RescheduleError extends AcmeError {
 /** What the current task asks of its executor. */
 interface TaskHooks {
   isCancelled(): boolean;
+  interruption(): ReturnType<JobSignals["during"]>;
+  cleansUp(ms: number): void;
   secede(): void;
   hold(change: 1 | -1): void;
   cluster(): Promise<ClusterContact>;
@@ -368,6 +386,16 @@ class CurrentTask {
   /** The same for code that never waits: true at once, in the middle of a loop. */
   get isCancelled(): boolean {
     return this.#hooks.isCancelled();
+  }
+
+  /** The name of a signal to the whole job that may have cut its work short; for before it stores any. */
+  interruption(): ReturnType<JobSignals["during"]> {
+    return this.#hooks.interruption();
+  }
+
+  /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
+  cleansUp(ms: number): void {
+    this.#hooks.cleansUp(ms);
   }
 
   /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */

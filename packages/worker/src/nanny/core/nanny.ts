@@ -24,6 +24,8 @@ export type NannyEvent =
   | { type: "exited"; code: number | null; signal: string | null }
   /** The child is registered with a scheduler. */
   | { type: "registered" }
+  /** Programs of the child's tasks need this long to stop; it is not killed for being slow before. */
+  | { type: "cleans-up"; ms: number }
   /** Real memory of the child and all its descendants, measured now and then. */
   | { type: "memory"; treeBytes: number; largest?: DescendantMemory | undefined }
   /** `kill`, `instantiate`, `restart`, `terminate` and `close_gracefully`. */
@@ -92,6 +94,8 @@ export class NannyState {
   afterExit: AfterExit = "restart";
   /** When a child that was asked to go gets SIGKILL; null: it was not asked. */
   killAtMs: number | null = null;
+  /** Programs of its tasks are in their grace period until then. */
+  cleansUpUntilMs = 0;
   /** Then nothing is lost with a child that is killed, say while it removes many spilled values. */
   clusterEnds = false;
   /** The descendant that was killed last for its memory. */
@@ -168,6 +172,9 @@ const onEvent: {
   },
   exited: (core, { code, signal }) => childExited(core, code, signal),
   registered: childRegistered,
+  "cleans-up": ({ state, nowMs }, { ms }) => {
+    state.cleansUpUntilMs = Math.max(state.cleansUpUntilMs, nowMs + ms);
+  },
   memory: (core, { treeBytes, largest }) => memoryMeasured(core, treeBytes, largest),
   request: (core, { requestId, request }) => nannyRequested(core, requestId, request),
   leave: (core, { graceMs, clusterEnds = false }) => leaveRequested(core, graceMs, clusterEnds),
@@ -346,6 +353,10 @@ function stopChild(core: NannyCore, graceMs: number): void {
 function killWhenDue(core: NannyCore): void {
   const { state } = core;
   if (state.killAtMs === null || core.nowMs < state.killAtMs) return;
+  if (core.nowMs < state.cleansUpUntilMs) {
+    state.killAtMs = state.cleansUpUntilMs;
+    return;
+  }
   const level = state.clusterEnds ? "info" : "warn";
   log(core, level, "The worker did not end in time and is killed", { workerPid: state.pid });
   core.out.signals.push("SIGKILL");
@@ -361,6 +372,7 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
   state.pid = null;
   state.registered = false;
   state.killAtMs = null;
+  state.cleansUpUntilMs = 0;
   for (const requestId of state.awaitExit) {
     answer(core, requestId, { status: "OK" });
   }

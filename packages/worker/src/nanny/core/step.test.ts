@@ -177,6 +177,16 @@ describe("a nanny and memory", () => {
 });
 
 describe("requests to a nanny", () => {
+  it("a child that is to leave is not killed while programs of its tasks clean up", () => {
+    const bench = running();
+    bench.step({ type: "leave", graceMs: 500 });
+    bench.step({ type: "cleans-up", ms: 5_000 });
+    bench.nowMs += 500;
+    expect(bench.step()).toMatchObject({ signals: [], wakeAtMs: bench.nowMs + 4_500 });
+    bench.nowMs += 4_500;
+    expect(bench.step().signals).toEqual(["SIGKILL"]);
+  });
+
   it("kill ends the child, and a fresh one follows; instantiate waits for it", () => {
     const bench = running();
     const kill = bench.step({ type: "request", requestId: 1, request: { op: "kill", timeout: 3 } });
