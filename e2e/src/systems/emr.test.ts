@@ -2,7 +2,17 @@
 // Method: its scripts run as they are, against a mock of S3 and EMR (moto); what EMR was asked for is
 // compared with what was meant, and the machines' part runs where neither node nor this repository is.
 // Not here: a cluster of AWS, its rights, and YARN.
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { repositoryRoot } from "../tidy/repository.js";
@@ -22,6 +32,7 @@ beforeAll(async () => {
   writeFileSync(`${home}/node_modules/colour/index.js`, 'module.exports = "green";');
   writeFileSync(`${home}/paint.mjs`, 'export { default as paint } from "colour";\n');
   cpSync(new URL("fixtures/emr-program.mjs", import.meta.url), `${home}/it's.mjs`);
+  writeFileSync(`${home}/notes.txt`, "of the first version");
   writeFileSync(`${home}/.secret`, "of ada");
   await run("acme", "spark", "pack", "acme-node.tar.gz");
   const machines = ["--master-type", "m5.xlarge", "--core-type", "r5.2xlarge", "--core-nodes", "3"];
@@ -81,6 +92,7 @@ it("asks EMR for what was meant", { timeout: 600_000 }, async () => {
     "acme-node.tar.gz",
     "bootstrap.sh",
     "program/it's.mjs",
+    "program/notes.txt",
     "program/paint.mjs",
   ]);
 });
@@ -118,6 +130,15 @@ function noteFetching(): void {
   writeFileSync(file, [first, "umask 000", "echo fetched >>/tmp/fetched", ...rest].join("\n"));
 }
 
+/** Runs the steps that EMR was given last, and returns what they print. */
+async function runSteps(): Promise<string> {
+  const printed: string[] = [];
+  for (const { HadoopJarStep } of mock.asked("AddJobFlowSteps").Steps) {
+    printed.push((await onMachine(...HadoopJarStep.Args)).stdout);
+  }
+  return printed.join("\n");
+}
+
 it("runs the program by its steps, and fetches its results", { timeout: 600_000 }, async () => {
   // EMR's has YARN, for which Spark's own imitation of a cluster stands here.
   const spark = "/usr/lib/python3/dist-packages/pyspark";
@@ -126,16 +147,32 @@ it("runs the program by its steps, and fetches its results", { timeout: 600_000 
     [ "$1 $2" = "--master yarn" ] && shift 2 && exec ${spark}/bin/spark-submit --master "local-cluster[2,1,1024]" "$@"`;
   writeFileSync("/usr/local/bin/spark-submit", `#!/bin/sh\n${submit}\n`, { mode: 0o755 });
   noteFetching();
-  const printed: string[] = [];
-  for (const { HadoopJarStep } of mock.asked("AddJobFlowSteps").Steps) {
-    printed.push((await onMachine(...HadoopJarStep.Args)).stdout);
-  }
-  expect(printed.join("\n")).toContain("2 things are painted");
+  expect(await runSteps()).toContain("2 things are painted");
   // The first machine, and each worker as it starts.
   expect(readFileSync("/tmp/fetched", "utf8").split("\n").length - 1).toBeGreaterThanOrEqual(2);
   expect(await run("emr/status.sh")).toContain("run the program");
   const painted = ["door", "roof"].map((thing) => `green ${thing} by /opt/acme/node/bin/node`);
   expect(JSON.parse(readFileSync(`${home}/results/painted.json`, "utf8"))).toEqual(painted);
+});
+
+it("runs an edited program of unchanged size, and fetches its results", {
+  timeout: 600_000,
+}, async () => {
+  const program = `${home}/it's.mjs`;
+  writeFileSync(program, readFileSync(program, "utf8").replace("door", "wall"));
+  // A module that workers import, restored from a backup with its old date.
+  writeFileSync(
+    `${home}/paint.mjs`,
+    'export const paint = "black";\n'.padEnd(statSync(`${home}/paint.mjs`).size),
+  );
+  utimesSync(`${home}/paint.mjs`, new Date(2020, 0), new Date(2020, 0));
+  rmSync(`${home}/notes.txt`);
+  await run("emr/run.sh");
+  await runSteps();
+  await run("emr/status.sh");
+  const painted = ["wall", "roof"].map((thing) => `black ${thing} by /opt/acme/node/bin/node`);
+  expect(JSON.parse(readFileSync(`${home}/results/painted.json`, "utf8"))).toEqual(painted);
+  expect(readdirSync("/opt/acme/program")).not.toContain("notes.txt");
 });
 
 it("ends the cluster", async () => {

@@ -53,10 +53,11 @@ it("keeps what users write as it is, in shell and JSON", () => {
     folder: `/data/${nasty}`,
     prefix: `a ${nasty}`.slice(0, 60),
   };
-  const [sync = [], add = []] = calls("run.sh", plan);
-  expect(sync.slice(0, 5)).toEqual([
+  const [copy = [], , add = []] = calls("run.sh", plan);
+  expect(copy.slice(0, 6)).toEqual([
     "s3",
-    "sync",
+    "cp",
+    "--recursive",
     "--no-follow-symlinks",
     `/data/${nasty}`,
     `s3://my-bucket/${plan.prefix}/program`,
@@ -70,6 +71,16 @@ it("keeps what users write as it is, in shell and JSON", () => {
 it("leaves its own folder out of the program", () => {
   const [sync] = calls("run.sh", { ...usual, scripts: "my [emr]" });
   expect(sync).toContain("my [[]emr]/*");
+});
+
+it("names a subnet, with or without a key", () => {
+  const attributes = (flags: object) =>
+    /--ec2-attributes '(.*)'/.exec(emrScripts({ ...usual, ...flags }).get("start.sh") ?? "")?.[1];
+  expect(attributes({})).toBeUndefined();
+  expect(attributes({ subnet: "subnet-0a1" })).toBe('{"SubnetId":"subnet-0a1"}');
+  expect(attributes({ subnet: "subnet-0a1", key: "k" })).toBe(
+    '{"KeyName":"k","SubnetId":"subnet-0a1"}',
+  );
 });
 
 it("says where, if a region is given, in each call", () => {
@@ -89,6 +100,7 @@ it.each([
   [{ prefix: "/a" }, "a folder in the bucket"],
   [{ prefix: "a\nEND" }, "a folder in the bucket"],
   [{ key: " mine" }, "key pair"],
+  [{ subnet: "vpc-0a1" }, "the id of a subnet"],
   [{ release: "emr-5.7.0" }, "Amazon EMR 7"],
   [{ masterType: "large" }, "--master-type"],
   [{ coreType: "m7g.xlarge" }, "processors of two kinds"],

@@ -21,6 +21,7 @@ export function addEmrRender(emr: Command, actions: EmrRenderAction): void {
     .option("--program <file>", "to run; the files beside it come along", "model.mjs")
     .option("--prefix <folder>", "in the bucket", "acme")
     .option("--key <name>", "EC2 key pair, to reach the machines with ssh")
+    .option("--subnet <id>", "in which the machines start (default: that of your default VPC)")
     .option("--release <label>", "of EMR 7", newestRelease)
     .option("--master-type <type>", "EC2 instance that runs the program", "m5.xlarge")
     .option("--core-type <type>", "EC2 instances with workers", "m5.xlarge")
@@ -83,6 +84,7 @@ interface EmrFlags {
   bucket: string;
   prefix: string;
   key?: string;
+  subnet?: string;
   release: string;
   masterType: string;
   coreType: string;
@@ -112,7 +114,7 @@ const prefixBytes = 900;
 
 /** @throws ArgumentError */
 export function checkEmrFlags(flags: EmrFlags): void {
-  const { bucket, prefix, key, release, masterType, coreType, coreNodes, region } = flags;
+  const { bucket, prefix, key, subnet, release, masterType, coreType, coreNodes, region } = flags;
   const broken = bucketRules.find(([rule]) => !rule.test(bucket));
   if (broken !== undefined) refuse("bucket", bucket, `a name that S3 accepts: it ${broken[1]}`);
   const parts = prefix.split("/");
@@ -122,6 +124,9 @@ export function checkEmrFlags(flags: EmrFlags): void {
   }
   if (key !== undefined && !/^(?! )[ -~]{1,255}(?<! )$/.test(key)) {
     refuse("key", key, "the name of a key pair of EC2: aws ec2 describe-key-pairs");
+  }
+  if (subnet !== undefined && !/^subnet-[0-9a-f]+$/.test(subnet)) {
+    refuse("subnet", subnet, "the id of a subnet: aws ec2 describe-subnets");
   }
   if (!/^emr-7\.\d+\.\d+$/.test(release)) {
     refuse("release", release, "one of Amazon EMR 7, as emr-7.13.0: aws emr list-release-labels");
@@ -215,6 +220,10 @@ function aws({ region }: EmrPlan, ...words: readonly string[]): string {
   return ["aws", ...all.map((word) => (word === clusterId ? word : quote(word)))].join(" ");
 }
 
+/** Without `--exact-timestamps`, AWS's command keeps an older local file of the same size. */
+const download = (plan: EmrPlan, ...words: readonly string[]): string =>
+  aws(plan, "s3", "sync", "--exact-timestamps", ...words);
+
 const json = (value: unknown): string => JSON.stringify(value);
 
 function bootstrapScript(plan: EmrPlan): string {
@@ -240,7 +249,7 @@ function bootstrapScript(plan: EmrPlan): string {
     `cat >${fetchProgram} <<'END'`,
     "#!/bin/sh",
     "umask 000",
-    `exec ${aws(plan, "s3", "sync", "--only-show-errors", program, `${place}/program`)}`,
+    `exec ${download(plan, "--only-show-errors", program, `${place}/program`)} "$@"`,
     "END",
     `chmod 755 ${fetchProgram}`,
   );
@@ -265,7 +274,8 @@ function startScript(plan: EmrPlan): string {
 }
 
 function createCluster(plan: EmrPlan): string {
-  const { release, masterType, coreType, coreNodes, key } = plan;
+  const { release, masterType, coreType, coreNodes, key, subnet } = plan;
+  const attributes = json({ KeyName: key, SubnetId: subnet });
   const groups = [
     { InstanceGroupType: "MASTER", InstanceType: masterType, InstanceCount: 1 },
     { InstanceGroupType: "CORE", InstanceType: coreType, InstanceCount: coreNodes },
@@ -279,7 +289,7 @@ function createCluster(plan: EmrPlan): string {
     ["--auto-termination-policy", json({ IdleTimeout: idleSeconds })],
     ["--log-uri", at(plan, "logs/")],
     ["--use-default-roles"],
-    ...(key === undefined ? [] : [["--ec2-attributes", json({ KeyName: key })]]),
+    ...(attributes === "{}" ? [] : [["--ec2-attributes", attributes]]),
     ["--query", "ClusterId", "--output", "text"],
   ];
   const written = options.map((words) => `  ${words.map(quote).join(" ")}`);
@@ -293,11 +303,14 @@ function runScript(plan: EmrPlan): string {
   const left = ["*node_modules/*", "results/*", ".*", "*/.*", "*.tar.gz", "*.tgz"];
   if (scripts !== null) left.push(`${scripts.replaceAll(/[[*?]/g, "[$&]")}/*`);
   const excludes = left.flatMap((pattern) => ["--exclude", pattern]);
+  const files = ["--no-follow-symlinks", folder, at(plan, "program"), ...excludes];
   return lines(
     ...head("Brings the program to the bucket as it is now, and lets the cluster run it."),
     ...here,
     ...findCluster,
-    aws(plan, "s3", "sync", "--no-follow-symlinks", folder, at(plan, "program"), ...excludes),
+    "# sync alone would skip a file that was replaced by an older one of the same size.",
+    aws(plan, "s3", "cp", "--recursive", ...files),
+    aws(plan, "s3", "sync", "--delete", ...files),
     aws(plan, "emr", "add-steps", "--cluster-id", clusterId, "--steps", json(steps(plan))),
     'echo "How far it is, and its results: ./status.sh"',
   );
@@ -316,7 +329,8 @@ function steps(plan: EmrPlan) {
   const region = plan.region === undefined ? [] : ["--region", plan.region];
   const copy = ["aws", "s3", "sync", `${place}/program/results`, at(plan, "results"), ...region];
   return [
-    step("fetch the program", "CANCEL_AND_WAIT", fetchProgram),
+    // Workers delete nothing: several of them may be fetching into one folder.
+    step("fetch the program", "CANCEL_AND_WAIT", fetchProgram, "--delete", "--exclude=results/*"),
     // What a program that failed has left is kept too.
     step(
       "run the program",
@@ -347,8 +361,8 @@ function statusScript(plan: EmrPlan): string {
     ...findCluster,
     aws(plan, "emr", "describe-cluster", ...cluster, "--query", state, "--output", "text"),
     aws(plan, "emr", "list-steps", ...cluster, "--query", step, "--output", "table"),
-    aws(plan, "s3", "sync", at(plan, "results"), `${folder}/results`),
-    aws(plan, "s3", "sync", "--only-show-errors", at(plan, "logs"), "logs"),
+    download(plan, at(plan, "results"), `${folder}/results`),
+    download(plan, "--only-show-errors", at(plan, "logs"), "logs"),
     'echo "Logs are in $PWD/logs"',
   );
 }
