@@ -6,14 +6,17 @@ import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { bundlePackages } from "./bundle.mjs";
 
-const tsc = fileURLToPath(new URL("./node_modules/.bin/tsc", import.meta.url));
+// Not the one in node_modules/.bin, which is a shell script.
+const tsc = fileURLToPath(new URL("./node_modules/typescript/bin/tsc", import.meta.url));
 const packages = fileURLToPath(new URL("./packages", import.meta.url));
 
-const { status } = spawnSync(tsc, ["-b", ...process.argv.slice(2)], { stdio: "inherit" });
+const words = [tsc, "-b", ...process.argv.slice(2)];
+const { status, signal, error } = spawnSync(process.execPath, words, { stdio: "inherit" });
+if (status === null) throw new Error(`tsc failed: ${error?.message ?? signal}`, { cause: error });
 if (status === 0) {
   for (const name of readdirSync(packages)) declareForCommonJs(join(packages, name));
   await bundlePackages();
-} else process.exitCode = status ?? 1;
+} else process.exitCode = status;
 
 /**
  * Node's `require` loads ES modules, but TypeScript's `node16` does not know it: CommonJS projects get

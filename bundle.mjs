@@ -285,7 +285,7 @@ function required(inside) {
   return {
     name: "required",
     setup({ onLoad }) {
-      onLoad({ filter: /\/src\/.*\.ts$/ }, ({ path }) => {
+      onLoad({ filter: /[\\/]src[\\/].*\.ts$/ }, ({ path }) => {
         const text = readFileSync(path, "utf8");
         if (!late.test(text)) return undefined;
         const contents = text.replace("const require = createRequire(import.meta.url);", "");
@@ -328,7 +328,8 @@ function stampOf(roots) {
   const sources = roots.flatMap((root) =>
     readdirSync(join(root, "src"), { recursive: true, encoding: "utf8" })
       .filter(
-        (file) => /\.(?:tsx?|css|html)$/.test(file) && !/\.test\.ts$|(?:^|\/)fixtures\//.test(file),
+        (file) =>
+          /\.(?:tsx?|css|html)$/.test(file) && !/\.test\.ts$|(?:^|[\\/])fixtures[\\/]/.test(file),
       )
       .map((file) => join(root, "src", file)),
   );

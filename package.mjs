@@ -41,7 +41,13 @@ function run([command, ...words], cwd) {
     ([name]) => !/^npm_/i.test(name) || kept.test(name),
   );
   const options = { cwd, env: Object.fromEntries(env), stdio: "inherit" };
-  const { status, error } = spawnSync(command, words, options);
+  // On Windows npm and npx are .cmd files, which only a shell starts. Paths there contain no quotes.
+  const needsShell = process.platform === "win32" && command !== process.execPath;
+  const line = [command, ...words.map((word) => `"${word}"`)].join(" ");
+  const { status, signal, error } = needsShell
+    ? spawnSync(line, { ...options, shell: true })
+    : spawnSync(command, words, options);
   if (status === 0) return;
-  throw new Error(`${[command, ...words].join(" ")} failed in ${cwd}`, { cause: error });
+  const why = error?.message ?? signal ?? `exit code ${status}`;
+  throw new Error(`${line} failed in ${cwd}: ${why}`, { cause: error });
 }

@@ -53,7 +53,9 @@ function farmId() {
 
 async function runSet({ alone = [], onThisMachine, onSlurm }) {
   // Where it cannot, the tests that need them say so.
-  spawnSync(join(import.meta.dirname, ".ci/tools"), { stdio: "inherit" });
+  const { error } = spawnSync(join(import.meta.dirname, ".ci/tools"), { stdio: "inherit" });
+  if (error)
+    console.error(`The programs that some tests need were not installed: ${error.message}`);
   const report = process.env.ACME_TEST_REPORT;
   const reportOf = (project) => report && { ACME_TEST_REPORT: `${report}.${project}` };
   const ended = [];

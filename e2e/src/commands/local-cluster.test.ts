@@ -1,10 +1,17 @@
 // Local clusters that are scaled, restarted, forgotten, or lose the program that started them.
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+} from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, parse } from "node:path";
 import { Client, LocalCluster } from "@acme/client";
 import { execa } from "execa";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ask, processesWith, TestFolder } from "./processes.js";
 
 const small = { threadsPerWorker: 1, logLevel: "silent" } as const;
@@ -40,6 +47,22 @@ it("can be closed before its last worker has started", async () => {
     expect([...pids, ...cluster.workerPids].filter(alive)).toEqual([]);
   }
   expect(wasEarly).toBe(true);
+});
+
+it("works where credentials cannot be private, and says what is lost", async () => {
+  using folder = new TestFolder();
+  mkdirSync(folder.file("clusters"));
+  chmodSync(folder.file("clusters"), 0o777);
+  vi.stubEnv("ACME_HOME", folder.file(""));
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => {
+    warn.mockRestore();
+    vi.unstubAllEnvs();
+  });
+  await using _cluster = await LocalCluster.start({ ...small, nWorkers: 0 });
+  await expect
+    .poll(() => warn.mock.calls.join())
+    .toMatch(/acme top will not find .* set ACME_HOME/s);
 });
 
 it("keeps results when workers are scaled away", async () => {

@@ -457,7 +457,11 @@ async function enter(
     writeContactFile(files.contact, source);
     return directory;
   } catch (error) {
-    if (isAcmeError(error)) return undefined;
-    throw error;
+    if (!isAcmeError(error)) throw error;
+    if (error.code === "CREDENTIALS_LOOSE") {
+      const lost = "acme status and acme top will not find this local cluster";
+      process.emitWarning(`${lost}. ${error.message}`, "AcmeWarning");
+    }
+    return undefined;
   }
 }

@@ -81,6 +81,17 @@ it("refuses a loosened folder", () => {
   expect(readdirSync(clusters)).toEqual(["one"]);
 });
 
+it("names ACME_HOME for fixed modes, and ignores modes where users have no ids", () => {
+  useOwnHome();
+  chmodSync(createClusterDirectory("one").folder, 0o777);
+  expect(() => openClusterDirectory("one")).toThrow("ignores chmod, set ACME_HOME");
+  const { getuid } = process;
+  onTestFinished(() => void Object.assign(process, { getuid }));
+  // As on Windows.
+  Object.assign(process, { getuid: undefined });
+  expect(openClusterDirectory("one").name).toBe("one");
+});
+
 it("refuses symbolic links, for the folder and for a file", () => {
   const clusters = useOwnHome();
   const { folder } = createClusterDirectory("one");

@@ -24,6 +24,10 @@ const forOthers = 0o077;
 const sticky = 0o1000;
 const writableForOthers = 0o022;
 
+/** Windows has no user ids, and reports mode 666 for all that is writable, whoever may use it. */
+const allows = ({ mode }: Stats, bits: number): boolean =>
+  process.getuid !== undefined && (mode & bits) !== 0;
+
 /** Makes a folder for its owner alone, and those above it. @throws LooseCredentialsError */
 export function makePrivateFolder(path: string): void {
   const above = dirname(path);
@@ -37,7 +41,7 @@ function checkClustersFolder(path: string): void {
   if (path !== clustersFolder()) return;
   const found = statSync(path);
   if (found.uid !== 0) checkOwner(path, found);
-  const isOpen = (found.mode & writableForOthers) !== 0 && (found.mode & sticky) === 0;
+  const isOpen = allows(found, writableForOthers) && (found.mode & sticky) === 0;
   if (isOpen) throw loose(path, found, "go-w");
 }
 
@@ -59,7 +63,7 @@ export function checkPrivateFolder(path: string): void {
     throw new LooseCredentialsError(path, `${path} is no directory: name a cluster's directory`);
   }
   checkOwner(path, found);
-  if ((found.mode & forOthers) !== 0) throw loose(path, found, "700");
+  if (allows(found, forOthers)) throw loose(path, found, "700");
   checkClustersFolder(dirname(path));
 }
 
@@ -95,7 +99,7 @@ export function readPrivateFile(path: string): string {
     const found = fstatSync(file);
     if (!found.isFile()) throw new LooseCredentialsError(path, `${path} is no plain file`);
     checkOwner(path, found);
-    if ((found.mode & forOthers) !== 0) throw loose(path, found, "600");
+    if (allows(found, forOthers)) throw loose(path, found, "600");
     return readAll(path, file);
   } finally {
     closeSync(file);
@@ -124,7 +128,8 @@ function loose(path: string, { mode }: Stats, wanted: string): LooseCredentialsE
   return new LooseCredentialsError(
     path,
     `Others may use ${path} (mode ${found}), so it is not trusted. If nobody did: ` +
-      `chmod ${wanted} ${shellWord(path)}`,
+      `chmod ${wanted} ${shellWord(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
+      "folder on another one",
   );
 }
 
