@@ -3,8 +3,10 @@
 import { randomUUID } from "node:crypto";
 import {
   closeSync,
+  existsSync,
   fstatSync,
   linkSync,
+  opendirSync,
   openSync,
   readFileSync,
   renameSync,
@@ -13,6 +15,7 @@ import {
 } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
+import { dirname } from "node:path";
 import { ContactFileError, LooseCredentialsError } from "./errors.js";
 import { writePrivateFile } from "./private-files.js";
 
@@ -108,6 +111,29 @@ function contactOf(source: ContactSource): object {
     restarts: restarts ?? 0,
     cluster: folder ?? null,
   };
+}
+
+/**
+ * Whether a file exists that another machine may just have written. NFS remembers for up to a minute
+ * that a name was missing, unless its folder is opened, which asks the server whether that has changed.
+ *
+ * @example
+ * ```ts
+ * while (!existsNow("scheduler.json")) await sleep(100);
+ * ```
+ */
+export function existsNow(path: string): boolean {
+  try {
+    const folder = opendirSync(dirname(path));
+    try {
+      folder.readSync();
+    } finally {
+      folder.closeSync();
+    }
+  } catch {
+    // A folder that cannot be listed may still hold the file.
+  }
+  return existsSync(path);
 }
 
 /**

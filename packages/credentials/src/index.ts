@@ -26,6 +26,7 @@ export {
 export {
   type Contact,
   type ContactSource,
+  existsNow,
   parseContact,
   readContactFile,
   removeContactFile,

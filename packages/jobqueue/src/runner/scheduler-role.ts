@@ -1,11 +1,11 @@
 // The process of a runner that becomes the scheduler: it lives until the client says that all is
 // over, or is gone. Must not know what the client computes.
-import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress, RpcPool, type Security } from "@acme/comm";
 import {
   type Contact,
   createPassingCluster,
+  existsNow,
   type PassingCluster,
   readContactFile,
   removeContactFile,
@@ -220,6 +220,8 @@ export async function awaitScheduler({ path, run, timeoutMs }: Meeting): Promise
 
 /** A text says what is not as it has to be. */
 function lookAt(path: string, run: RunIdentity): Contact | string {
+  const remedy = "All processes must see its folder: give another one by schedulerFile";
+  if (!existsNow(path)) return `there is no ${path}. ${remedy}`;
   try {
     const contact = readContactFile(path);
     const { jobId, restarts } = contact;
@@ -227,13 +229,13 @@ function lookAt(path: string, run: RunIdentity): Contact | string {
       const other = `${jobId ?? "no job"}, started again ${restarts} times`;
       return `${path} is of ${other}, and this is ${run.jobId}, ${run.restarts} times`;
     }
-    if (contact.folder === null || existsSync(contact.folder)) return contact;
+    if (contact.folder === null || existsNow(contact.folder)) return contact;
     return (
       `this machine does not see ${contact.folder}, which holds the certificates: set ACME_HOME ` +
       "to a folder that all nodes share"
     );
   } catch (error) {
     if (!isAcmeError(error, "CONTACT_FILE")) throw error;
-    return `${error.message} All processes must see its folder: give another one by schedulerFile`;
+    return `${error.message} ${remedy}`;
   }
 }
