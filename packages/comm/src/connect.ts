@@ -55,7 +55,8 @@ export async function connect(address: string, options: ConnectOptions = {}): Pr
         return await tryOnce(parsed, options, attempt.signal);
       } catch (error) {
         attempt.failed(error);
-        if (!options.retry || attempt.isHopeless || !isRefusal(error)) throw attempt.failure();
+        const mayRetry = error instanceof SlowHandshake || (options.retry && isRefusal(error));
+        if (!mayRetry || attempt.isHopeless) throw attempt.failure();
       }
       await attempt.pause(pauseMs);
       pauseMs = Math.min(pauseMs * pauseGrowth, pauseMaxMs);
@@ -132,23 +133,45 @@ class Attempt {
 
 const tlsHint = "if it expects tls, write tls:// or wss://";
 
+/** A listener hangs up on a handshake that takes too long, which looks like a refused certificate. */
+class SlowHandshake extends Error {
+  constructor(cause?: unknown) {
+    super("the handshake took too long; is this machine or the other one overloaded?", { cause });
+  }
+}
+
 async function tryOnce(
   parsed: Address,
   options: ConnectOptions,
   signal: AbortSignal,
 ): Promise<Connection> {
   signal.throwIfAborted();
-  const connection = new MessageConnection(await openTransport(parsed, options, signal), options);
+  const { handshakeTimeoutMs: timeoutMs } = { ...commLimits, ...options.limits };
+  const startMs = performance.now();
+  // Half of it: the listener's timer may count from before it was stalled itself.
+  const isSlow = () => performance.now() - startMs >= timeoutMs / 2;
+  const transport = await openTransport(parsed, options, signal).catch((error) => {
+    throw /^(ECONNRESET|EPIPE)$/.test(error?.code) && isSlow() ? new SlowHandshake(error) : error;
+  });
+  const connection = new MessageConnection(transport, options);
   const address = formatAddress(parsed.scheme, parsed.host, parsed.port);
   const onAbort = (): void => connection.abort("connecting was given up");
   signal.addEventListener("abort", onAbort, { once: true });
   try {
-    const limits = { ...commLimits, ...options.limits };
+    const openMs = performance.now();
     connection.isAcmePeer = await shakeHands(connection, address, {
-      timeoutMs: limits.handshakeTimeoutMs,
+      timeoutMs,
       hangUpMeans: () => (isEncrypted(parsed) ? explainHangUp(options.security) : tlsHint),
     });
-    return connection;
+    if (performance.now() - openMs < timeoutMs) return connection;
+    // The listener's hello has come, but it may have given up waiting for ours.
+    connection.abort("the handshake took too long");
+    throw new SlowHandshake();
+  } catch (error) {
+    const hungUp = error instanceof HandshakeError && !error.speaksOther;
+    throw hungUp && isSlow() && (await connection.closed).by !== "us"
+      ? new SlowHandshake(error)
+      : error;
   } finally {
     signal.removeEventListener("abort", onAbort);
   }

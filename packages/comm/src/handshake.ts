@@ -37,7 +37,11 @@ export async function shakeHands(
   { timeoutMs, hangUpMeans }: HandshakeOptions,
 ): Promise<boolean> {
   const late = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
-  const timer = setTimeout(() => connection.abort(late), timeoutMs);
+  // If this process was stalled, the answer is there: timers run before sockets are read.
+  let lastLook: NodeJS.Immediate | undefined;
+  const timer = setTimeout(() => {
+    lastLook = setImmediate(() => connection.abort(late));
+  }, timeoutMs);
   try {
     connection.send(ours);
     return isOurs(await connection.read(), address);
@@ -50,6 +54,7 @@ export async function shakeHands(
     throw failure(error, address, error.reason === late ? undefined : hangUpMeans?.());
   } finally {
     clearTimeout(timer);
+    clearImmediate(lastLook);
   }
 }
 
