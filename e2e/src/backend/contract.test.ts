@@ -28,6 +28,37 @@ it("holds on a cluster of the system that started it, whatever dask's setting na
   expect(JSON.parse(stdout)).toEqual({ ...contract, size: 1 });
 });
 
+it.for([
+  ["node", "opened"],
+  ["mpirun", "RANKS_IN_USE"],
+])("runs a sampler's methods by %s, and shows what they print", async ([how, second], context) => {
+  const sampler = fileURLToPath(new URL("fixtures/sampler.mjs", import.meta.url));
+  using site = how === "mpirun" ? new MpiSite("mpich", context) : undefined;
+  const { stdout, stderr } = await (site?.run("mpich", 2, [sampler]) ?? execa("node", [sampler]));
+  const values = [
+    [10, 1],
+    [20, 1],
+  ];
+  expect(JSON.parse(stdout)).toEqual({
+    arrow: values,
+    bound: values,
+    misuse: "BACKEND_IN_CALL",
+    second,
+  });
+  expect(stderr).toContain("[bound simulate 1] out 2\n[bound simulate 1] error 2\n");
+});
+
+it("holds under a launcher that gives no size, once it is told", async (context) => {
+  using site = new MpiSite("mpichWithPort", context);
+  const untold = await site.run("mpichWithPort", 2, [program], { reject: false });
+  expect(untold.stderr).toContain("UnknownLauncherError: a launcher has set PMI_ID");
+  expect(untold.exitCode).not.toBe(0);
+  const { stdout } = await site.run("mpichWithPort", 3, [program], {
+    env: { ACME_WORLD_SIZE: "3" },
+  });
+  expect(JSON.parse(stdout)).toEqual({ ...contract, size: 2 });
+});
+
 it.for(["openmpi", "mpich"] as const)("holds under mpirun of %s", async (kind, context) => {
   using site = new MpiSite(kind, context);
   const { stdout } = await site.run(kind, 3, [program]);

@@ -1,11 +1,11 @@
 // Backends on a cluster that the program has, as those of Spark are given.
-import { readdirSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type BroadcastValue, openBackend } from "@acme/acme";
 import { LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
-import { afterAll, expect, it } from "vitest";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
 
 const cluster = await LocalCluster.start({ nWorkers: 3 });
@@ -53,4 +53,43 @@ it("keeps a broadcast value for a map, although the program has replaced it befo
   await sleep(500);
   const results = await Promise.all(maps.map((map) => backend.collect(map)));
   expect(results.flat()).toEqual([1, 2, 10, 20, 100, 200]);
+});
+
+it("runs a map that has failed again whenever it is collected, or mapped over", async () => {
+  await using backend = await openBackend({ spark: cluster });
+  const mended = join(temporaryFolder(), "mended");
+  const simulate = (x: number) => {
+    if (x === 2 && !existsSync(mended)) throw new RangeError("diverged");
+    return x;
+  };
+  const simulated = backend.map(simulate, backend.parallelize([1, 2, 3]));
+  const doubled = backend.map((x) => 2 * x, simulated);
+  for (const data of [simulated, simulated, doubled, doubled]) {
+    await expect(backend.collect(data)).rejects.toThrow(new RangeError("diverged"));
+  }
+  writeFileSync(mended, "");
+  expect(await backend.collect(doubled)).toEqual([2, 4, 6]);
+  expect(await backend.collect(simulated)).toEqual([1, 2, 3]);
+});
+
+it("warns once where the context takes the place of a default", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  onTestFinished(() => warn.mockRestore());
+  await using backend = await openBackend({ spark: cluster });
+  const noisy = (x: number, sigma: unknown = 1) => [x, sigma];
+  const scaled = (by: number, x: number, settings: unknown = {}) => [by, x, settings];
+  const harmless = [
+    (x: number, { seed } = { seed: 0 }) => x + seed,
+    (x: number, context: unknown = null) => [x, context],
+    (x: number, _call: unknown, sigma = 1) => x * sigma,
+    Math.sqrt,
+  ];
+  for (const model of [noisy, noisy, scaled.bind(null, 2), ...harmless]) {
+    backend.map<number, unknown>(model, backend.parallelize([1]));
+  }
+  const named = warn.mock.calls.map(([text]) => /to (.*) as "(\w+)"/.exec(`${text}`)?.slice(1));
+  expect(named).toEqual([
+    ["noisy", "sigma"],
+    ["bound scaled", "settings"],
+  ]);
 });

@@ -10,9 +10,10 @@ import {
   type TaskContext,
 } from "@acme/client";
 import { checkOptions, expectKind, wrongArgument } from "@acme/protocol";
+import { defaultedParameter } from "@acme/serialize";
 import { BroadcastValue, give, isGiven } from "./broadcast-value.js";
 import { asThrown, callModel, type ModelJob, thrownBy } from "./call-model.js";
-import { BackendClosedError } from "./errors.js";
+import { BackendClosedError, BackendInCallError } from "./errors.js";
 
 /** A function that a backend calls with each item, and with what {@link TaskContext} tells of the call. */
 export type Model<T, R> = (item: T, context: TaskContext) => R;
@@ -28,6 +29,8 @@ export interface BackendParts {
   readonly seed: number | undefined;
   /** Items of a list that are computed at a time at most, where it says nothing itself. */
   readonly parallelism: number | undefined;
+  /** Show the progress of maps, and what their calls print. */
+  readonly verbose: boolean | undefined;
   /** Ends what was started for the backend. */
   readonly close: () => Promise<void>;
 }
@@ -43,23 +46,36 @@ export interface BackendParts {
  * ```
  */
 export class Backend {
-  readonly #parts: BackendParts;
+  /** Undefined in the copy that a model gets. */
+  readonly #own: BackendParts | undefined;
+  readonly #size: number;
   readonly #id = randomUUID();
   readonly #seed: number;
   readonly #broadcasts = new Set<WeakRef<BroadcastValue<unknown>>>();
+  readonly #warned = new Set<string>();
   #maps = 0;
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(parts: BackendParts) {
-    this.#parts = parts;
-    this.#seed = parts.seed ?? randomInt(seeds);
+  constructor(parts: BackendParts | Pick<BackendParts, "size">) {
+    this.#own = "client" in parts ? parts : undefined;
+    this.#size = Math.min(parts.size, this.#own?.parallelism ?? parts.size);
+    this.#seed = this.#own?.seed ?? randomInt(seeds);
+  }
+
+  /** @internal A sampler that holds its backend is sent along with its methods, without the cluster. */
+  [Symbol.for("acme.settings")](): readonly unknown[] {
+    return [{ size: this.#size }];
+  }
+
+  get #parts(): BackendParts {
+    if (this.#own === undefined) throw new BackendInCallError("the backend");
+    return this.#own;
   }
 
   /** How many calls of a map run at the same time, as of when the backend was opened. */
   get size(): number {
-    const { size, parallelism = size } = this.#parts;
-    return Math.min(size, parallelism);
+    return this.#size;
   }
 
   /** The client that does the work, for all else that a cluster can do. */
@@ -105,19 +121,21 @@ export class Backend {
     expectData("the second argument of map()", data, right);
     const { parallelism } = data;
     const seed = seedOfMap(this.#seed, this.#maps++);
-    const { client, ranks } = this.#parts;
-    // Begins when the first outcome is asked for; items may be results that are still to be made.
+    const { client, ranks, verbose = false } = this.#parts;
     const called = this.#called(model) as (item: unknown) => unknown;
-    const run = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
+    // Captures values now; items may be results that are still to be made.
+    const planned = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
       client,
       output: "memory",
       seed,
       parallelism,
-      progress: false,
+      progress: verbose,
+      verbose,
       handleSignals: false,
       ranks: ranks > 1 ? ranks : undefined,
     });
-    return new ParallelData(() => collected<Awaited<R>>(run), parallelism);
+    // A run gives its outcomes once, so each attempt to collect has its own.
+    return new ParallelData(() => collected<Awaited<R>>(planned.again()), parallelism);
 
     async function* read() {
       yield* await data.values();
@@ -125,7 +143,7 @@ export class Backend {
   }
 
   /**
-   * The items as a list, in order. Computes what is not there yet.
+   * The items as a list, in order. Computes what is not there yet; a map that has failed runs again.
    *
    * @throws of the calls that failed what the first one threw, when all have ended; BackendClosedError
    */
@@ -162,6 +180,7 @@ export class Backend {
   }
 
   #assertOpen(): void {
+    if (this.#own === undefined) throw new BackendInCallError("the backend");
     if (this.#closing !== undefined) throw new BackendClosedError();
   }
 
@@ -169,6 +188,7 @@ export class Backend {
   #called<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
     // Python's functions run on workers of Python, which know no contexts.
     if ("with" in model) return model;
+    this.#warnOfDefault(model);
     const broadcasts: string[] = [];
     for (const reference of this.#broadcasts) {
       const broadcast = reference.deref();
@@ -179,6 +199,17 @@ export class Backend {
     return Object.defineProperty(callModel.bind(null, job), "name", {
       value: model.name || "anonymous",
     });
+  }
+
+  /** `(x, sigma = 1) => …` gets the context as `sigma`, and computes NaN. */
+  #warnOfDefault(model: Model<never, unknown>): void {
+    const name = model.length < 2 ? defaultedParameter(model, 1) : undefined;
+    if (name === undefined || /context|ctx/i.test(name)) return;
+    const message =
+      `backend.map() passes the call's context to ${model.name || "the function"} as "${name}", so ` +
+      `its default is never used. Map (x) => f(x) to keep the default, or name the parameter "context"`;
+    if (!this.#warned.has(message)) process.emitWarning(message, "AcmeWarning");
+    this.#warned.add(message);
   }
 }
 
@@ -221,6 +252,8 @@ async function collected<R>(run: Outcomes): Promise<R[]> {
 // A list whose items are spread over workers when something is mapped over them. Knows when its values
 // are made, not how.
 
+const notHere = () => Promise.reject(new BackendInCallError("a list of the backend"));
+
 /**
  * A list for maps; made by {@link Backend.parallelize} and {@link Backend.map}. What a map gives is
  * computed when it is collected, or needed by a map that is, and then kept.
@@ -233,11 +266,16 @@ export class ParallelData<T> {
   /** How many items are computed at a time at most; undefined: as many as there are workers. */
   readonly parallelism: number | undefined;
 
-  /** @internal Made by backends. */
-  constructor(from: readonly T[] | (() => Promise<readonly T[]>), parallelism?: number) {
+  /** @internal Made by backends; without arguments, the copy that a model gets. */
+  constructor(from: readonly T[] | (() => Promise<readonly T[]>) = notHere, parallelism?: number) {
     this.items = typeof from === "function" ? undefined : from;
     this.#make = typeof from === "function" ? from : async () => from;
     this.parallelism = parallelism;
+  }
+
+  /** @internal A sampler that holds lists is sent along with its methods, without their items. */
+  [Symbol.for("acme.settings")](): readonly unknown[] {
+    return [];
   }
 
   /** @internal Computes what is not there yet; what failed is tried again the next time. */

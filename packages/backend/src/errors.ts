@@ -44,3 +44,42 @@ export class BackendClosedError extends AcmeError {
     super("this backend is closed: open another one with openBackend()");
   }
 }
+
+/** A model has used the backend, which it holds only as a copy without a cluster. */
+export class BackendInCallError extends AcmeError {
+  readonly code = "BACKEND_IN_CALL";
+
+  constructor(what: string) {
+    super(
+      `${what} was sent to a call of map(), and works only in the program that made it: collect ` +
+        "or broadcast there what the call needs",
+    );
+  }
+}
+
+/** The ranks of a launcher serve one backend, and end with it. */
+export class RanksInUseError extends AcmeError {
+  readonly code = "RANKS_IN_USE";
+
+  constructor() {
+    super(
+      "openBackend() was called a second time under mpirun or srun, whose ranks serve the first " +
+        "backend and end with it: open one backend, use it for all models, and close it at the end",
+    );
+  }
+}
+
+/** A launcher has told this process its rank, but not how many ranks there are. */
+export class UnknownLauncherError extends AcmeError {
+  readonly code = "UNKNOWN_LAUNCHER";
+  /** The environment variable that holds the rank. */
+  readonly variable: string;
+
+  constructor(variable: string) {
+    super(
+      `a launcher has set ${variable}, but not the number of ranks, so each rank would run the whole ` +
+        "program: give that number, as in ACME_WORLD_SIZE=8 mpiexec -n 8 node model.mjs",
+    );
+    this.variable = variable;
+  }
+}

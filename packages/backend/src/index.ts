@@ -4,8 +4,11 @@ export { Backend, type Model, ParallelData } from "./backend.js";
 export { BroadcastValue } from "./broadcast-value.js";
 export {
   BackendClosedError,
+  BackendInCallError,
   BroadcastLostError,
   RanksApartError,
+  RanksInUseError,
+  UnknownLauncherError,
   WorldSizeError,
 } from "./errors.js";
 export { type BackendOptions, openBackend } from "./open-backend.js";

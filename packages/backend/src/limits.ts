@@ -6,6 +6,8 @@ export const backendLimits = Object.freeze({
   transferStallMs: 120_000,
   /** For all ranks to come, from the first one on; file systems show new files late. */
   meetMs: 60_000,
+  /** For one more of the workers that a cluster has asked for; it may have no room for them. */
+  nextWorkerMs: 10_000,
   /** Between two looks for the file through which ranks meet. */
   lookMs: 100,
   /** For an answer of the scheduler that such a file names: it may be of an earlier run. */

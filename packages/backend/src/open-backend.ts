@@ -10,9 +10,17 @@ import {
   LocalCluster,
 } from "@acme/client";
 import { loadConfig } from "@acme/config";
-import { type Launcher, MPICluster, readLauncher } from "@acme/mpi";
-import { ArgumentError, checkOptions, expectKind, wrongArgument } from "@acme/protocol";
+import { type Launcher, MPICluster } from "@acme/mpi";
+import {
+  ArgumentError,
+  checkOptions,
+  expectKind,
+  isAcmeError,
+  wrongArgument,
+} from "@acme/protocol";
 import { Backend } from "./backend.js";
+import { backendLimits } from "./limits.js";
+import { launcherOfProgram } from "./ranks/program-launcher.js";
 import { type RankOptions, setThreads } from "./ranks/rank-options.js";
 
 /** Options of {@link openBackend}. */
@@ -29,6 +37,8 @@ export interface BackendOptions extends RankOptions {
   readonly parallelism?: number | undefined;
   /** A whole number below 2^32 from which the `seed` of each call is made; default: another each time. */
   readonly seed?: number | undefined;
+  /** Show on standard error what models print, and the progress of each map; default false. */
+  readonly verbose?: boolean | undefined;
 }
 
 const known: Readonly<Record<keyof BackendOptions, true>> = {
@@ -36,6 +46,7 @@ const known: Readonly<Record<keyof BackendOptions, true>> = {
   spark: true,
   parallelism: true,
   seed: true,
+  verbose: true,
   processPerModel: true,
   threadsPerRank: true,
   sharedFolder: true,
@@ -52,7 +63,8 @@ const known: Readonly<Record<keyof BackendOptions, true>> = {
  * are those of MPI where several make a call together.
  *
  * @throws WorldSizeError if the launcher started a number of processes that cannot be dealt out,
- *   RanksApartError if they do not find each other; ArgumentError; what `Client.connect` throws
+ *   RanksApartError if they do not find each other, RanksInUseError if they have had a backend,
+ *   UnknownLauncherError if their number is unknown; ArgumentError; what `Client.connect` throws
  * @example
  * ```ts
  * // node model.mjs, or mpirun -np 5 node model.mjs
@@ -64,15 +76,15 @@ const known: Readonly<Record<keyof BackendOptions, true>> = {
  */
 export async function openBackend(options: BackendOptions = {}): Promise<Backend> {
   check(options);
-  const launcher = readLauncher(process.env);
+  const launcher = launcherOfProgram(process.env);
   const isOneOfMany = launcher !== null && launcher.size > 1;
   if (isOneOfMany) refuseGiven(options, launcher);
   const found = isOneOfMany ? undefined : await clusterAround(options);
   if (found !== undefined) return backendOn(found, options);
   if (launcher !== null) {
     const { openRanks } = await import("./ranks/open-ranks.js");
-    const { seed, parallelism } = options;
-    return new Backend({ ...(await openRanks(launcher, options)), seed, parallelism });
+    const { seed, parallelism, verbose } = options;
+    return new Backend({ ...(await openRanks(launcher, options)), seed, parallelism, verbose });
   }
   return backendOn(await clusterOnItsOwn(options), options);
 }
@@ -85,7 +97,9 @@ function check(options: BackendOptions): void {
     if (value === undefined || (Number.isSafeInteger(value) && value > 0)) continue;
     throw wrongArgument(`the option ${name}`, value, `a count from 1 on, as in { ${name}: 2 }`);
   }
-  const { client, spark, seed } = options;
+  const { client, spark, seed, verbose = false } = options;
+  if (typeof verbose !== "boolean")
+    throw wrongArgument("the option verbose", verbose, "true or false");
   if (spark !== undefined && typeof Object(spark).schedulerAddress !== "string") {
     const right = "a cluster, as in { spark: await LocalCluster.start() }";
     throw wrongArgument("the option spark", spark, right);
@@ -114,7 +128,7 @@ function refuseGiven({ client, spark }: BackendOptions, { size }: Launcher): voi
 
 interface Found {
   readonly client: Client;
-  /** Slots that are wanted; their workers may still be on their way. */
+  /** Slots that are sure to come; their workers may still be starting. */
   readonly slots?: number | undefined;
   /** Nobody has to close it: it ends when the program has nothing left to do. */
   readonly endsWithProgram?: boolean;
@@ -122,11 +136,12 @@ interface Found {
 }
 
 /** What the program names, or what it runs in. */
-async function clusterAround({ client, spark, parallelism }: BackendOptions) {
+async function clusterAround(options: BackendOptions) {
+  const { client, spark, parallelism: workers, host } = options;
   if (spark !== undefined) return connectTo(spark, { closesCluster: false });
   const there = client ?? currentClient() ?? (await clientOfTask());
   if (there !== undefined) return { client: there, close: async () => {} };
-  const started = await clusterOfStarter({ workers: parallelism });
+  const started = await clusterOfStarter({ workers, host, interface: options.interface });
   return started && connectTo(started.cluster, { closesCluster: true });
 }
 
@@ -151,17 +166,45 @@ async function connectTo(
   options: { readonly closesCluster: boolean },
 ): Promise<Found> {
   const client = await Client.connect(cluster, options);
-  return { client, slots: cluster.nWorkers, endsWithProgram: true, close: () => client.close() };
+  const found = { client, endsWithProgram: true, close: () => client.close() };
+  if (!("nRegistered" in cluster)) return { ...found, slots: cluster.nWorkers };
+  try {
+    await awaitWorkers(cluster as ClusterHandle & RequestedWorkers);
+    return found;
+  } catch (error) {
+    await client.close();
+    throw error;
+  }
+}
+
+/** A cluster whose workers Spark or a batch system grants, or does not. */
+interface RequestedWorkers {
+  readonly nWorkers: number;
+  readonly nRegistered: number;
+  waitForWorkers(count: number, options?: { readonly timeoutMs: number }): Promise<void>;
+}
+
+/** Waits for the first worker, and for further ones as long as they keep coming. */
+async function awaitWorkers(cluster: RequestedWorkers): Promise<void> {
+  await cluster.waitForWorkers(Math.min(1, cluster.nWorkers));
+  const timeoutMs = backendLimits.nextWorkerMs;
+  try {
+    while (cluster.nRegistered < cluster.nWorkers) {
+      await cluster.waitForWorkers(cluster.nRegistered + 1, { timeoutMs });
+    }
+  } catch (error) {
+    if (!isAcmeError(error, "WORKERS_NOT_STARTED")) throw error;
+  }
 }
 
 async function backendOn(
   { client, close, slots = 0, endsWithProgram = false }: Found,
   options: BackendOptions,
 ): Promise<Backend> {
-  const { processPerModel: ranks = 1, seed, parallelism } = options;
+  const { processPerModel: ranks = 1, seed, parallelism, verbose } = options;
   const threads = [...(await client.ncores()).values()].reduce((sum, one) => sum + one, 0);
   const size = Math.floor(Math.max(threads, slots) / ranks);
   // Not before: no question keeps a process alive after that.
   if (endsWithProgram) client.unref();
-  return new Backend({ client, close, seed, parallelism, ranks, size });
+  return new Backend({ client, close, seed, parallelism, verbose, ranks, size });
 }

@@ -34,6 +34,10 @@ export interface ProvideOptions {
   readonly partition?: string | undefined;
   /** Memory of one worker, such as `"8 GB"`. */
   readonly memPerWorker?: string | number | undefined;
+  /** Name or address of this machine, as workers on others know it. */
+  readonly host?: string | undefined;
+  /** Network interface between the machines, such as `"ib0"`. */
+  readonly interface?: string | undefined;
   /** Seconds that the first worker may take; undefined: as long as its job waits in the queue. */
   readonly setupTimeout?: number | undefined;
   /** false: nobody is asked what to do when it takes longer, also on a terminal. */
@@ -50,6 +54,8 @@ const provideNames = Object.keys({
   calls: true,
   partition: true,
   memPerWorker: true,
+  host: true,
+  interface: true,
   setupTimeout: true,
   interactive: true,
   estimateMemory: true,

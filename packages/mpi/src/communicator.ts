@@ -15,7 +15,10 @@ export type NumericArray =
   | Float32Array
   | Float64Array;
 
-/** How two values become one: by name, or a function that gives the same in any grouping. */
+/**
+ * How two values become one: by name, or a function that gives the same in any grouping. A NaN on any
+ * member makes `"min"` and `"max"` NaN, as with `Math.min` and `Math.max`.
+ */
 export type Reduction<T> = "sum" | "prod" | "min" | "max" | ((left: T, right: T) => T);
 
 /** What another member has sent. */

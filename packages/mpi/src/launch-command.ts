@@ -10,7 +10,7 @@ import { MpiStartError } from "./errors.js";
 import { withoutLauncher } from "./launcher.js";
 import { launcherVariable } from "./team/member-options.js";
 
-export { withoutLauncher } from "./launcher.js";
+export { rankWithoutSize, withoutLauncher } from "./launcher.js";
 
 type Environment = Record<string, string | undefined>;
 

@@ -1,6 +1,6 @@
 // Goal: each launcher is known by what it sets, also one inside a job of another.
 import { expect, test } from "vitest";
-import { readLauncher } from "./launcher.js";
+import { prefersOpenMpi, readLauncher, withoutLauncher } from "./launcher.js";
 
 const hydra = { PMI_RANK: "2", PMI_SIZE: "3", MPI_LOCALRANKID: "0" };
 const openMpi = {
@@ -27,4 +27,15 @@ test.each([
   const launcher = readLauncher(env);
   if (expected === null) expect(launcher).toBeNull();
   else expect(launcher).toMatchObject(expected);
+});
+
+test("srun --mpi=pmix looks for OpenMPI first", () => {
+  const prefers = (env: Record<string, string>) => prefersOpenMpi(readLauncher(env)!, env);
+  const all = [openMpi, { ...srun, PMIX_RANK: "5" }, srun, hydra];
+  expect(all.map(prefers)).toEqual([true, true, false, false]);
+});
+
+test("programs that a rank starts are no ranks", () => {
+  const env = { PALS_RANKID: "2", ACME_WORLD_SIZE: "8", PALS_PING_PERIOD: "5" };
+  expect(withoutLauncher(env)).toEqual({ PALS_PING_PERIOD: "5" });
 });

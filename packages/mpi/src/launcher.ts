@@ -2,7 +2,7 @@
 // a launcher sets is the same before and without any MPI library.
 /** What a launcher told one of its processes. */
 export interface Launcher {
-  /** `openmpi`: its `mpirun`. `pmi`: Hydra of MPICH and Intel MPI, or `srun --mpi=pmi2`. `slurm`: plain `srun`. */
+  /** `openmpi`: its `mpirun`. `pmi`: Hydra of MPICH and Intel MPI, `srun --mpi=pmi2`, and others. `slurm`: `srun`. */
   readonly kind: "openmpi" | "pmi" | "slurm";
   /** This process among all, from 0 on. */
   readonly rank: number;
@@ -39,6 +39,17 @@ const sources = [
   },
 ] as const;
 
+/** Ranks that come without a size: from Hydra with a PMI port, HPE's PALS, Cray's ALPS, and others. */
+const bareRanks = [
+  "PMI_ID",
+  "PMI_RANK",
+  "PALS_RANKID",
+  "ALPS_APP_PE",
+  "PMIX_RANK",
+  "MV2_COMM_WORLD_RANK",
+  "FLUX_TASK_RANK",
+];
+
 /**
  * Reads which launcher started this process. Ask before MPI is initialised, which sets variables of its own.
  *
@@ -50,6 +61,28 @@ const sources = [
  * ```
  */
 export function readLauncher(env: Environment = process.env): Launcher | null {
+  const rank = rankWithoutSize({ ...env, ACME_WORLD_SIZE: undefined })?.rank;
+  if (rank === undefined) return knownLauncher(env);
+  const size = count(env.ACME_WORLD_SIZE) ?? 0;
+  return rank < size ? { kind: "pmi", rank, size, localRank: undefined } : null;
+}
+
+/** The rank of this process, if neither its launcher nor `ACME_WORLD_SIZE` says of how many. */
+export function rankWithoutSize(env: Environment): { variable: string; rank: number } | undefined {
+  const known = knownLauncher(env);
+  // In a job, Hydra starts its proxies with srun: SLURM's variables describe those.
+  const names = known === null ? bareRanks : known.kind === "slurm" ? ["PMI_ID"] : [];
+  const variable = names.find((name) => count(env[name]) !== undefined);
+  if (variable === undefined) return undefined;
+  const rank = Number(env[variable]);
+  return rank < (count(env.ACME_WORLD_SIZE) ?? 0) ? undefined : { variable, rank };
+}
+
+/** Which family of MPI libraries to try first: `srun --mpi=pmix` is how OpenMPI is started. */
+export const prefersOpenMpi = ({ kind }: Launcher, env: Environment = process.env): boolean =>
+  kind === "openmpi" || (kind === "slurm" && env.PMIX_RANK !== undefined);
+
+function knownLauncher(env: Environment): Launcher | null {
   for (const { kind, rank, size, localRanks } of sources) {
     const place = { rank: count(env[rank]), size: count(env[size]) };
     if (place.rank === undefined || place.size === undefined || place.rank >= place.size) continue;
@@ -65,6 +98,7 @@ const count = (text: string | undefined): number | undefined =>
 /** What launchers tell their processes, which would take a launcher in one of them for a part of itself. */
 const ofLaunchers = new RegExp(
   "^(?:PMIX?_|PMIX|ORTE_|PRTE_|HYDI?_|HYDRA_|MPI_LOCAL|MPIR_|MPIEXEC_|" +
+    `(?:${bareRanks.join("|")}|ACME_WORLD_SIZE)$|` +
     "OMPI_(?:COMM_WORLD_|UNIVERSE_SIZE|APP_CTX|ARGV|COMMAND|FILE_LOCATION|FIRST_RANKS|NUM_APP|" +
     "MCA_(?:orte_|prte_|ess|pmix|plm|rmaps|hwloc|state|schizo|initial_wdir|shmem_RUNTIME|mpi_oversub)))",
 );

@@ -14,6 +14,7 @@ import {
   type Received,
   type Reduction,
 } from "./communicator.js";
+import { fromOrdered, toOrdered } from "./float-order.js";
 import {
   anyTag,
   type Libmpi,
@@ -319,9 +320,24 @@ export class MpiCommunicator implements Communicator {
   /** A number is an array of one. */
   #combine<T>(operation: string, value: T, how: string, combine: Combine): T {
     const given = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
+    const kind = typeof value === "number" ? -1 : kindOf(given);
+    this.#refuseDifferent(operation, [kind, given.length, how]);
+    const isFloat = given instanceof Float64Array || given instanceof Float32Array;
+    const result =
+      isFloat && (how === "min" || how === "max")
+        ? fromOrdered(this.#combineArray(operation, toOrdered(given, how), how, combine))
+        : this.#combineArray(operation, given, how, combine);
+    return (typeof value === "number" ? result[0] : result) as T;
+  }
+
+  #combineArray<A extends NumericArray>(
+    operation: string,
+    given: A,
+    how: string,
+    combine: Combine,
+  ): A {
     const { abi } = this.#process.mpi;
     const kind = kindOf(given);
-    this.#refuseDifferent(operation, [typeof value === "number" ? -1 : kind, given.length, how]);
     const result = new arrayKinds[kind]![0](new ArrayBuffer(given.byteLength));
     const type = abi.types[arrayKinds[kind]![1]];
     const op = abi.ops[how.toUpperCase() as OpName];
@@ -331,7 +347,7 @@ export class MpiCommunicator implements Communicator {
       const to = result.subarray(at, at + step);
       this.#wait(operation, from.byteLength, () => combine(from, to, from.length, type, op));
     }
-    return (typeof value === "number" ? result[0] : result) as T;
+    return result as A;
   }
 
   /** MPI would mix them up, or wait for ever, and say nothing. */

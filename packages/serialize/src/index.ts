@@ -36,6 +36,7 @@ export {
   packFunction,
 } from "./functions/pack-function.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
+export { defaultedParameter } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";
 export {
   decodeValue,

@@ -1,12 +1,13 @@
 // How ranks find rank 0: a file in a folder that all of them see, which says of which run it is, and a
 // scheduler that answers. What a killed run has left does neither.
+import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, readFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
+import { hostname, networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress, RpcPool, type Security } from "@acme/comm";
-import { accessByFile, type Contact, readContactFile } from "@acme/credentials";
+import { accessByFile, type Contact, existsNow, readContactFile } from "@acme/credentials";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
 import { RanksApartError } from "../errors.js";
@@ -47,13 +48,22 @@ export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<F
   }
 }
 
+/** For rank 0. @throws RanksApartError if a run that cannot be told from this one is going on */
+export async function refuseTaken({ path, run }: Meeting): Promise<void> {
+  if (typeof (await lookAt(path, run)) === "string") return;
+  throw new RanksApartError(
+    `another run uses ${path}, and the launcher gives nothing to tell their ranks apart: start ` +
+      "each run in a folder of its own, or give each its own openBackend({ sharedFolder })",
+  );
+}
+
 /** A text says what is not as it has to be. */
 async function lookAt(path: string, run: string): Promise<FoundScheduler | string> {
-  if (!existsSync(path)) return `there is no ${path}`;
+  if (!existsNow(path)) return `there is no ${path}`;
   try {
     const contact = readContactFile(path);
     if (contact.jobId !== run) return `${path} is of another run`;
-    if (contact.folder !== null && !existsSync(contact.folder)) {
+    if (contact.folder !== null && !existsNow(contact.folder)) {
       return (
         `this machine does not see ${contact.folder}, which holds the certificates: set ACME_HOME to a ` +
         "folder that all machines share"
@@ -113,42 +123,66 @@ const ofOpenMpi = [
   "OMPI_MCA_orte_precondition_transports",
 ];
 const ofSlurm = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_RESTART_COUNT"];
+/** Unique to one launch: of Intel MPI, PALS, ALPS and Flux. */
+const ofOtherLaunchers = ["I_MPI_HYDRA_UUID", "PALS_APID", "ALPS_APP_ID", "FLUX_JOB_ID"];
+/** Of PBS, LSF and Grid Engine; one job may launch several runs. */
+const ofJobs = ["PBS_JOBID", "LSB_JOBID", "LSB_JOBINDEX", "JOB_ID", "SGE_TASK_ID"];
 
-/**
- * @param ancestry - command lines of this process's parents: Hydra tells its ranks nothing of the run, but
- *   its proxies, which start them, all know where `mpiexec` listens
- */
+interface Ancestor {
+  readonly pid: number;
+  readonly command: string;
+}
+
+/** @param ancestry - this process's parents, nearest first */
 export function runIdentity(
   { kind, size }: Launcher,
   env: Environment,
-  ancestry: () => Iterable<string> = parents,
+  ancestry: () => Iterable<Ancestor> = parents,
 ): string {
   const isOfSlurm = env.SLURM_STEP_ID !== undefined && env.PMI_FD === undefined;
   const names = kind === "openmpi" ? ofOpenMpi : ofSlurm;
   const told = names.map((name) => env[name] ?? "");
-  const control = kind === "pmi" && !isOfSlurm ? controlPort(ancestry()) : undefined;
-  const parts = [kind, String(size), ...told, control ?? ""];
+  const launch = kind === "pmi" && !isOfSlurm ? launchOf(size, env, ancestry()) : "";
+  const parts = [kind, String(size), ...told, launch];
   return createHash("sha256").update(parts.join("\n")).digest("hex").slice(0, 16);
 }
 
-function controlPort(commands: Iterable<string>): string | undefined {
-  for (const command of commands) {
+/** MPICH tells its ranks nothing of the run, but their parents, its proxies, know where `mpiexec` listens. */
+function launchOf(size: number, env: Environment, ancestors: Iterable<Ancestor>): string {
+  for (const { pid, command } of ancestors) {
     const [, port] = /--control-port[ =](\S+)/.exec(command) ?? [];
     if (port !== undefined) return port;
+    const startedAll = command.includes("hydra_pmi_proxy") && env.MPI_LOCALNRANKS === `${size}`;
+    if (startedAll) return `${hostname()} ${pid}`;
   }
-  return undefined;
+  const names = ofOtherLaunchers.some((name) => name in env) ? ofOtherLaunchers : ofJobs;
+  return names.map((name) => env[name] ?? "").join("\n");
 }
 
 /** A shell or a tool that measures may stand between a launcher and this process. */
-function* parents(): Iterable<string> {
-  let pid = process.ppid;
+function* parents(): Iterable<Ancestor> {
+  const read = existsSync("/proc/self") ? fromProc : fromPs;
   try {
-    while (pid > 1) {
-      yield readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-      const status = readFileSync(`/proc/${pid}/status`, "utf8");
-      pid = Number(/^PPid:\s*(\d+)/m.exec(status)?.[1] ?? 0);
+    for (let pid = process.ppid; pid > 1; ) {
+      const { command, parent } = read(pid);
+      yield { pid, command };
+      pid = parent;
     }
   } catch {
-    // Not Linux, or the processes of others are hidden.
+    // The processes of others are hidden.
   }
+}
+
+function fromProc(pid: number) {
+  const command = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  return { command, parent: Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]) };
+}
+
+/** For macOS. */
+export function fromPs(pid: number) {
+  const words = ["-ww", "-o", "ppid=", "-o", "args=", "-p", `${pid}`];
+  const printed = execFileSync("ps", words, { encoding: "utf8" });
+  const [, parent, command = ""] = /(\d+)\s+(.*)/.exec(printed) ?? [];
+  return { command, parent: Number(parent) };
 }

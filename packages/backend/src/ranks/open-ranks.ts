@@ -6,24 +6,32 @@ import { standardError } from "@acme/comm";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
 import type { BackendParts } from "../backend.js";
-import { WorldSizeError } from "../errors.js";
+import { RanksInUseError, WorldSizeError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 import { type Meeting, meetingPath, runIdentity } from "./meeting.js";
 import { boundTooTightly, type RankOptions, setThreads } from "./rank-options.js";
 
+let isOpened = false;
+
 /**
  * Resolves in rank 0 alone.
  *
- * @throws WorldSizeError in every rank; RanksApartError
+ * @throws WorldSizeError in every rank; RanksApartError, RanksInUseError
  */
 export async function openRanks(
   launcher: Launcher,
   options: RankOptions,
-): Promise<Omit<BackendParts, "seed" | "parallelism">> {
+): Promise<Omit<BackendParts, "seed" | "parallelism" | "verbose">> {
   const { rank, size } = launcher;
   const { processPerModel: ranks = 1, threadsPerRank } = options;
   const models = (size - 1) / ranks;
   if (models < 1 || !Number.isInteger(models)) throw new WorldSizeError(size, ranks);
+  if (isOpened) {
+    // Other ranks get here only from calls made side by side, and must go on serving the first.
+    if (rank > 0) await new Promise<never>(() => {});
+    throw new RanksInUseError();
+  }
+  isOpened = true;
   // Before they are changed, and before a library for MPI sets variables of its own.
   const run = runIdentity(launcher, process.env);
   const { sharedFolder = ".", timeoutMs = backendLimits.meetMs } = options;

@@ -11,7 +11,7 @@ export interface RankOptions {
   readonly threadsPerRank?: number | undefined;
   /** Folder that all ranks see, through which they find each other; default: the working folder. */
   readonly sharedFolder?: string | undefined;
-  /** Name or address of the machine of rank 0, as the others know it. */
+  /** Name or address of the machine that runs the program, as other ranks or executors know it. */
   readonly host?: string | undefined;
   /** Network interface for what ranks say to each other, such as `"ib0"`. */
   readonly interface?: string | undefined;

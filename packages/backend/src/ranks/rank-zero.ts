@@ -12,7 +12,7 @@ import { isAcmeError } from "@acme/protocol";
 import { hostScheduler } from "@acme/scheduler/host";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
-import { isMeetingFile, type Meeting, outerAddresses } from "./meeting.js";
+import { isMeetingFile, type Meeting, outerAddresses, refuseTaken } from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
 
 /** The ranks as a cluster. */
@@ -21,7 +21,7 @@ export interface RanksCluster extends ClusterHandle {
   everybody(client: Client, workers: number): Promise<void>;
 }
 
-/** @throws SchedulerStartError, ContactFileError */
+/** @throws SchedulerStartError, ContactFileError, RanksApartError */
 export async function startRankZero(
   meeting: Meeting,
   launcher: Launcher,
@@ -29,6 +29,7 @@ export async function startRankZero(
 ): Promise<RanksCluster> {
   const { path, run } = meeting;
   removeLeftovers(dirname(path));
+  await refuseTaken(meeting);
   const directory = createPassingCluster("scheduler");
   const { security, folder } = directory;
   const leave = () => {

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Client } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { WorldSizeError } from "../errors.js";
-import { runIdentity } from "./meeting.js";
+import { fromPs, runIdentity } from "./meeting.js";
 import { boundTooTightly } from "./rank-options.js";
 import { callNamed, startRankZero } from "./rank-zero.js";
 
@@ -15,7 +15,10 @@ const launcher = (kind: "openmpi" | "pmi" | "slurm", rank = 1) =>
 it("tells runs apart that are in one folder, and ranks of one run not", () => {
   const slurm = { SLURM_JOB_ID: "12", SLURM_STEP_ID: "0" };
   const openmpi = { PMIX_NAMESPACE: "218759169", SLURM_STEP_ID: "0" };
-  const proxy = (port: string) => ["sh run.sh", `hydra_pmi_proxy --control-port head:${port} -x`];
+  const proxy = (port: string) => [
+    { pid: 9, command: "sh run.sh" },
+    { pid: 8, command: `hydra_pmi_proxy --control-port head:${port} -x` },
+  ];
   const hydra = { PMI_FD: "6" };
   const all = [
     runIdentity(launcher("slurm"), slurm),
@@ -30,6 +33,32 @@ it("tells runs apart that are in one folder, and ranks of one run not", () => {
   expect(new Set(all).size).toBe(all.length);
   expect(runIdentity(launcher("pmi", 2), { PMI_FD: "8" }, () => proxy("38195"))).toBe(all[6]);
   expect(runIdentity(launcher("openmpi", 0), { ...openmpi, PMIX_RANK: "0" })).toBe(all[4]);
+});
+
+it("tells runs of Intel MPI apart, whose proxies name no port", () => {
+  const command = "hydra_pmi_proxy --usize -1 --auto-cleanup 1 --abort-signal 9";
+  const of = (env: Record<string, string>, pid = 8) =>
+    runIdentity(launcher("pmi"), { PMI_FD: "6", ...env }, () => [{ pid, command }]);
+  const onTwoMachines = { MPI_LOCALNRANKS: "2", PBS_JOBID: "7.head" };
+  const all = [
+    of({ MPI_LOCALNRANKS: "3" }, 8),
+    of({ MPI_LOCALNRANKS: "3" }, 9),
+    of({ ...onTwoMachines, I_MPI_HYDRA_UUID: "9d260000-7c26" }),
+    of({ ...onTwoMachines, I_MPI_HYDRA_UUID: "a1260000-03b1" }),
+    of(onTwoMachines),
+    of({ PBS_JOBID: "8.head" }),
+    of({ LSB_JOBID: "7", LSB_JOBINDEX: "1" }),
+    of({ LSB_JOBID: "7", LSB_JOBINDEX: "2" }),
+  ];
+  expect(new Set(all).size).toBe(all.length);
+  expect(of({ MPI_LOCALNRANKS: "1", I_MPI_HYDRA_UUID: "9d260000-7c26" }, 77)).toBe(all[2]);
+});
+
+it("reads a process from ps, as on macOS", () => {
+  expect(fromPs(process.pid)).toEqual({
+    command: expect.stringContaining("node"),
+    parent: process.ppid,
+  });
 });
 
 it("says how many processes to start", () => {
@@ -59,7 +88,7 @@ it("names calls as people count them", () => {
   expect(callNamed("else")).toBe("else");
 });
 
-it("says how many ranks came in time, and what the others may not see", async () => {
+it("says how many ranks came in time, and keeps its file from another run", async () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const meeting = { path: join(folder, "meeting.json"), run: "12.0", timeoutMs: 50 };
@@ -67,5 +96,8 @@ it("says how many ranks came in time, and what the others may not see", async ()
   await using client = await Client.connect(cluster, { closesCluster: true });
   await expect(cluster.everybody(client, 2)).rejects.toThrow(
     `0 of 2 ranks came within 0.05 s: do the machines of all ranks see ${meeting.path}?`,
+  );
+  await expect(startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" })).rejects.toThrow(
+    `another run uses ${meeting.path}`,
   );
 }, 30_000);

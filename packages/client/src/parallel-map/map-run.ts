@@ -170,6 +170,11 @@ export class MapRun<R, O extends Output = "files">
     return this;
   }
 
+  /** @internal Another run of the same calls, with the values that this one has captured. */
+  again(): MapRun<R, O> {
+    return new MapRun(this.#plan);
+  }
+
   /** @internal What `compute` gives, from what every call came to, in input order. */
   async conclusion(results: readonly unknown[]): Promise<unknown> {
     const { output } = this.#plan.options;

@@ -18,9 +18,10 @@ export const sparkProvider: ClusterProvider = {
   startedProgram: isUnderSpark,
 
   async start({ isQuiet = false, signal, setupTimeout, ...wish }: ProvideOptions) {
-    const { workers, calls = 2, memPerWorker: memory } = wish;
+    const { workers, calls = 2, memPerWorker: memory, host } = wish;
     const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
-    const cluster = await SparkCluster.start({ nWorkers: workers, memory });
+    const network = { host, interface: wish.interface };
+    const cluster = await SparkCluster.start({ nWorkers: workers, memory, ...network });
     try {
       // Neither the program nor spark-submit has said how many.
       if (cluster.nWorkers === 0) await cluster.scale(Math.max(1, Math.min(calls, mostUnasked)));

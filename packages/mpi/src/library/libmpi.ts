@@ -146,7 +146,7 @@ function firstOf<T>(names: readonly string[], load: (name: string) => T): T {
   throw new MpiStartError(
     `No MPI library can be loaded:\n${problems.join("\n")}\n` +
       "  what to do: install OpenMPI or MPICH, or load its module (`module load openmpi`); a library in " +
-      "a place of its own is found through LD_LIBRARY_PATH, or by the option library",
+      "a place of its own is found through LD_LIBRARY_PATH",
   );
 }
 

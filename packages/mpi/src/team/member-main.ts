@@ -3,7 +3,7 @@
 import { createInterface } from "node:readline";
 import { type Access, accessByName } from "@acme/credentials";
 import { MpiStartError } from "../errors.js";
-import { readLauncher } from "../launcher.js";
+import { prefersOpenMpi, readLauncher } from "../launcher.js";
 import { mpiLimits } from "../limits.js";
 import { FirstMember } from "./lead.js";
 import { die, Member } from "./member.js";
@@ -17,11 +17,13 @@ async function main(): Promise<void> {
   if (launcher === null) {
     throw new MpiStartError(`${options.launcher} has not told its processes who they are`);
   }
+  // Before the first member removes the launcher's variables.
+  const isOpenMpi = prefersOpenMpi(launcher);
   const access = accessByName(options.cluster);
   const first = launcher.rank === 0 ? await startFirst(launcher.size, access) : null;
   const { address, security } = access;
   const data = {
-    isOpenMpi: launcher.kind === "openmpi",
+    isOpenMpi,
     library: options.library ?? undefined,
     size: launcher.size,
     address: first?.address ?? null,

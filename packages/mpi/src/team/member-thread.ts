@@ -50,8 +50,8 @@ async function join(): Promise<MpiCommunicator> {
   if (world.size !== data.size) {
     throw new MpiStartError(
       `The launcher started ${data.size} processes, but each is alone for ${mpi.version}\n` +
-        "  what to do: use the mpirun that belongs to this library; with srun give the plug-in that " +
-        'it speaks, as in launcherArgs: ["--mpi=pmi2"]',
+        "  what to do: use the mpirun that belongs to this library; with srun set SLURM_MPI_TYPE to " +
+        `${/Open MPI/.test(mpi.version) ? "pmix" : "pmi2"}, or another plug-in of srun --mpi=list`,
     );
   }
   if (data.team === null) {

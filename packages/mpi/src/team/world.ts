@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import type { Security } from "@acme/comm";
 import type { Serialized } from "@acme/protocol";
 import { decodeError } from "@acme/serialize";
-import type { Launcher } from "../launcher.js";
+import { type Launcher, prefersOpenMpi } from "../launcher.js";
 import { mpiLimits } from "../limits.js";
 import { FirstMember } from "./lead.js";
 import { die, Member, startMpiThread } from "./member.js";
@@ -31,6 +31,8 @@ const startedBy = { openmpi: "mpirun", pmi: "mpiexec", slurm: "srun" } as const;
 export async function joinWorld(member: WorldMember): Promise<void> {
   const { launcher, team, ranks, scheduler, security, host, onFailed } = member;
   const name = `team-${team}`;
+  // Before the first member removes the launcher's variables.
+  const ofLauncher = dataOf(launcher);
   const first = member.isFirst
     ? await FirstMember.start({
         size: ranks,
@@ -45,7 +47,7 @@ export async function joinWorld(member: WorldMember): Promise<void> {
       })
     : null;
   const data = {
-    ...dataOf(launcher),
+    ...ofLauncher,
     team,
     address: first?.address ?? null,
     cluster: { address: scheduler, security },
@@ -89,8 +91,8 @@ export { die };
 
 const stackOf = ({ frames }: Serialized) => decodeError(frames).stack;
 
-const dataOf = ({ kind, size }: Launcher) => ({
-  isOpenMpi: kind === "openmpi",
+const dataOf = (launcher: Launcher) => ({
+  isOpenMpi: prefersOpenMpi(launcher),
   library: undefined,
-  size,
+  size: launcher.size,
 });

@@ -1,0 +1,54 @@
+// Whether this process is one of several ranks that run a program together. A launcher's variables alone
+// do not tell: the shell of `srun --pty bash` has them too, and some launchers set only half of them.
+import { readFileSync } from "node:fs";
+import { type Launcher, readLauncher } from "@acme/mpi";
+import { rankWithoutSize } from "@acme/mpi/launch";
+import { UnknownLauncherError } from "../errors.js";
+
+type Environment = Readonly<Record<string, string | undefined>>;
+
+/**
+ * @returns null if the program runs once, by itself
+ * @throws UnknownLauncherError in all ranks but the first, which may be the only one and is warned
+ */
+export function launcherOfProgram(env: Environment): Launcher | null {
+  // A task inherits the variables of whatever started its worker.
+  if (Reflect.get(globalThis, Symbol.for("acme.task")) !== undefined) return null;
+  const unsized = rankWithoutSize(env);
+  if (unsized !== undefined) {
+    const error = new UnknownLauncherError(unsized.variable);
+    if (unsized.rank > 0) throw error;
+    process.emitWarning(error.message, "AcmeWarning");
+    return null;
+  }
+  const launcher = readLauncher(env);
+  if (launcher === null || !isOfSrun(launcher, env)) return launcher;
+  return launcher.size === 1 || (launcher.rank === 0 && isInteractive(env)) ? null : launcher;
+}
+
+/** `srun --mpi=pmi2` sets the variables of Hydra too, except for the local rank. */
+const isOfSrun = ({ kind, size }: Launcher, env: Environment): boolean =>
+  kind !== "openmpi" && env.MPI_LOCALRANKID === undefined && env.SLURM_STEP_NUM_TASKS === `${size}`;
+
+/**
+ * Steps that are started from an interactive shell inherit `SLURM_PTY_PORT`, but have no terminal. And
+ * unlike the program of `srun --pty node …`, one that a shell starts has a process group of its own.
+ */
+function isInteractive({ SLURM_PTY_PORT: port, SLURM_TASK_PID: pid }: Environment): boolean {
+  if (port === undefined) return false;
+  const task = pid === undefined ? undefined : processPlace(pid);
+  return (
+    task === undefined || (task.terminal !== "0" && task.group !== processPlace("self")?.group)
+  );
+}
+
+/** Undefined where the process is hidden, as from inside a container. */
+function processPlace(pid: string) {
+  try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    const [, , group, , terminal] = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
+    return { group, terminal };
+  } catch {
+    return undefined;
+  }
+}

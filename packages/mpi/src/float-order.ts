@@ -1,0 +1,42 @@
+// Floats as integers of the same order, for "min" and "max". MPI compares floats with `>`, so its result
+// depends on which rank holds a NaN, or which zero; integers give what `Math.min` and `Math.max` do.
+import { endianness } from "node:os";
+
+type Floats = Float32Array | Float64Array;
+
+const signBit = 1 << 31;
+
+/** A copy in which NaN is beyond all numbers, on the side that wins. */
+export function toOrdered(floats: Floats, how: "min" | "max"): Int32Array | BigInt64Array {
+  const copy = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength).slice();
+  const words = new Int32Array(copy.buffer);
+  const { width, high } = layout(floats.BYTES_PER_ELEMENT);
+  for (let at = 0; at < floats.length; at++) {
+    if (!Number.isNaN(floats[at])) continue;
+    words[at * width + high] = how === "max" ? ~signBit : -1;
+  }
+  flipNegatives(copy.buffer, floats.BYTES_PER_ELEMENT);
+  return width === 1 ? words : new BigInt64Array(copy.buffer);
+}
+
+/** The floats again, in the same memory. */
+export function fromOrdered({ buffer, BYTES_PER_ELEMENT }: Int32Array | BigInt64Array): Floats {
+  flipNegatives(buffer, BYTES_PER_ELEMENT);
+  return BYTES_PER_ELEMENT === 4 ? new Float32Array(buffer) : new Float64Array(buffer);
+}
+
+/** Words of 32 bits in an element, and which of them has the sign. */
+const layout = (bytes: number) => ({
+  width: bytes / 4,
+  high: endianness() === "LE" ? bytes / 4 - 1 : 0,
+});
+
+/** Negative floats grow in magnitude as their bits do, so all bits but the sign are inverted. */
+function flipNegatives(buffer: ArrayBufferLike, bytes: number): void {
+  const words = new Int32Array(buffer);
+  const { width, high } = layout(bytes);
+  for (let at = 0; at < words.length; at += width) {
+    if (words[at + high]! >= 0) continue;
+    for (let word = 0; word < width; word++) words[at + word]! ^= word === high ? ~signBit : -1;
+  }
+}
