@@ -1,8 +1,21 @@
 // A program that knows no cluster, handed to spark-submit: two executors on this machine.
-import { beforeEach, it } from "vitest";
+import { fileURLToPath } from "node:url";
+import { sparkLauncherPath } from "@acme/acme";
+import { execa } from "execa";
+import { beforeEach, expect, it } from "vitest";
 import { runsUnderSubmit } from "./contract.js";
 import { localPlace, needSpark, sparkMs } from "./place.js";
 
 beforeEach(needSpark);
 
 it("runs programs of spark-submit", { timeout: 2 * sparkMs }, () => runsUnderSubmit(localPlace));
+
+it("counts the workers that are there, and listens at the given host", {
+  timeout: sparkMs,
+}, async () => {
+  const program = fileURLToPath(new URL("fixtures/asks-too-much.mjs", import.meta.url));
+  // A site's setting, which Spark refuses together with ours unless that switches it off.
+  const site = ["--master", "local[2]", "--conf", "spark.excludeOnFailure.enabled=true"];
+  const { stdout } = await execa("spark-submit", [...site, sparkLauncherPath(), program]);
+  expect(stdout).toMatch(/^\{"size":2,"address":"tls:\/\/127\.0\.0\.2:\d+"\}$/m);
+});

@@ -40,12 +40,9 @@ export async function startYarn(): Promise<SparkPlace> {
     "hadoop.tmp.dir": `${folder}/hadoop`,
     "yarn.resourcemanager.hostname": "127.0.0.1",
     "yarn.nodemanager.log-dirs": `${folder}/containers`,
-    "yarn.nodemanager.resource.memory-mb": "16000",
+    // Checks of memory and the rounding of containers are left at Hadoop's defaults.
+    "yarn.nodemanager.resource.memory-mb": "24000",
     "yarn.nodemanager.resource.cpu-vcores": "8",
-    "yarn.nodemanager.vmem-check-enabled": "false",
-    // Containers that use more than they asked for are killed, as on any cluster.
-    "yarn.nodemanager.pmem-check-enabled": "true",
-    "yarn.scheduler.minimum-allocation-mb": "128",
     "yarn.scheduler.capacity.root.queues": "default",
     "yarn.scheduler.capacity.root.default.capacity": "100",
     "yarn.scheduler.capacity.maximum-am-resource-percent": "0.5",

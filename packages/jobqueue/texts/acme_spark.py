@@ -216,7 +216,11 @@ class Application:
 
     def given(self):
         """What spark-submit and the site's files say."""
-        return {name: value for name, value in SparkConf().getAll() if not SECRET.search(name)}
+        settings = dict(SparkConf().getAll())
+        if settings.get("spark.master") == "yarn":
+            yarn = SparkContext._jvm.org.apache.hadoop.yarn.conf.YarnConfiguration()
+            settings.update(yarn.getValByRegex("vmem-|maximum-allocation-mb"))
+        return {name: value for name, value in settings.items() if not SECRET.search(name)}
 
     def open(self, settings, archive, log):
         # How many there are to be at first matters to the first cluster alone.
@@ -411,11 +415,7 @@ def serve_one(path, program):
     """For a program that has started this process, and lives elsewhere on this machine."""
     # From then on its end shows in the connection, and Spark can be stopped in good order.
     is_connected = threading.Event()
-
-    def is_needed():
-        return os.getppid() == SPARK and (is_connected.is_set() or is_alive(program))
-
-    when_gone(is_needed, lambda: os._exit(1))
+    when_gone(lambda: os.getppid() == SPARK and (is_connected.is_set() or is_alive(program)), lambda: os._exit(1))
     server = socket.socket(socket.AF_UNIX)
     server.bind(path)
     server.listen()
@@ -463,6 +463,9 @@ def run_program(arguments):
         signal.signal(each, lambda *_: None)
     code = program.wait()
     shutil.rmtree(folder, ignore_errors=True)
+    if code == 0 and application.context is None and application.is_in_cluster():
+        # YARN counts an application that never had a context as failed.
+        application.open({}, None, None)
     patience = STOP_SECONDS if code else CALM_STOP_SECONDS
     stop_and_exit(application, code if code >= 0 else 128 - code, patience)
 

@@ -96,10 +96,12 @@ function submitCommand({ sparkHome = process.env.SPARK_HOME ?? "" }: SparkOption
 }
 
 /** What Java has to know from its start; all the rest is said later, where nobody can read it. */
-const early = /^spark\.(driver|jars|yarn|kubernetes|hadoop|files|archives|master|submit)\b/;
-const secret = /secret|password|token|credential|\.key/i;
+const early =
+  /^spark\.(driver|jars|yarn|kubernetes|hadoop|files|archives|master|submit|pyspark|kerberos)\b/;
+/** A keytab is given by its path. */
+const secret = /secret|password|token|credential|\.key(?!tab$)/i;
 
-function submitArguments({ master, conf = {} }: SparkOptions, control: string): string[] {
+export function submitArguments({ master, conf = {} }: SparkOptions, control: string): string[] {
   const settings = Object.entries(conf).filter(([name]) => early.test(name) && !secret.test(name));
   return [
     ...(master === undefined ? [] : ["--master", master]),

@@ -9,7 +9,7 @@ import type { CommandRunner } from "../shell/commands.js";
 import type { SparkSettings } from "./spark-settings.js";
 
 interface Hello {
-  /** Settings that spark-submit and the site's files have made, but for secrets. */
+  /** Settings that spark-submit and the site's files have made, but for secrets; also YARN's limits. */
   readonly given: SparkSettings;
 }
 

@@ -2,6 +2,7 @@
 import { loadConfig } from "@acme/config";
 import { expect, it } from "vitest";
 import { resolveJob } from "../options/resolve-job.js";
+import { submitArguments } from "./launch-spark.js";
 import { checkSparkOptions, type SparkOptions } from "./spark-options.js";
 import { nWorkers, sizeFrom, sparkSettings } from "./spark-settings.js";
 
@@ -28,6 +29,34 @@ it("asks for memory beside Java where containers are held to their size", () => 
   expect(standalone).toMatchObject({ "spark.executor.memory": "4608m" });
   expect(standalone).not.toHaveProperty("spark.executor.memoryOverhead");
   expect(standalone).not.toHaveProperty("spark.authenticate");
+});
+
+it("makes containers large enough for YARN's check of virtual memory", () => {
+  const overheads = (given: object, options: SparkOptions = { memory: "400 MiB" }) => {
+    const made = settings({ master: "yarn", ...options }, given);
+    return [made["spark.executor.memoryOverhead"], made["spark.yarn.am.memoryOverhead"]];
+  };
+  expect(overheads({})).toEqual(["2828m", "828m"]);
+  expect(overheads({ "yarn.nodemanager.vmem-check-enabled": "false" })).toEqual([
+    "912m",
+    undefined,
+  ]);
+  expect(overheads({ "yarn.nodemanager.vmem-pmem-ratio": "5" })).toEqual(["912m", undefined]);
+  expect(overheads({ "yarn.scheduler.maximum-allocation-mb": "2048" })[0]).toBe("1536m");
+  expect(overheads({ "spark.executor.memoryOverhead": "1g" }, {})[0]).toBeUndefined();
+});
+
+it("switches off the exclusion of executors, which Spark refuses beside a single attempt", () => {
+  const name = "spark.excludeOnFailure.enabled";
+  expect(settings({}, { [name]: "true" })[name]).toBe("false");
+});
+
+it("gives spark-submit what it reads before Python starts, but no secrets", () => {
+  const early = ["spark.pyspark.python", "spark.kerberos.principal", "spark.kerberos.keytab"];
+  const late = ["spark.hadoop.fs.s3a.access.key", "spark.executorEnv.A"];
+  const conf = Object.fromEntries([...early, ...late].map((name) => [name, "x"]));
+  const given = submitArguments({ conf }, "control").filter((word) => word.endsWith("=x"));
+  expect(given).toEqual(early.map((name) => `${name}=x`));
 });
 
 it("lets the program count most, then what was given to spark-submit", () => {

@@ -46,10 +46,15 @@ export function sparkSettings(
     "spark.executor.cores": String(job.cores),
     "spark.task.cpus": String(job.cores),
     ...(typeof options.memory === "undefined" ? {} : memorySettings(job, master)),
+    ...(master.startsWith("yarn") ? virtualMemorySettings(job, options, given) : {}),
     ...(job.gpus === 0 ? {} : gpuSettings(job.gpus)),
     // A lost worker is replaced by who knows whether it is still wanted.
     "spark.task.maxFailures": "1",
-    // Nor is there to be a second one of any that takes longer than others.
+    // Spark refuses a single attempt where failing executors are excluded; version 4 has three switches.
+    "spark.excludeOnFailure.enabled": "false",
+    "spark.excludeOnFailure.application.enabled": "false",
+    "spark.excludeOnFailure.taskAndStage.enabled": "false",
+    // There is to be no second copy of a task that takes longer than others.
     "spark.speculation": "false",
     // Nothing is shuffled, and a site's service for it may know no encryption.
     "spark.shuffle.service.enabled": "false",
@@ -81,6 +86,47 @@ function memorySettings({ memoryBytes }: ResolvedJob, master: string): SparkSett
   };
 }
 
+/** Address space that processes reserve beside their data, whether they use it or not. */
+const reservedMib = { java: 2_300, python: 600, nannyAndWorker: 2_000, thread: 600 };
+/** Spark's least overhead, and its share of the heap beyond that. */
+const usualOverheadMib = (heapMib: number): number => Math.max(384, Math.floor(heapMib / 10));
+
+/**
+ * By default YARN kills a container whose virtual memory exceeds 2.1 times its size, which Java and node
+ * do before they compute anything. Containers are made large enough, unless their overhead was given.
+ */
+function virtualMemorySettings(job: ResolvedJob, options: SparkOptions, given: SparkSettings) {
+  const {
+    "yarn.nodemanager.vmem-check-enabled": isChecked = "true",
+    "yarn.nodemanager.vmem-pmem-ratio": ratio = "2.1",
+    "yarn.scheduler.maximum-allocation-mb": largestMib = "8192",
+  } = given;
+  if (isChecked.trim().toLowerCase() === "false") return {};
+  const own = options.memory === undefined ? {} : memorySettings(job, "yarn");
+  const all: Record<string, unknown> = { ...given, ...own, ...options.conf };
+  const overhead = (role: string, usualHeap: string, otherMib: number): SparkSettings => {
+    const name = `spark.${role}.memoryOverhead`;
+    if (!(name in own) && (name in all || `${name}Factor` in all)) return {};
+    const heapMib = mibOf(String(all[`spark.${role}.memory`] ?? usualHeap));
+    const neededMib = (heapMib + reservedMib.java + otherMib) / Number(ratio);
+    const mib = Math.ceil(Math.min(neededMib, Number(largestMib)) - heapMib);
+    const beforeMib = name in all ? mibOf(String(all[name])) : usualOverheadMib(heapMib);
+    return mib > beforeMib ? { [name]: `${mib}m` } : {};
+  };
+  const { python, nannyAndWorker, thread } = reservedMib;
+  const reserved = python + job.processes * nannyAndWorker + job.cores * thread;
+  return {
+    ...overhead("executor", sparkDefault, reserved + (job.memoryBytes ?? 0) / MiB),
+    ...overhead("yarn.am", "512m", 0),
+  };
+}
+
+/** Spark's letters count in powers of two; a number alone is MiB. */
+function mibOf(memory: string): number {
+  const [, number = "1024", unit = "m"] = /^(\d+)\s*([kmgtp]?)b?$/i.exec(memory.trim()) ?? [];
+  return parseBytes(`${number} ${(unit || "m").toUpperCase()}iB`) / MiB;
+}
+
 const gpuSettings = (gpus: number): SparkSettings => ({
   "spark.executor.resource.gpu.amount": String(gpus),
   "spark.task.resource.gpu.amount": String(gpus),
@@ -93,9 +139,7 @@ export const nWorkers = (options: SparkOptions, given: SparkSettings): number =>
 /** What a worker may have of an executor whose size the program leaves to others. */
 export function sizeFrom(given: SparkSettings) {
   const { "spark.executor.memory": memory = sparkDefault } = given;
-  // Spark's letters count in powers of two; a number alone is MiB.
-  const [, number = "1024", unit = "m"] = /^(\d+)\s*([kmgtp]?)b?$/i.exec(memory.trim()) ?? [];
-  const bytes = parseBytes(`${number} ${(unit || "m").toUpperCase()}iB`);
+  const bytes = mibOf(memory) * MiB;
   return {
     cores: Number(given["spark.executor.cores"] ?? 1),
     memory: Math.max(bytes - javaMib * MiB, bytes / 2),
