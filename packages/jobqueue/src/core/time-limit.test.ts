@@ -12,9 +12,10 @@ it("names the limit that has ended a job without notice", () => {
 });
 
 it.each([
-  [true, [advice]],
-  [false, []],
-])("a job that leaves before its limit, its busy workers lost: %s", (isLost, log) => {
+  [true, "completed", [advice]],
+  [false, "completed", []],
+  [false, "timeout", [advice]],
+] as const)("a draining job whose busy workers are lost: %s, %s", (isLost, outcome, log) => {
   const { bench, refs } = running(1);
   const ref = refs[0]!;
   bench.workers.set(slotName(ref), [{ ...idle("tls://busy"), occupancyS: 9 }]);
@@ -22,6 +23,6 @@ it.each([
   bench.say(ref, { startMs: bench.nowMs - 600_000, endMs: bench.nowMs + 30_000 });
   const [retire] = bench.poll().retire;
   bench.do({ type: "retired", slot: retire!.slot, ok: true, isLost });
-  bench.say(ref, { state: "ended", outcome: "completed" });
+  bench.say(ref, { state: "ended", outcome });
   expect(bench.poll().log).toEqual(log);
 });

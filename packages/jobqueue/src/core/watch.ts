@@ -168,7 +168,9 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   state.past.push(report);
   if (state.past.length > pastJobs) state.past.shift();
   if (state.closing !== null) return;
-  if (slot.leaving === "expired" ? slot.hasWork : outcome === "timeout" && slot.leaving === null) {
+  // Workers also leave on the signal that announces the limit; their job then looks completed.
+  const isCutOff = outcome === "timeout" || (slot.leaving === "expired" && slot.hasWork);
+  if (isCutOff && (slot.leaving ?? "expired") === "expired") {
     noteEnd(turn, nameOf(slot), atTimeLimit, "warn");
     return;
   }
