@@ -18,13 +18,21 @@ const triesMax = 1_000;
  * ```
  */
 export function garbageCollector(): GarbageCollector {
+  // If it is there, the flag is the user's, however it was given, and stays.
+  collector ??= exposedCollector();
   for (let tries = 0; collector === undefined; tries++) {
     if (tries === triesMax) throw new Error("this engine gives its collector of garbage to nobody");
     setFlagsFromString("--expose-gc");
-    collector = runInNewContext("globalThis.gc") as GarbageCollector | undefined;
+    collector = exposedCollector();
     // Threads start in half the time under V8's usual settings, for which alone node keeps its own
     // code compiled.
     setFlagsFromString("--no-expose-gc");
   }
   return collector;
+}
+
+/** Asks a new context, which has the collector while the flag is set; `--expose-gc-as` renames it. */
+function exposedCollector(): GarbageCollector | undefined {
+  const [, name = "gc"] = /--expose[-_]gc[-_]as=(\S+)/.exec(process.execArgv.join(" ")) ?? [];
+  return runInNewContext("globalThis")[name] as GarbageCollector | undefined;
 }

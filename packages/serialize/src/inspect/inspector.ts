@@ -420,25 +420,38 @@ function asked<T>(fn: object, question: (v8: Natives) => T): T | undefined {
 
 function compileNatives(): Natives | undefined {
   try {
-    const { setFlagsFromString } = builtinModule("node:v8") as typeof v8;
-    setFlagsFromString("--allow-natives-syntax");
-    try {
+    const made = withNativesSyntax(() => {
       const place = "return %FunctionGetScriptId(fn) + ':' + %FunctionGetScriptSourcePosition(fn)";
-      const made = {
+      const asks = {
         place: new Function("fn", place),
         source: new Function("fn", "return %FunctionGetScriptSource(fn)"),
       } as unknown as Natives;
       // Each is read by V8 with its first call, and tried on something whose answer is known.
-      const knows = String(made.source(compileNatives)).includes("compileNatives");
-      if (knows && /^\d+:\d+$/.test(made.place(compileNatives))) return made;
-    } finally {
-      setFlagsFromString("--no-allow-natives-syntax");
-    }
+      const knows = String(asks.source(compileNatives)).includes("compileNatives");
+      return knows && /^\d+:\d+$/.test(asks.place(compileNatives)) ? asks : undefined;
+    });
+    if (made !== undefined) return made;
   } catch {
     // Not V8, or a process that may not make code from text.
   }
   isRefused = true;
   return undefined;
+}
+
+/** V8 does not tell its flags: the flag is set, and taken back, only if the code fails without it. */
+function withNativesSyntax<T>(compile: () => T): T {
+  try {
+    return compile();
+  } catch (error) {
+    if ((error as Error).name !== "SyntaxError") throw error;
+  }
+  const { setFlagsFromString } = builtinModule("node:v8") as typeof v8;
+  setFlagsFromString("--allow-natives-syntax");
+  try {
+    return compile();
+  } finally {
+    setFlagsFromString("--no-allow-natives-syntax");
+  }
 }
 
 const comment = "//# sourceMappingURL=";
