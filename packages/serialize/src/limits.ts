@@ -21,6 +21,8 @@ export const serializeLimits = {
   captureWarnBytes: 1024 * 1024,
   /** Captured data beyond this is refused. */
   captureMaxBytes: 64 * 1024 * 1024,
+  /** A variable with a smaller share of the captured data is not named in these messages. */
+  captureNamedShare: 0.02,
   /** Functions that one function may take along; an instance of a whole library holds more. */
   capturedFunctions: 10_000,
   /** Functions whose captures a snapshot keeps; with more, all travel with what they hold when sent. */

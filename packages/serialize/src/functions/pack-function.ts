@@ -13,6 +13,7 @@ import { hashFrames } from "../values/document.js";
 import { framesBytes, GraphEncoder } from "../values/encode.js";
 import { optionsVersion, taskChoice } from "./function-options.js";
 import { remark } from "./function-warnings.js";
+import { largestCapture } from "./largest-capture.js";
 import { findingLarge } from "./recreated-constants.js";
 import {
   type EncodeOptions,
@@ -93,7 +94,7 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
   if (first?.kind === "source" && first.record.usesThis) {
     warnings.push(remark("USES_THIS", first.located, "uses 'this', which is undefined in a task"));
   }
-  const large = sizeWarning(name, framesBytes(frames), first);
+  const large = sizeWarning(name, framesBytes(frames), functions);
   if (large !== undefined) warnings.push(large);
   const packed = { hash: hashFrames(frames), name, kind, frames, refs, warnings };
   rememberPacked(fn, { packed, functions });
@@ -130,9 +131,12 @@ function refuseUncallable(fn: unknown): asserts fn is (...args: unknown[]) => un
 function sizeWarning(
   name: string,
   bytes: number,
-  description: WrittenFunction["description"] | undefined,
+  functions: readonly WrittenFunction[],
 ): FunctionWarning | undefined {
   if (bytes <= serializeLimits.captureWarnBytes) return undefined;
+  const largest = largestCapture(functions, bytes);
+  const description = largest?.description ?? functions[0]?.description;
+  const where = largest === undefined ? "" : `, the largest part in ${largest.text}`;
   const location = description?.kind === "source" ? description.located.location : undefined;
   const size = `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   const advice =
@@ -140,12 +144,12 @@ function sizeWarning(
   if (bytes > serializeLimits.captureMaxBytes) {
     const limit = serializeLimits.captureMaxBytes / 2 ** 20;
     throw new FunctionShipError("CAPTURE_SIZE", {
-      what: `function '${name || "anonymous"}' has captured ${size} of data, more than the limit of ${limit} MiB`,
+      what: `function '${name || "anonymous"}' has captured ${size} of data${where}; the limit is ${limit} MiB`,
       hint: advice,
       location,
     });
   }
-  const message = `function '${name || "anonymous"}' has captured ${size} of data: ${advice}`;
+  const message = `function '${name || "anonymous"}' has captured ${size} of data${where}: ${advice}`;
   return { code: "LARGE_CAPTURE", message, location };
 }
 

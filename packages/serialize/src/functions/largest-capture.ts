@@ -1,0 +1,58 @@
+// Finds the variable that holds most of what a function takes along, so that a message can name it. Sizes
+// are estimates, good enough to compare. Must not know how values are encoded.
+import { types } from "node:util";
+import { functionName } from "../inspect/inspector.js";
+import { serializeLimits } from "../limits.js";
+import type { WrittenFunction } from "./write-functions.js";
+
+interface LargestCapture {
+  /** Of the function that captured it. */
+  readonly description: WrittenFunction["description"];
+  /** Such as `'table'`, or `'table' of function 'lookUp'`. */
+  readonly text: string;
+}
+
+/**
+ * @param functions - the task, then those that it takes along
+ * @returns undefined if no variable holds a good part of `bytes`, as with bound arguments
+ */
+export function largestCapture(
+  functions: readonly WrittenFunction[],
+  bytes: number,
+): LargestCapture | undefined {
+  const seen = new Set<unknown>();
+  let largest: LargestCapture | undefined;
+  let mostBytes = bytes * serializeLimits.captureNamedShare;
+  for (const [at, { target, description }] of functions.entries()) {
+    if (description.kind !== "source") continue;
+    for (const { name, label, value } of description.captures.values) {
+      const ownBytes = estimatedBytes(value, seen);
+      if (ownBytes <= mostBytes) continue;
+      mostBytes = ownBytes;
+      const owner = at === 0 ? "" : ` of function '${functionName(target) || "anonymous"}'`;
+      largest = { description, text: `'${label ?? name}'${owner}` };
+    }
+  }
+  return largest;
+}
+
+/** Runs no getter. Functions have entries of their own; what is in `seen` was counted already. */
+function estimatedBytes(root: unknown, seen: Set<unknown>): number {
+  let bytes = 0;
+  const open = [root];
+  while (open.length > 0) {
+    const value = open.pop();
+    bytes += typeof value === "string" ? value.length : 8;
+    if (typeof value !== "object" || value === null || seen.has(value)) continue;
+    seen.add(value);
+    if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) bytes += value.byteLength;
+    else if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) {
+      for (const item of value) open.push(item);
+    } else {
+      for (const key of Object.keys(value)) {
+        open.push(key, Object.getOwnPropertyDescriptor(value, key)?.value);
+      }
+    }
+  }
+  return bytes;
+}
