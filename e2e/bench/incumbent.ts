@@ -29,7 +29,8 @@ const lookMs = 200;
 /**
  * Makes or updates an environment.
  *
- * @param requirements - names, with or without a bound such as `numpy<2`; all but the first also say which versions are printed
+ * @param requirements - names, with or without a bound such as `numpy<2`; all but the first also say
+ *   which versions are printed
  * @param interpreter - another than the system's; each version has environments of its own
  * @throws Error with pip's words
  */

@@ -1,19 +1,21 @@
 // What the dashboard is told of maps and of jobs, by those who have them: numbers as the program knows them.
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Client, LocalCluster, ParallelMap } from "@acme/client";
+import { Client, LocalCluster, ParallelMap, range } from "@acme/client";
 import { LocalJobCluster } from "@acme/jobqueue";
-import type { Status } from "@acme/protocol/dashboard";
+import type { Failures, Status, Timeline } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
 
 /** As a page asks. */
-async function statusOf({ dashboardLink }: Client): Promise<Status> {
+async function ask<T>({ dashboardLink }: Client, path: string): Promise<T> {
   const url = new URL(dashboardLink as string);
   const authorization = `Bearer ${url.searchParams.get("token")}`;
-  const answer = await fetch(new URL("/status.json", url), { headers: { authorization } });
-  return (await answer.json()) as Status;
+  const answer = await fetch(new URL(path, url), { headers: { authorization } });
+  return (await answer.json()) as T;
 }
+
+const statusOf = (client: Client) => ask<Status>(client, "/status.json");
 
 const picky = (x: number) => {
   console.log("looking at", x);
@@ -60,6 +62,52 @@ it("a map that goes on is seen while it does, and so is its end", async () => {
   await expect(computing).rejects.toThrow("enough");
   await expect.poll(known).toMatchObject({ state: "cancelled" });
   expect(existsSync(door)).toBe(false);
+});
+
+it("counts a map by its calls, lists each failure with its whole path, and hides internal tasks", async () => {
+  await using cluster = await LocalCluster.start({ nWorkers: 1 });
+  await using client = await Client.connect(cluster);
+  const study = `/projects/${"a-long-name-of-a-study/".repeat(12)}`;
+  const paths = Array.from({ length: 2400 }, (_, i) => `${study}sub-${i}.nii`);
+  const load = (path: string) => {
+    if (/[02468]\.nii$/.test(path)) throw new Error("too few volumes");
+  };
+  const outputDir = join(temporaryFolder(), "out");
+  const options = { client, outputDir, output: "serialized", progress: false } as const;
+  await expect(new ParallelMap(load, paths).compute(options)).rejects.toThrow(/….*sub-0\.nii'\)/);
+  const inFile = JSON.parse(readFileSync(join(outputDir, "failures.json"), "utf8"));
+  expect(inFile.failures).toContainEqual(expect.objectContaining({ arguments: `'${paths[2]}'` }));
+
+  const totals = { done: 1200, failed: 1200, skipped: 0, open: 0 };
+  await expect.poll(() => statusOf(client), { timeout: 20_000 }).toMatchObject({ totals });
+  expect((await statusOf(client)).outcomes).toEqual([{ name: "load", done: 1200, failed: 1200 }]);
+  const failures = () => ask<Failures>(client, "/failures.json?calls=all");
+  const listed = async () => (await failures()).calls?.[0]?.failures ?? [];
+  await expect.poll(listed, { timeout: 20_000 }).toHaveLength(1200);
+  expect(await failures()).toMatchObject({ count: 0, failures: [], callCount: 1200 });
+  for (const { index, inputs } of await listed()) expect(inputs).toContain(`/sub-${index}.nii'`);
+  expect((await ask<Timeline>(client, "/timeline.json")).functions).toEqual(["load"]);
+});
+
+it("names the call that blocks its thread among many quick ones, and promises no time", async () => {
+  await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
+  await using client = await Client.connect(cluster);
+  const door = join(temporaryFolder(), "open");
+  const register = (subject: string) => {
+    while (subject === "sub-2777" && !existsSync(door)) {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+    }
+  };
+  const subjects = range(3000).map((i) => `sub-${i}`);
+  const options = { client, output: "none", progress: false } as const;
+  const computing = new ParallelMap(register, subjects).compute(options);
+  const hung = { function: "register", call: 2777, inputs: "'sub-2777'", isOverdue: true };
+  await expect
+    .poll(() => statusOf(client), { timeout: 30_000 })
+    .toMatchObject({ longest: [hung], timeLeftMs: null });
+  writeFileSync(door, "");
+  await computing;
+  await expect.poll(() => statusOf(client), { timeout: 10_000 }).toMatchObject({ longest: [] });
 });
 
 it("a cluster of jobs tells of each of them, and of those that are over", async () => {

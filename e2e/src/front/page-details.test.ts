@@ -91,7 +91,11 @@ it("counts failed calls of a map as the program does, with what they got and pri
   expect(error.failedIndexes).toContain(index);
   expect(await third.innerText()).toContain(`Arguments\n${index}, 7`);
   expect(await third.innerText()).toContain(`Printed last\nreading <i>${index}</i>`);
-  expect(await textOf(page)).toContain("10 other failures happened");
+  const inputs = await page.locator(".incidents summary .inputs").allInnerTexts();
+  expect(inputs.sort()).toEqual(error.failedIndexes.map((i: number) => `${i}, 7`).sort());
+  await page.getByRole("link", { name: "Overview" }).click();
+  await expect.poll(() => textOf(page, ".headline")).toMatch(/done 40 of 60 .* failed 20 see why/);
+  await page.getByRole("row", { name: /^align .* 40 of 60 0 0 20/ }).waitFor();
   expect(await textOf(page)).not.toMatch(noNumber);
   expect(browser.complaints).toEqual([]);
 });

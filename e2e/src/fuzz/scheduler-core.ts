@@ -69,6 +69,7 @@ const reads = new Set([
   "explain",
   "adaptive_target",
   "worker_sights",
+  "longest_calls",
   "workers_to_close",
   "get_metadata",
   "broadcast",

@@ -41,7 +41,8 @@ print(client.submit(where, client.submit(str, 7, workers=[first]), workers=[seco
 
 del value, moved, lock
 deadline = time.monotonic() + 30
-while (left := sum(client.run(lambda dask_worker: len(dask_worker.state.tasks)).values())) and time.monotonic() < deadline:
+known = lambda: sum(client.run(lambda dask_worker: len(dask_worker.state.tasks)).values())
+while (left := known()) and time.monotonic() < deadline:
     time.sleep(0.1)
 print(left)
 `;

@@ -24,6 +24,9 @@ export const commandLimits = Object.freeze({
   functionsShown: 10,
   /** Rows of each table of `acme top`, pause between two looks, and how long a cluster may be away meanwhile. */
   topRows: 50,
+  /** Failed calls that it names for each kind of error, and characters of inputs that it shows at least. */
+  topFailedCalls: 3,
+  topInputChars: 20,
   topMs: 1_000,
   topAwayMs: 60_000,
   /** What ssh may send of a remote cluster directory. */

@@ -49,11 +49,33 @@ it("tells true numbers, and how many are not listed", () => {
     "tasks: 1,204 done, 1 failed, 11 to go, about 90.00 s left",
   ]);
   expect(lines).toContain("simulate   [####......]  8/20  8        1       1.50 s");
-  expect(lines).toContain("FAILURES (1 of 29)");
+  expect(lines).toContain("FAILURES (2 of 30)");
   expect(lines).toContain("2 x simulate: RangeError: row 7 is empty");
   expect(lines.join("\n")).toMatch(/^7_1 +PENDING \(Priority\) .*\(in 60 s\) +0 +acme$/m);
   expect(lines).toContain("WORKERS (50 of 300)  CPU    MEMORY    RUNNING  WAITING  STATE");
   expect(lines).toContain("w0                   100 %  1.00 MiB  1        2        running");
+});
+
+it("names an overdue call and failed calls with the ends of their paths", () => {
+  const inputs = `'/${"long/".repeat(30)}sub-119.nii'`;
+  const run = { key: "k", function: "fit", call: 19, inputs, worker: "w", isOverdue: true };
+  const call = { index: 4, error: "Error: row 4", traceback: "", inputs, worker: "", output: "" };
+  const map = {
+    ...{ id: "m", name: "fit", state: "running" as const, calls: 99, done: 61, failed: 37 },
+    ...{ startedMs: 0, endedMs: null, folder: null, container: null },
+    ...{ failures: [{ ...call, log: null }], kinds: [{ kind: "Error: row …", count: 37 }] },
+  };
+  const late = {
+    ...{ ...status, timeLeftMs: null, maps: [map] },
+    totals: { done: 61, failed: 37, skipped: 0, open: 1 },
+    longest: [{ ...run, runningMs: 15_000, usualMs: 100 }],
+  };
+  const none = { count: 0, failures: [], callCount: 37 };
+  const size = { columns: 80, rows: 40 };
+  const text = overviewLines({ name: "lab", status: late, failures: none }, size).join("\n");
+  expect(text).toContain("tasks: 61 done, 37 failed, 1 to go, overdue\n");
+  expect(text).toMatch(/^fit call 19: '\/long.*….*sub-119.nii' +15.00 s +100.00 ms$/m);
+  expect(text).toMatch(/^FAILURES\n37 x fit: Error: row …\n {2}call 4: .*sub-119.nii'$/m);
 });
 
 it.each([

@@ -1,13 +1,17 @@
 // The overview of a cluster as lines for a terminal of any size: what matters most stands first, and what
 // has no room is counted. Must not know where the numbers come from, nor how a terminal is drawn on.
 import { formatBytes, formatDuration } from "@acme/config/units";
-import type {
-  Failures,
-  FunctionStatus,
-  JobStatus,
-  MapStatus,
-  Status,
-  WorkerStatus,
+import { shortenMiddle } from "@acme/protocol";
+import {
+  errorKind,
+  type Failures,
+  type FunctionStatus,
+  type JobStatus,
+  type LongRun,
+  type MapStatus,
+  type Status,
+  totalsOf,
+  type WorkerStatus,
 } from "@acme/protocol/dashboard";
 import { timeText } from "./jobs.js";
 import { commandLimits } from "./limits.js";
@@ -32,6 +36,8 @@ interface Section {
   readonly rows: readonly (readonly string[])[];
   /** With those that are in no row. */
   readonly count: number;
+  /** How many of them each row stands for; default: one. */
+  readonly weights?: readonly number[];
 }
 
 const unbounded: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITIVE_INFINITY };
@@ -41,8 +47,9 @@ export function overviewLines(overview: Overview, size: Size = unbounded): strin
   const { status, failures } = overview;
   const all: Section[] = [
     mapsOf(status),
+    longestOf(status, size),
     functionsOf(status),
-    failuresOf(status, failures),
+    failuresOf(status, failures, size),
     jobsOf(status),
     workersOf(status),
   ];
@@ -52,10 +59,11 @@ export function overviewLines(overview: Overview, size: Size = unbounded): strin
   const room = size.rows - head.length - 2 * sections.length;
   const wanted = sections.map(({ rows }) => Math.min(rows.length, commandLimits.topRows));
   const given = shares(wanted, room);
-  const lines = sections.flatMap(({ titles, rows, count }, at) => {
+  const lines = sections.flatMap(({ titles, rows, count, weights = [] }, at) => {
     const shown = rows.slice(0, given[at]);
     const [what = "", ...others] = titles;
-    const title = shown.length < count ? `${what} (${shown.length} of ${number(count)})` : what;
+    const listed = shown.reduce((sum, _, row) => sum + (weights[row] ?? 1), 0);
+    const title = listed < count ? `${what} (${number(listed)} of ${number(count)})` : what;
     return shown.length === 0
       ? []
       : ["", ...tableLines([[title, ...others], ...shown], size.columns)];
@@ -81,18 +89,17 @@ function shares(wanted: readonly number[], room: number): number[] {
 }
 
 function headLines({ name, status }: Overview): string[] {
-  const { workerCount, threads, busyThreads, memory, clients, tasks, ended, timeLeftMs } = status;
+  const { workerCount, threads, busyThreads, memory, clients, timeLeftMs } = status;
   const limit = memory.limitBytes ? ` of ${formatBytes(memory.limitBytes)}` : "";
-  const open = ["waiting", "queued", "no-worker", "processing"].reduce(
-    (sum, state) => sum + (tasks[state] ?? 0),
-    0,
-  );
-  const left = timeLeftMs === null ? "" : `, about ${formatDuration(timeLeftMs)} left`;
+  const { done, failed, skipped, open } = totalsOf(status);
+  const unknown = status.longest?.some((run) => run.isOverdue) ? ", overdue" : "";
+  const left = timeLeftMs === null ? unknown : `, about ${formatDuration(timeLeftMs)} left`;
+  const ofInputs = skipped === 0 ? "" : ` (${number(skipped)} for a failed input)`;
   return [
     `${name}, up ${formatDuration(status.atMs - status.startedMs)}`,
     `${count(workerCount, "worker")}, ${busyThreads} of ${count(threads, "thread")} busy, ` +
       `${formatBytes(memory.usedBytes)}${limit} used, ${count(clients, "client")}`,
-    `tasks: ${number(ended.finished)} done, ${number(ended.erred)} failed, ` +
+    `tasks: ${number(done)} done, ${number(failed)} failed${ofInputs}, ` +
       `${number(open)} to go${open === 0 ? "" : left}`,
   ];
 }
@@ -132,21 +139,49 @@ function functionsOf({ functions, functionCount }: Status): Section {
   return { titles, rows: functions.map(row), count: functionCount };
 }
 
-/** The same error of the same function is one line. */
-function failuresOf({ maps }: Status, { count: tasks, failures }: Failures): Section {
-  const calls = maps.flatMap(({ name, failures: some }) =>
-    some.map(({ error }) => lineOf(name, error)),
-  );
-  // A task that makes calls of a map fails with the error of one, which the map tells of as well.
-  const ofTasks = failures
-    .map(({ function: name, error }) => lineOf(name, error.replace(/^CallsFailedError: /, "")))
-    .filter((line) => !calls.some((call) => line.startsWith(call)));
+/** Inputs as wide as there is room beside other text; `cut` would take the end of a path. */
+const inputsText = (inputs: string, { columns }: Size, besides: number): string =>
+  shortenMiddle(inputs, Math.max(commandLimits.topInputChars, columns - besides - 1));
+
+function longestOf({ longest = [] }: Status, size: Size): Section {
+  const row = ({ key, function: name, call, inputs, runningMs, usualMs }: LongRun): string[] => {
+    const what = call === null ? key : `${name} call ${call}`;
+    const besides = `${what}:   00h 00m 00s  000.00 ms`.length;
+    return [
+      inputs === null ? what : `${what}: ${inputsText(inputs, size, besides)}`,
+      formatDuration(runningMs),
+      usualMs === null ? "-" : formatDuration(usualMs),
+    ];
+  };
+  const titles = ["RUNNING LONGEST", "FOR", "USUALLY"];
+  return { titles, rows: longest.map(row), count: longest.length };
+}
+
+/** The same error of the same function is one line; below that of a map stand its first calls. */
+function failuresOf({ maps }: Status, failures: Failures, size: Size): Section {
+  const lines: [text: string, times: number][] = [];
   const times = new Map<string, number>();
-  for (const line of [...ofTasks, ...calls]) times.set(line, (times.get(line) ?? 0) + 1);
-  const rows = Array.from(times, ([line, n]) => [n === 1 ? line : `${n} x ${line}`]);
-  const all = tasks + maps.reduce((sum, { failed }) => sum + failed, 0);
-  const listed = failures.length + calls.length;
-  return { titles: ["FAILURES"], rows, count: rows.length + all - listed };
+  for (const { function: name, error } of failures.failures) {
+    times.set(lineOf(name, error), (times.get(lineOf(name, error)) ?? 0) + 1);
+  }
+  lines.push(...times);
+  for (const { name, kinds, failures: first } of maps) {
+    for (const { kind, count } of kinds) {
+      const calls = first.filter(({ error }) => errorKind(error) === kind);
+      lines.push([lineOf(name, count === 1 ? (calls[0]?.error ?? kind) : kind), count]);
+      for (const { index, inputs } of calls.slice(0, commandLimits.topFailedCalls)) {
+        const call = `  call ${index}: `;
+        lines.push([call + inputsText(inputs, size, call.length), 0]);
+      }
+    }
+  }
+  const calls = failures.callCount ?? maps.reduce((sum, { failed }) => sum + failed, 0);
+  return {
+    titles: ["FAILURES"],
+    rows: lines.map(([line, n]) => [n > 1 ? `${n} x ${line}` : line]),
+    weights: lines.map(([, n]) => n),
+    count: failures.count + calls,
+  };
 }
 
 const lineOf = (name: string, error: string): string =>

@@ -8,6 +8,7 @@ interface RunningTask {
   readonly key: string;
   readonly workerAddress: string;
   readonly slotBytes?: number;
+  beginCall?(index: number): void;
   readonly signal: AbortSignal;
   readonly isCancelled: boolean;
   /** The name of a signal to the whole job that may have cut its work short. */

@@ -144,12 +144,12 @@ export const mapLimits = Object.freeze({
   /** Calls that are named where several failed with the same error. */
   indexesTold: 10,
   /** Characters of the arguments, and lines of the stack, of a failure in a message. */
-  argumentsChars: 200,
+  argumentsChars: 300,
   stackLines: 12,
   /** Entries of a list, fields of an object and characters of a text that are told of an argument. */
   argumentEntries: 5,
   argumentFields: 20,
-  argumentTextChars: 40,
+  argumentTextChars: 100,
   /** Arguments that the file of a failed call has as they are; of larger ones it has a text. */
   argumentsBytes: 4_096,
   /** Wait before the second attempt of a call, how it grows, and how far. */
@@ -168,10 +168,11 @@ export const mapLimits = Object.freeze({
   slotsMs: 10_000,
   firstSlotsMs: 500,
   noWorkersMs: 3_000,
-  /** Between two messages that a map sends for the dashboard; failures in one, characters of each text. */
+  /** Between two messages that a map sends for the dashboard; failures and kinds in one, characters of a text. */
   newsMs: 1_000,
   newsTimeoutMs: 10_000,
-  failuresInNews: 10,
+  failuresInNews: 1_000,
+  kindsInNews: 10,
   newsChars: 4_000,
   /** Redraws of the bar on a terminal, and lines of progress elsewhere. */
   barMs: 100,

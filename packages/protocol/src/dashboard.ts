@@ -26,7 +26,13 @@ export interface Status {
   readonly tasks: StateCounts;
   /** Tasks that ended since the start, forgotten or not. */
   readonly ended: { readonly finished: number; readonly erred: number };
-  /** Until all known tasks have ended, as far as durations are known; null: they are not. */
+  /** The same for people. Schedulers of earlier releases tell none of the next three. */
+  readonly totals?: Totals;
+  /** Of the functions that ended last, counted in the same way. */
+  readonly outcomes?: readonly (Pick<Totals, "done" | "failed"> & { readonly name: string })[];
+  /** What has been running longest, longest first. */
+  readonly longest?: readonly LongRun[];
+  /** Until all known tasks have ended; null: durations are not known, or an overdue task decides. */
   readonly timeLeftMs: number | null;
   /** Sums over all workers, whether listed or not; the limit is null if a worker has none. */
   readonly memory: {
@@ -45,6 +51,36 @@ export interface Status {
   readonly notices: readonly Notice[];
 }
 
+/** Work as users submitted it: a map counts by its calls, however many tasks make them. */
+export interface Totals {
+  readonly done: number;
+  readonly failed: number;
+  /** Of the failed ones, tasks that never ran since an input failed. */
+  readonly skipped: number;
+  readonly open: number;
+}
+
+/** The totals of a status, which every view shows. */
+export const totalsOf = ({ totals, ended, tasks }: Status): Totals =>
+  totals ?? { done: ended.finished, failed: ended.erred, skipped: 0, open: openTasks(tasks) };
+
+/** A task that runs, or the call of a map that it is at. */
+export interface LongRun {
+  readonly key: string;
+  readonly function: string;
+  /** Number of the call; null: it is none of a map, or its worker does not tell which it is. */
+  readonly call: number | null;
+  /** Null: its program has not told them. */
+  readonly inputs: string | null;
+  readonly worker: string;
+  readonly runningMs: number;
+  /** Average of its function; null as long as no run has ended. */
+  readonly usualMs: number | null;
+  /** It has taken far longer than that. */
+  readonly isOverdue: boolean;
+}
+
+/** While a map of the function runs, `made`, `failed` and `open` count as {@link Totals} do. */
 export interface FunctionStatus {
   readonly name: string;
   readonly states: StateCounts;
@@ -269,11 +305,15 @@ export class BarColumns {
   }
 }
 
-/** `/failures.json`: tasks that failed, latest first. */
+/** `/failures.json`: tasks that failed, latest first; those of maps count by their calls instead. */
 export interface Failures {
   /** Since the start; more than are listed. */
   readonly count: number;
   readonly failures: readonly Failure[];
+  /** Failed calls of all maps since the start. */
+  readonly callCount?: number;
+  /** With `?calls=all`: those that are kept, by the id of their map, in the order of their ends. */
+  readonly calls?: readonly { readonly map: string; readonly failures: readonly FailedCall[] }[];
 }
 
 export interface Failure {

@@ -48,6 +48,7 @@ export {
   type WireLimits,
   wireLimits,
 } from "./limits.js";
+export { callOfKey, internalKey, isInternalKey, mapKeyPrefix, mapOfKey } from "./map-keys.js";
 export {
   type Columns,
   computeTasks,
@@ -124,6 +125,7 @@ export {
   Serialized,
   type ValuePart,
 } from "./payloads.js";
+export { shortenMiddle } from "./shorten.js";
 export {
   LongValue,
   type PackedPart,

@@ -136,9 +136,9 @@ class DeathWatch {
   }
 }
 
-/** `simulate-<32 hexadecimal digits>-17+3` is the calls 17 to 20 of simulate. */
+/** `simulate-map<32 hexadecimal digits>-17+3` is the calls 17 to 20 of simulate. */
 export function callNamed(key: string): string {
-  const [, name, first, more] = /^(.*)-[0-9a-f]{32}-(\d+)(?:\+(\d+))?/.exec(key) ?? [];
+  const [, name, first, more] = /^(.*)-(?:map)?[0-9a-f]{32}-(\d+)(?:\+(\d+))?/.exec(key) ?? [];
   if (name === undefined) return key;
   if (more === undefined) return `call ${first} of ${name}`;
   return `one of the calls ${first} to ${Number(first) + Number(more)} of ${name}`;

@@ -21,7 +21,7 @@ test.each<[string, unknown, string]>([
   ["nothing", undefined, "undefined"],
   ["a typed array", new Float64Array(7), "Float64Array(7) [ 0, 0, 0, 0, 0, ... 2 more items ]"],
   ["a long list", new Array(10_000).fill(7), "[ 7, 7, 7, 7, 7, ... 9995 more items ]"],
-  ["a long text", "x".repeat(5_000), `'${"x".repeat(40)}'... 4960 more characters`],
+  ["a long text", "x".repeat(5_000), `'${"x".repeat(1365)}…${"x".repeat(2731)}'`],
 ])("of %s there is a text", (_, value, text) => {
   expect(argumentsRecord([1, value])).toBe(`1, ${text}`);
 });

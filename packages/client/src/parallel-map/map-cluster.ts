@@ -1,8 +1,10 @@
 // Where the calls of a map are made, and by what: on a cluster, the one that it is given, the current one, the
 // one that runs the task in which it is made, or one that is started for it and ended with it; or in this
 // very process. The task is the same everywhere. Who sends it to workers is not known here.
+
 import { randomInt, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { internalKey, mapKeyPrefix } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
@@ -173,7 +175,7 @@ export async function askWhoSees(client: Client, sign: FolderSign): Promise<Fold
     return client.submit(viewFolder, [sign], {
       workers: [address],
       priority: 1_000,
-      key: `folder-${sign.runId}-${address}-${process.hrtime.bigint()}`,
+      key: internalKey(`folder-${sign.runId}-${address}-${process.hrtime.bigint()}`),
     });
   });
   const checked = checkViews(futures, sign);
@@ -302,13 +304,13 @@ export async function taskOfMap(
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
   const { shared, snapshot } = inputs;
   // Never by content: two runs of one map are two runs, and a random function differs each time.
-  const prefix = `${name}-${randomUUID().replaceAll("-", "")}`;
+  const prefix = mapKeyPrefix(name, randomUUID().replaceAll("-", ""));
   const common = { task, snapshot, prefix, options: taskOptions(options) };
   if (!isPython) return { ...common, shared, python: undefined };
   const given = pythonOfMap(fn, context, { output, isStacked: layout !== null });
   const python = { fn: given, layout: inputs.layout, shared, prefix };
   // The scheduler learns durations by name, and storing takes another time than calling.
-  return { ...common, prefix: `store_${prefix}`, shared: [], python };
+  return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
 
 /** Options of tasks among those of a map; it tries calls again by itself. */

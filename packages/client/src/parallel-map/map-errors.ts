@@ -2,7 +2,7 @@
 // of a run. Errors of the user's own function are inside these, as they were thrown, with the arguments of
 // their calls, which are told here in a few words, whatever they are.
 import { inspect } from "node:util";
-import { AcmeError } from "@acme/protocol";
+import { AcmeError, shortenMiddle } from "@acme/protocol";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 
@@ -264,19 +264,27 @@ export function errorCodeOf(error: Error): string | null {
   return typeof code === "string" ? code : null;
 }
 
-/** Arguments as a person reads them, shortened. */
+/** Arguments as a person reads them, shortened in the middle: paths differ at their ends. */
 export function argumentsText(args: readonly unknown[]): string {
-  const text = args.map((value) => valueText(value, 1)).join(", ");
-  if (text.length <= mapLimits.argumentsChars) return text;
-  return `${text.slice(0, mapLimits.argumentsChars)}…`;
+  const texts = args.map((value) => valueText(value, 1, mapLimits.argumentTextChars));
+  return shortenMiddle(texts.join(", "), mapLimits.argumentsChars);
+}
+
+/** The same for a file, in which every path is whole; only large data is shortened. */
+export function wholeArgumentsText(args: readonly unknown[]): string {
+  const { argumentsBytes } = mapLimits;
+  const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
+  const textOf = (value: unknown) =>
+    isLittle(value, argumentsBytes) ? inspect(value, all) : valueText(value, 1, argumentsBytes);
+  return args.map(textOf).join(", ");
 }
 
 /** Arguments for a file of JSON: themselves where they are little and plain, else their text. */
 export function argumentsRecord(args: readonly unknown[]): readonly unknown[] | string {
   try {
-    return isLittle(args, mapLimits.argumentsBytes) ? args : argumentsText(args);
+    return isLittle(args, mapLimits.argumentsBytes) ? args : wholeArgumentsText(args);
   } catch {
-    return argumentsText(args);
+    return wholeArgumentsText(args);
   }
 }
 
@@ -290,13 +298,18 @@ export function isLittle(value: unknown, bytes: number): boolean {
 }
 
 /** `inspect` would tell every field of an object, which takes seconds where there are many. */
-function valueText(value: unknown, depth: number): string {
+function valueText(value: unknown, depth: number, chars: number): string {
   try {
-    if (depth >= 0 && Array.isArray(value)) return listText(value, depth);
-    if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth);
-    const { argumentEntries: maxArrayLength, argumentTextChars: maxStringLength } = mapLimits;
+    if (typeof value === "string")
+      return inspect(shortenMiddle(value, chars), { breakLength: Infinity });
+    if (depth >= 0 && Array.isArray(value)) return listText(value, depth, chars);
+    if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth, chars);
     const isInner = Array.isArray(value) || isPlainObject(value);
-    const rest = { maxArrayLength, maxStringLength, breakLength: Infinity };
+    const rest = {
+      maxArrayLength: mapLimits.argumentEntries,
+      maxStringLength: chars,
+      breakLength: Infinity,
+    };
     return inspect(value, { depth: isInner ? -1 : 0, ...rest });
   } catch {
     // Getters, and what classes say of themselves, are the user's code.
@@ -304,15 +317,19 @@ function valueText(value: unknown, depth: number): string {
   }
 }
 
-function listText(list: readonly unknown[], depth: number): string {
+function listText(list: readonly unknown[], depth: number, chars: number): string {
   const shown = list.slice(0, mapLimits.argumentEntries);
-  const texts = shown.map((value) => valueText(value, depth - 1));
+  const texts = shown.map((value) => valueText(value, depth - 1, chars));
   const more = list.length - shown.length;
   if (more > 0) texts.push(`... ${more} more item${more > 1 ? "s" : ""}`);
   return texts.length === 0 ? "[]" : `[ ${texts.join(", ")} ]`;
 }
 
-function fieldsText(fields: Readonly<Record<string, unknown>>, depth: number): string {
+function fieldsText(
+  fields: Readonly<Record<string, unknown>>,
+  depth: number,
+  chars: number,
+): string {
   const texts: string[] = [];
   for (const name in fields) {
     if (texts.length === mapLimits.argumentFields) {
@@ -320,7 +337,7 @@ function fieldsText(fields: Readonly<Record<string, unknown>>, depth: number): s
       break;
     }
     const title = /^[A-Za-z_$][\w$]*$/.test(name) ? name : inspect(name);
-    texts.push(`${title}: ${valueText(fields[name], depth - 1)}`);
+    texts.push(`${title}: ${valueText(fields[name], depth - 1, chars)}`);
   }
   return texts.length === 0 ? "{}" : `{ ${texts.join(", ")} }`;
 }

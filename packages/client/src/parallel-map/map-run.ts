@@ -25,12 +25,12 @@ import { fileNameOf } from "./folder/run-paths.js";
 import { callArguments } from "./inputs.js";
 import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
+import { MapNews } from "./map-news.js";
 import { RunCalls } from "./run-calls.js";
 import { checkLogfile, handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
 import {
   howToGoOn,
   inWordsOfMap,
-  MapNews,
   type MapReport,
   mapError,
   RunningReport,
@@ -311,7 +311,7 @@ export class MapRun<R, O extends Output = "files">
     const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
     this.#report.begin();
     await folder?.begin(where, client);
-    const run = { name: this.#name, report: this.#report, folder };
+    const run = { name: this.#name, report: this.#report, calls, folder };
     const news = client && new MapNews(client.session, run);
     let end: MapEnd | undefined;
     let unfinished: Unfinished;
@@ -319,7 +319,7 @@ export class MapRun<R, O extends Output = "files">
       end = await calls.make(client, stopOrLost);
     } finally {
       this.#report.end(end ?? "failed");
-      news?.end();
+      await news?.end();
       this.#printer.end();
       if (calls.hasBegun || end === "complete") {
         // Workers that are gone make no results that the container would lack; how that went is told later.

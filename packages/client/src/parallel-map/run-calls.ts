@@ -1,6 +1,7 @@
 // The calls of one run, once its folder and cluster are there: reads their arguments, sends them as the
 // core decides, and books each outcome in the report and the folder.
 import { TurnLoop } from "@acme/comm";
+import { mapOfKey } from "@acme/protocol";
 import type { Client } from "../client.js";
 import type { Lot, Row } from "./call-source.js";
 import type { PythonResult } from "./calls/make-calls.js";
@@ -48,6 +49,8 @@ interface RunParts {
 export class RunCalls {
   /** A call was sent or handed out, so the run's folder has to stay. */
   hasBegun = false;
+  /** What the keys of its tasks have in common, once calls are made. */
+  mapId: string | undefined;
   readonly #plan: MapPlan;
   readonly #rules: MapRules;
   readonly #report: RunningReport;
@@ -76,6 +79,12 @@ export class RunCalls {
     return this.#sender?.hasGivenUp === true;
   }
 
+  /** Of a call that has not ended; else undefined. */
+  argumentsOf(index: number): readonly unknown[] | undefined {
+    const row = this.#rows.get(index);
+    return row && rowArguments(this.#plan.inputs, row);
+  }
+
   /** Hands out what the folder has from earlier sessions, in place of making any call. */
   handOut(): void {
     this.hasBegun = true;
@@ -88,6 +97,7 @@ export class RunCalls {
   /** Has the core decide and carries out what it wants, until it says that this is the end. */
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await taskOfMap(this.#plan, this.#folder);
+    this.mapId = mapOfKey(task.prefix);
     const source = this.#plan.inputs.open();
     const state = new MapState(this.#rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";

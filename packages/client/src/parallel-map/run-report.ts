@@ -1,18 +1,20 @@
 // What there is to tell of a run: counts, what failed with which arguments and why, and what to do
-// next, in the words of where its reader is. Programs and people are told elsewhere, the cluster's dashboard
-// from here.
-import { randomUUID } from "node:crypto";
-import { join, relative } from "node:path";
+// next, in the words of where its reader is. Programs, people and the dashboard are told elsewhere.
+import { relative } from "node:path";
 import { isAcmeError } from "@acme/protocol";
-import { errorKind, type FailedCall, type MapStatus } from "@acme/protocol/dashboard";
+import { errorKind } from "@acme/protocol/dashboard";
 import type { AnyFunction } from "../graph/call-batch.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
-import type { Session } from "../shell/session.js";
 import type { ComputeMapOptions, MapPlan } from "./compute-options.js";
-import type { RunPaths } from "./folder/run-paths.js";
 import type { Inputs } from "./inputs.js";
-import { argumentsText, errorCodeOf, MapError, type MapFailure } from "./map-errors.js";
+import {
+  argumentsText,
+  errorCodeOf,
+  MapError,
+  type MapFailure,
+  wholeArgumentsText,
+} from "./map-errors.js";
 import { argumentName } from "./markers.js";
 
 /** How a run is or was. */
@@ -46,6 +48,8 @@ export class RunningReport implements MapReport {
   readonly failuresOfKind = new Map<string, number>();
   /** The same by what pages take for one kind. */
   readonly errorKinds = new Map<string, number>();
+  /** Hears of each failure, also of those that are not kept. */
+  onFailure: ((failure: MapFailure) => void) | undefined;
   #startMs = performance.now();
   #endMs: number | undefined;
 
@@ -75,6 +79,7 @@ export class RunningReport implements MapReport {
   fail(failure: MapFailure): void {
     if (this.failures.length < mapLimits.failuresKept) this.failures.push(failure);
     this.failedIndexes.push(failure.index);
+    this.onFailure?.(failure);
     countOne(this.failuresOfKind, kindOf(failure));
     const { name, message } = failure.error;
     countOne(this.errorKinds, errorKind(`${name}: ${message}`));
@@ -182,7 +187,7 @@ function describe(name: string, failure: MapFailure): string {
 }
 
 /** Name, message and stack, without what called the function. */
-function stackText(error: Error): string {
+export function stackText(error: Error): string {
   const stack = error.stack ?? "";
   const head = `${error.name}: ${error.message}`;
   // Not thrown by the user's code: the stack is ours alone.
@@ -226,7 +231,7 @@ export function recordOf({ index, args, error, ...facts }: MapFailure): FailureR
   const { attempts, worker, host, jobId, logTail } = facts;
   return {
     index,
-    arguments: argumentsText(args),
+    arguments: wholeArgumentsText(args),
     error: {
       name: error.name,
       message: error.message,
@@ -345,97 +350,4 @@ function wordsOf(path: readonly string[], fn: AnyFunction, inputs: Inputs): read
     )
     .replace(/^\.values\[\d+\]/, "what it returned");
   return words === first ? path : [words, ...path.slice(1)];
-}
-
-/** What there is to know of a run. */
-interface ToldRun {
-  readonly name: string;
-  readonly report: RunningReport;
-  /** Where its results are; undefined: only in the program. */
-  readonly folder: { readonly paths: RunPaths; readonly container: string | undefined } | undefined;
-}
-
-export class MapNews {
-  readonly #id = randomUUID();
-  readonly #session: Pick<Session, "call">;
-  readonly #run: ToldRun;
-  readonly #startedMs = Date.now();
-  readonly #timer: NodeJS.Timeout;
-  /** Calls that had ended when it was told last. */
-  #ended = -1;
-  #isTelling = false;
-
-  /** Of a run that begins now; one that is over soon tells of itself once. */
-  constructor(session: Pick<Session, "call">, run: ToldRun) {
-    this.#session = session;
-    this.#run = run;
-    this.#timer = setInterval(() => this.#goOn(), mapLimits.newsMs).unref();
-  }
-
-  /** It has ended, as its report says. */
-  end(): void {
-    clearInterval(this.#timer);
-    this.#tell();
-  }
-
-  #goOn(): void {
-    const { done, failed } = this.#run.report;
-    if (this.#isTelling || done + failed === this.#ended) return;
-    this.#ended = done + failed;
-    this.#tell();
-  }
-
-  /** A scheduler that is gone just now hears the next one. */
-  #tell(): void {
-    const msg = mapStatus(this.#id, this.#startedMs, this.#run);
-    const request = { op: "log_event", topic: "acme-map", msg };
-    this.#isTelling = true;
-    const told = () => {
-      this.#isTelling = false;
-    };
-    this.#session.call(request, { timeoutMs: mapLimits.newsTimeoutMs }).then(told, told);
-  }
-}
-
-function mapStatus(id: string, startedMs: number, run: ToldRun): MapStatus {
-  const { name, report, folder } = run;
-  const { total, done, failed, failures, errorKinds, elapsedMs } = report;
-  const state = stateOf(report);
-  return {
-    id,
-    name,
-    state,
-    calls: Number.isFinite(total) ? total : null,
-    done,
-    failed,
-    startedMs,
-    endedMs: state === "running" ? null : startedMs + elapsedMs,
-    folder: folder?.paths.folder ?? null,
-    container: folder?.container ?? null,
-    failures: failures
-      .slice(0, mapLimits.failuresInNews)
-      .map((failure) => failedCall(failure, folder?.paths)),
-    kinds: [...errorKinds]
-      .sort(([, a], [, b]) => b - a)
-      .slice(0, mapLimits.failuresInNews)
-      .map(([kind, count]) => ({ kind, count })),
-  };
-}
-
-function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
-  if (status === "complete") return failed > 0 ? "failed" : "done";
-  return status === "waiting" ? "running" : status;
-}
-
-function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
-  const { index, arguments: inputs, error, worker, logTail: output } = recordOf(failure);
-  return {
-    index,
-    error: `${error.name}: ${error.message}`.slice(0, mapLimits.newsChars),
-    traceback: error.stack.slice(0, mapLimits.newsChars),
-    inputs,
-    worker,
-    output,
-    log: paths === undefined ? null : join(paths.logs, `${paths.name}_${index}.log`),
-  };
 }

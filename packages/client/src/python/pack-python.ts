@@ -1,7 +1,8 @@
 // Packs calls of Python functions in the form of all other calls: a template and an item per call,
 // whose parts together are the pickle of a task. Everything in it is copied or written at once.
+
 import { inflateSync } from "node:zlib";
-import { type Inflate, type TaskKey, taskKey, WireFormatError } from "@acme/protocol";
+import { type Inflate, internalKey, type TaskKey, taskKey, WireFormatError } from "@acme/protocol";
 import { CallWriter, jsCallable, type PickleNode, sourceCall } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
@@ -104,7 +105,7 @@ function packSource(facts: PythonFacts): {
   const called = { place: placeOf(facts.target), rules: facts.rules };
   const { target, args } = sourceCall(source, called);
   const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
-  const name = `source-${source.name}`;
+  const name = internalKey(`source-${source.name}`);
   return { template: { ...writer.template, name, lang: "py" }, items: [writer.item([])] };
 }
 

@@ -1,5 +1,6 @@
 // All failures: the kinds of errors, most frequent first, and each failure by itself with all that is known
 // of it. They stand in the order in which they came, so that what one reads stays where it is.
+import { totalsOf } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { useAnswer, useFunctionColours } from "../shell/asking.js";
@@ -28,7 +29,7 @@ const shownAtOnce = 100;
 
 /** `?function=…` or `?kind=…` chooses some. */
 export function FailuresView({ query }: { query: URLSearchParams }) {
-  const tasks = useAnswer("failures.json", {}, 2000);
+  const tasks = useAnswer("failures.json", { calls: "all" }, 2000);
   const status = useAnswer("status.json");
   const [text, setText] = useState("");
   const [isLatestFirst, setLatestFirst] = useState(false);
@@ -53,7 +54,12 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   if (isLatestFirst) chosen.reverse();
   return (
     <>
-      <Kinds of={kindsOf(all, maps)} chosen={kind} total={total} />
+      <Kinds
+        of={kindsOf(all, maps)}
+        chosen={kind}
+        total={total}
+        skipped={totalsOf(status.answer).skipped}
+      />
       <Panel
         title={kind === null && called === null ? "One by one" : `One by one: ${kind ?? called}`}
         aside={count(chosen.length, "failure")}
@@ -93,7 +99,12 @@ const NothingFailed = () => (
   </Panel>
 );
 
-function Kinds(props: { of: readonly Kind[]; chosen: string | null; total: number }) {
+function Kinds(props: {
+  of: readonly Kind[];
+  chosen: string | null;
+  total: number;
+  skipped: number;
+}) {
   return (
     <Panel
       title="Failures"
@@ -133,6 +144,12 @@ function Kinds(props: { of: readonly Kind[]; chosen: string | null; total: numbe
           ))}
         </tbody>
       </table>
+      {props.skipped === 0 ? null : (
+        <p class="soft">
+          With {count(props.skipped, "task")} that needed their results and never ran,{" "}
+          {number(props.total + props.skipped)} failed in all.
+        </p>
+      )}
     </Panel>
   );
 }
@@ -166,6 +183,7 @@ function IncidentLine({ of: one, isOpen }: { of: Incident; isOpen: boolean }) {
           <span class="soft">{one.atMs === null ? one.name : clock(one.atMs)}</span>
           <FunctionName name={one.function} />
           <span class="error">{firstLine(one.error) || "no message"}</span>
+          {one.arguments ? <code class="inputs">{one.arguments}</code> : null}
         </summary>
         {isRead ? <IncidentStory of={one} /> : null}
       </details>

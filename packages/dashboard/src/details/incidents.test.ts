@@ -77,17 +77,11 @@ it("tells messages apart that Python puts in quotes", () => {
   ]);
 });
 
-it("does not tell of a map's task beside its calls", () => {
-  const error = "CallsFailedError: Error: sample 3 is bad";
-  const tasks = { count: 2, failures: [failure(1), failure(1, { function: "align", error })] };
-  expect(failedIn(tasks, [map])).toEqual({ tasks: 1, calls: 37 });
-  expect(incidentsOf(tasks, [map]).map(({ name }) => name)).toEqual([
-    "parse-1",
-    "call 8",
-    "call 3",
-  ]);
-  // Of a map that is not known any more, the task is all that is left.
-  expect(incidentsOf(tasks, [])).toHaveLength(2);
+it("lists all calls that the scheduler keeps, and counts those of maps that it has forgotten", () => {
+  const calls = [{ map: "m", failures: [call(8), call(3), call(50)] }];
+  const tasks = { count: 0, failures: [], callCount: 40, calls };
+  expect(failedIn(tasks, [map])).toEqual({ tasks: 0, calls: 40 });
+  expect(incidentsOf(tasks, [map]).map((one) => one.arguments)).toEqual(["8", "3", "50"]);
 });
 
 it("finds failures by any of their texts", () => {

@@ -38,25 +38,18 @@ export function taskIncident(failure: Failure, number: number): Incident {
   return { ...failure, number, kind, name: failure.key, output: null, log: null };
 }
 
-/** A task of a map fails with its calls, of which the map tells: they are not told twice. */
-const isToldByMap = ({ error, function: name }: Failure, maps: readonly MapStatus[]): boolean =>
-  error.startsWith("CallsFailedError:") && maps.some((map) => map.name === name && map.failed > 0);
-
 /** How many there were, listed or not. */
-export function failedIn({ count, failures }: Failures, maps: readonly MapStatus[]) {
-  const own = failures.filter((failure) => !isToldByMap(failure, maps)).length;
-  // Nobody knows whose those are that are not listed: next to calls they would be counted twice.
-  const tasks = own === failures.length ? count : own;
-  return { tasks, calls: maps.reduce((sum, { failed }) => sum + failed, 0) };
+export function failedIn({ count, callCount }: Failures, maps: readonly MapStatus[]) {
+  return { tasks: count, calls: callCount ?? maps.reduce((sum, { failed }) => sum + failed, 0) };
 }
 
 /** First what failed first. Calls are told in that order too, but not when, and come after tasks. */
 export function incidentsOf(tasks: Failures, maps: readonly MapStatus[]): Incident[] {
-  const own = tasks.failures.filter((failure) => !isToldByMap(failure, maps));
-  let number = failedIn(tasks, maps).tasks;
-  const all = own.map((failure, i) => taskIncident(failure, number - i)).reverse();
-  for (const { name, failures } of [...maps].sort((a, b) => a.startedMs - b.startedMs)) {
-    for (const call of failures) {
+  let number = tasks.count;
+  const all = tasks.failures.map((failure, i) => taskIncident(failure, number - i)).reverse();
+  for (const { id, name, failures } of [...maps].sort((a, b) => a.startedMs - b.startedMs)) {
+    const kept = tasks.calls?.find(({ map }) => map === id)?.failures ?? [];
+    for (const call of kept.length > 0 ? kept : failures) {
       number += 1;
       all.push({
         ...call,
@@ -100,9 +93,12 @@ export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus
       if (known.count > known.some.length) known.error = kind;
     }
   }
-  return Array.from(kinds, ([id, { some, ...kind }]) => ({ id, ...kind, incidents: some })).sort(
-    (a, b) => b.count - a.count,
-  );
+  return Array.from(kinds, ([id, { some, ...kind }]) => ({
+    id,
+    ...kind,
+    count: Math.max(kind.count, some.length),
+    incidents: some,
+  })).sort((a, b) => b.count - a.count);
 }
 
 const kindId = (name: string, error: string): string => `${name}: ${errorKind(error)}`;

@@ -1,6 +1,12 @@
 // What is odd, and what to do about it, in the order of its weight. Each advice leads to its reason. Knows
 // numbers, and no page.
-import type { Failures, History, Status, WorkerStatus } from "@acme/protocol/dashboard";
+import {
+  type Failures,
+  type History,
+  type Status,
+  totalsOf,
+  type WorkerStatus,
+} from "@acme/protocol/dashboard";
 import { failedIn, incidentsOf, kindsOf } from "../details/incidents.js";
 import { bytes, clock, count, duration, number } from "../shell/formats.js";
 import { linkTo } from "../shell/views.js";
@@ -54,8 +60,8 @@ function* noWorkers({ status }: Known): Generator<Advice> {
   };
 }
 
-function* failures({ status, failures }: Known): Generator<Advice> {
-  const known = failures ?? { count: status.ended.erred, failures: [] };
+function* failures({ status, failures: known }: Known): Generator<Advice> {
+  if (known === undefined) return;
   const { tasks, calls } = failedIn(known, status.maps);
   if (tasks + calls === 0) return;
   const [kind] = kindsOf(incidentsOf(known, status.maps), status.maps);
@@ -63,7 +69,7 @@ function* failures({ status, failures }: Known): Generator<Advice> {
     ...(tasks > 0 ? [count(tasks, "task")] : []),
     ...(calls > 0 ? [count(calls, "call of a map", "calls of maps")] : []),
   ];
-  const others = status.ended.erred - known.count;
+  const others = totalsOf(status).skipped;
   const also = others > 0 ? `, and ${number(others)} that need their results` : "";
   yield {
     tone: "failed",

@@ -1,5 +1,5 @@
 // The first line of the overview: how far it is, how fast it goes, and what it takes.
-import type { Status } from "@acme/protocol/dashboard";
+import { openTasks, type Status } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { bytes, count, duration, number, percent, rate } from "../shell/formats.js";
@@ -40,7 +40,12 @@ export function Headline({ status, recorded }: HeadlineProps) {
           value={number(running)}
           note={`of ${count(threads, "thread")} at work`}
         />
-        <Tile name="waiting" tone="waiting" value={number(waiting)} note={waitingFor(status)} />
+        <Tile
+          name="waiting"
+          tone="waiting"
+          value={number(waiting)}
+          note={waitingFor(status, waiting)}
+        />
         <Tile
           name="failed"
           tone={failed > 0 ? "failed" : undefined}
@@ -88,17 +93,23 @@ const Tile = ({ name, value, note, tone }: TileProps) => (
 );
 
 /** What most of the waiting tasks wait for. */
-function waitingFor({ tasks, workerCount }: Status): string {
+function waitingFor({ tasks, workerCount }: Status, all: number): string {
   const { waiting = 0, queued = 0, "no-worker": homeless = 0 } = tasks;
   if (workerCount === 0 && queued + homeless > 0) return "for a worker";
-  if (waiting + queued + homeless === 0) return "";
+  // Calls of a map that have no task of their own yet.
+  if (all > 2 * openTasks(tasks)) return "for their turn";
+  if (all === 0 || waiting + queued + homeless === 0) return "";
   if (homeless > waiting + queued) return "for a fitting worker";
   return waiting > queued ? "for inputs" : "for a free thread";
 }
 
-function timeLeft({ timeLeftMs, workerCount }: Status, open: number): Omit<TileProps, "name"> {
+function timeLeft(
+  { timeLeftMs, workerCount, longest }: Status,
+  open: number,
+): Omit<TileProps, "name"> {
   if (open === 0) return { value: "–", note: "nothing to do" };
   if (timeLeftMs !== null) return { value: duration(timeLeftMs), note: "about" };
+  if (longest?.some((run) => run.isOverdue)) return { value: "–", note: "a task is overdue" };
   return { value: "–", note: workerCount === 0 ? "no workers" : "not known yet" };
 }
 
@@ -116,7 +127,8 @@ function useSpeed(status: Status): number | null {
   return speed(answers.current[0], status);
 }
 
-function averageSpeed({ ended }: Status, bars: StreamBars): number | null {
+function averageSpeed(status: Status, bars: StreamBars): number | null {
+  const { done, failed } = progressOf(status);
   const seconds = (bars.lastMs - bars.firstMs) / 1000;
-  return seconds > 0 ? (ended.finished + ended.erred) / seconds : null;
+  return seconds > 0 ? (done + failed) / seconds : null;
 }

@@ -2,9 +2,9 @@
 // done, running, waiting and failed are always all tasks. Pure, and knows no page.
 import {
   type FunctionStatus,
-  openTasks,
   type Status,
   type Timeline,
+  totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
 
@@ -29,12 +29,11 @@ export function silenceOf({ lastSeenMs }: WorkerStatus, nowMs: number): number {
 }
 
 /** Since the start of the scheduler, forgotten tasks too. */
-export function progressOf({ tasks, ended, busyThreads }: Status): Progress {
-  const open = openTasks(tasks);
+export function progressOf(status: Status): Progress {
+  const { done, failed, open } = totalsOf(status);
   // Workers are given more tasks than they have threads; those that wait there wait.
-  const running = Math.min(busyThreads, tasks.processing ?? 0);
-  const all = ended.finished + ended.erred + open;
-  return { done: ended.finished, running, waiting: open - running, failed: ended.erred, all };
+  const running = Math.min(status.busyThreads, status.tasks.processing ?? 0, open);
+  return { done, running, waiting: open - running, failed, all: done + failed + open };
 }
 
 export interface FunctionProgress extends Progress {
@@ -70,7 +69,7 @@ export interface PastFunction {
 
 /** Functions that the scheduler has forgotten, and the task stream has not: most time first. */
 export function pastFunctions(
-  { functions }: Status,
+  { functions, outcomes = [] }: Status,
   told: Pick<Timeline, "functions" | "spent">,
 ): readonly PastFunction[] {
   const live = new Set(functions.map(({ name }) => name));
@@ -81,7 +80,10 @@ export function pastFunctions(
     one[kind === "compute" ? "done" : "failed"] += count;
     one.spentMs += ms;
   }
+  // Runs are not what users count: a task may be tried again, or make many calls.
+  const counted = new Map(outcomes.map((one) => [one.name, one]));
   return past
+    .map((one) => ({ ...one, ...counted.get(one.name) }))
     .filter(({ name, done, failed }) => !live.has(name) && done + failed > 0)
     .sort((a, b) => b.spentMs - a.spentMs);
 }
@@ -89,6 +91,6 @@ export function pastFunctions(
 /** Tasks per second between two answers; null: they tell nothing of it. */
 export function speed(before: Status | undefined, now: Status): number | null {
   if (before === undefined || before.id !== now.id || now.atMs <= before.atMs) return null;
-  const ended = ({ ended: { finished, erred } }: Status) => finished + erred;
+  const ended = (status: Status) => totalsOf(status).done + totalsOf(status).failed;
   return Math.max(0, (1000 * (ended(now) - ended(before))) / (now.atMs - before.atMs));
 }

@@ -8,6 +8,7 @@ import { Jobs, Maps } from "./activities.js";
 import { advise } from "./advice.js";
 import { FunctionsTable } from "./functions.js";
 import { Headline } from "./headline.js";
+import { Longest } from "./longest.js";
 import { OverTime } from "./over-time.js";
 import { Stream } from "./stream.js";
 import { Workers } from "./workers.js";
@@ -26,6 +27,7 @@ function Seen({ status }: { status: Status }) {
       <Headline status={status} recorded={isRecorded ? (bars ?? null) : null} />
       <Advices {...{ status, workers }} />
       <Stream status={status} workers={workers} />
+      <Longest of={status.longest ?? []} />
       <div class="columns">
         <Panel title="Functions" aside={<a href={linkTo("tasks")}>all</a>}>
           <FunctionsTable status={status} bars={bars} isBrief />

@@ -1,6 +1,6 @@
 // What is around all views: navigation, keys, whether the scheduler answers, and the page's title. It is
 // given the views, and does not know what they show.
-import { openTasks, type Status } from "@acme/protocol/dashboard";
+import { type Status, totalsOf } from "@acme/protocol/dashboard";
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Asked, useAnswer, useFunctionColours, useInquirer } from "./asking.js";
@@ -143,8 +143,8 @@ function useKeys({ views, help, close }: Keys): void {
 
 /** What can be seen when the page is one of many tabs. */
 function useTitle(status: Status | undefined): void {
-  const ended = (status?.ended.finished ?? 0) + (status?.ended.erred ?? 0);
-  const open = openTasks(status?.tasks ?? {});
+  const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : totalsOf(status);
+  const ended = done + failed;
   const title = open > 0 ? `${percent(ended, ended + open)} – acme` : "acme";
   useEffect(() => {
     document.title = title;

@@ -111,6 +111,8 @@ const schedulerRequests = {
     extensions: optional(anything),
     /** Ours: an old process under the same address must not refresh the new one. */
     server_id: optional(name),
+    /** Ours: the call that each running task of a map is at. */
+    calls: optional(mapOf(key, count)),
   },
   /** → {status, data: {key: Serialized}} or {status: "error", keys} */
   gather: { keys: list(key), serializers: optional(anything) },
@@ -171,6 +173,8 @@ const schedulerRequests = {
   workers_to_close: { ...closeOptions, ...ownWorkers },
   /** Ours → {version, workers, next_task}: every worker in a few words; null: as at `version`. */
   worker_sights: { version: optional(name) },
+  /** Ours: → [numbers] of the calls of a map that are among the longest runs. */
+  longest_calls: { map: name },
   /**
    * Ours: who starts workers tells how many may still come, and in words why others are not here;
    * `never`: some will not come as long as nobody asks for something else.

@@ -280,6 +280,11 @@ export const coreLimits = Object.freeze({
   activityClusters: 100,
   activityJobs: 1_000,
   activityFailures: 10,
+  /** Failed calls of all maps that are listed; the first `failuresKept` of a map with stack and output. */
+  failedCallsKept: 10_000,
+  /** Runs that are listed as the longest, and how long they must have taken. */
+  longRuns: 10,
+  longRunMs: 1_000,
   /** What the details of a task or worker list: other tasks or functions, and lines. */
   detailTasks: 50,
   detailLines: 200,

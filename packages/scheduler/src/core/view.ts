@@ -14,6 +14,7 @@ import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engin
 import { isRunning, named } from "./engine/open-workers.js";
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
+import { isUsersTask } from "./features/outcomes.js";
 import { runsIn, type StreamQuery } from "./features/run-records.js";
 import { keysIn } from "./features/status.js";
 import type { SchedulerState } from "./features/table.js";
@@ -177,8 +178,15 @@ export function taskPrefixStates(state: SchedulerState): Map<string, Record<stri
 }
 
 /** Tasks that failed, latest first. */
-export function failures({ failures: { count, latest } }: SchedulerState): Failures {
-  return { count, failures: latest.slice(-coreLimits.failuresKept).reverse() };
+export function failures(state: SchedulerState, withCalls = false): Failures {
+  const { count, latest } = state.failures;
+  const own = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.failuresKept);
+  const tasks = { count, failures: own.reverse(), callCount: state.outcomes.failedCalls };
+  if (!withCalls) return tasks;
+  const calls = Array.from(state.activities.maps, ([map, known]) => {
+    return { map, failures: [...known.failures.values()] };
+  });
+  return { ...tasks, calls };
 }
 
 /** Something runs, waits for a worker, or is on its way to become tasks. */
@@ -240,6 +248,7 @@ export { dump, explain } from "./features/explain.js";
 export { graphView } from "./features/graph-view.js";
 export { historyOf } from "./features/history.js";
 export { getMetadata } from "./features/metadata.js";
+export { longestCalls } from "./features/running.js";
 export {
   allWorkers,
   identity,

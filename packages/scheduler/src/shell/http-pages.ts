@@ -37,7 +37,7 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
       ),
     ],
     ["/history.json", json((query) => view.historyOf(state, numbersIn(query, "after").after))],
-    ["/failures.json", json(() => view.failures(state))],
+    ["/failures.json", json((query) => view.failures(state, query.get("calls") === "all"))],
     ["/events.json", json(() => [...view.notices(state)].reverse())],
     ["/task.json", json((query) => taskPage(state, query))],
     ["/worker.json", json((query) => workerPage(shell, query))],

@@ -60,7 +60,7 @@ it("allows its own script and style, and nothing from elsewhere", async () => {
 it("leaves out what had failed before", async () => {
   const before = ["worker w1\nclient c1", "graph c1 inc-1", "err w1 inc-1"];
   const { recording } = await pageAbout(before, 1e15);
-  expect([recording.failures, recording.tasks]).toEqual([{ count: 0, failures: [] }, []]);
+  expect([recording.failures, recording.tasks]).toMatchObject([{ count: 0, failures: [] }, []]);
 });
 
 it("lets others have their turn between the failed tasks that it tells of", async () => {

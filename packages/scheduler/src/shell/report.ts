@@ -33,7 +33,7 @@ export async function recordingOf(
 ): Promise<Recording> {
   const timeline = writtenTimeline(await inSteps(view.timelineSince(state, parts.startMs)));
   const graph = await inSteps(view.graphView(state));
-  const { failures, count } = view.failures(state);
+  const { failures, count, ...ofMaps } = view.failures(state, true);
   const later = failures.filter(({ atMs }) => atMs >= parts.startMs);
   const tasks = await inSteps(detailsOf(state, later.slice(0, shellLimits.reportTasks)));
   const stopMs = performance.timeOrigin + performance.now();
@@ -44,7 +44,11 @@ export async function recordingOf(
     allWorkers: view.allWorkers(state),
     timeline,
     history: view.historyOf(state, parts.startMs),
-    failures: { count: later.length === failures.length ? count : later.length, failures: later },
+    failures: {
+      count: later.length === failures.length ? count : later.length,
+      failures: later,
+      ...ofMaps,
+    },
     tasks,
     graph,
     events: view

@@ -37,8 +37,15 @@ export const cellState = Object.freeze({
 
 const headBytes = 64;
 const wordBytes = 4;
-/** A cell: state, frame bytes, typename characters (words); start, stop (doubles); typename. */
-const at = Object.freeze({ frameBytes: 1, nameLength: 2, startMs: 2, stopMs: 3, name: 32 });
+/** A cell: state, frame bytes, typename characters, call (words); start, stop (doubles); typename. */
+const at = Object.freeze({
+  frameBytes: 1,
+  nameLength: 2,
+  call: 3,
+  startMs: 2,
+  stopMs: 3,
+  name: 32,
+});
 const nameMax = 32;
 const frameAt = 64;
 
@@ -90,6 +97,15 @@ export class Cells {
   /** Changes the state if it is the expected one; false: the other side was first. */
   swap(cell: number, expected: number, state: number): boolean {
     return Atomics.compareExchange(this.#words, this.#word(cell), expected, state) === expected;
+  }
+
+  /** The call of a map that a run is at, which can be read while it blocks its thread; -1: none. */
+  call(cell: number): number {
+    return Atomics.load(this.#words, this.#word(cell) + at.call);
+  }
+
+  setCall(cell: number, index: number): void {
+    Atomics.store(this.#words, this.#word(cell) + at.call, index);
   }
 
   /** Executor: puts a result into the cell; false: it does not fit, post it. */

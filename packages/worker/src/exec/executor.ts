@@ -2,7 +2,7 @@
 // results out of cells and reports, takes runs back, and says what became of each when it ends. It
 // must not know which runs come next, nor what replaces it: that is the slot's.
 import type { Logger } from "@acme/comm";
-import { assert, keySplit } from "@acme/protocol";
+import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber, WorkerEvent } from "../core/events.js";
 import { OrderMap } from "../core/order-map.js";
 import type { ExecLimits } from "../limits.js";
@@ -217,6 +217,15 @@ export abstract class Executor {
     for (const report of readBatch<Report>(batch)) this.#onReport(report);
   }
 
+  /** Keys of the tasks of maps that it runs, with the call that each is at. */
+  *calls(): Generator<[WireKey, number]> {
+    for (const { cell, order } of this.runs.values()) {
+      const isRunning = this.#cells?.state(cell) === cellState.running;
+      if (isRunning && this.#cells.call(cell) >= 0)
+        yield [wireKey(order.key), this.#cells.call(cell)];
+    }
+  }
+
   /** Something may have ended in the cells. */
   protected lookAtCells(): void {
     const cells = this.#cells;
@@ -355,6 +364,7 @@ export abstract class Executor {
   #newCell(cells: Cells): number {
     const cell = this.#freeCells.pop();
     assert(cell !== undefined, "an order was given to an executor without room");
+    cells.setCall(cell, -1);
     cells.setState(cell, cellState.handed);
     return cell;
   }

@@ -7,7 +7,14 @@
 // `takeResult(orderId)` once, for the store to keep or for nobody.
 import { availableParallelism } from "node:os";
 import { type Logger, machineMemoryBytes } from "@acme/comm";
-import { assert, assertNever, Pickled, type Serialized, type TaskKey } from "@acme/protocol";
+import {
+  assert,
+  assertNever,
+  Pickled,
+  type Serialized,
+  type TaskKey,
+  type WireKey,
+} from "@acme/protocol";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
 import { OrderMap } from "../core/order-map.js";
 import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";
@@ -115,6 +122,12 @@ export class Executors {
     const value = this.#results.get(orderId);
     this.#results.delete(orderId);
     return value;
+  }
+
+  /** The call that each running task of a map is at. */
+  calls(): Map<WireKey, number> {
+    const executors = this.#slots.flatMap((slot) => slot.executors);
+    return new Map(executors.flatMap((executor) => [...executor.calls()]));
   }
 
   /** Has all executors free memory that nobody uses, as soon as they get to it. */

@@ -358,7 +358,9 @@ class RunningWorker implements WorkerServer {
   async #heartbeat(call: core.Outbox["calls"][number]): Promise<void> {
     try {
       const options = { timeoutMs: shellLimits.heartbeatTimeoutMs };
-      const reply = await this.#pool.call(this.#link.address, call, options);
+      const calls = this.#executors.calls();
+      const request = calls.size === 0 ? call : { ...call, calls };
+      const reply = await this.#pool.call(this.#link.address, request, options);
       const fields = reply instanceof Map ? reply : new Map<unknown, unknown>();
       const seconds = fields.get("heartbeat-interval");
       const workers = fields.get("workers");

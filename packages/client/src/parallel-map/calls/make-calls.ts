@@ -167,6 +167,7 @@ class TaskCalls {
     const store = this.#store;
     for (const [index, ...own] of rows) {
       const startMs = performance.now();
+      runningTask()?.beginCall?.(index);
       const call = new CurrentCall(context, { index, attempt, timeLimitMs });
       let value: unknown;
       try {

@@ -64,6 +64,18 @@ it("keeps the latest of each map, and of the jobs of each cluster", () => {
   expect(jobs).toEqual([{ cluster: "c", ...job, id: "17", ...rest }]);
 });
 
+it("counts the calls of a map once, however often it tells of them", () => {
+  const state = newState({ id: "Scheduler-1" });
+  const turn = new Turn(state, newOutbox(), 1_000);
+  const later = { ...map, done: 8, failed: 2, failures: [failure, { ...failure, index: 5 }] };
+  for (const said of [map, later, { ...later, failures: [] }]) {
+    noteActivity(turn, "acme-map", wire(said));
+  }
+  const { totals, maps } = status(state);
+  expect(totals).toEqual({ done: 8, failed: 2, skipped: 0, open: 0 });
+  expect(maps[0]?.failures.map(({ index }) => index)).toEqual([3, 5]);
+});
+
 it("ignores what is no map and no job, and bounds what is", () => {
   const odd = [null, 5, "x", [], {}, { id: "x" }, { ...map, id: {} }, { ...map, state: "odd" }];
   const none = tell(
@@ -81,7 +93,7 @@ it("ignores what is no map and no job, and bounds what is", () => {
       ...map,
       name: long,
       done: "many",
-      failures: Array(1_000).fill({ ...failure, error: long }),
+      failures: Array.from({ length: 1_000 }, (_, index) => ({ ...failure, index, error: long })),
     }),
   ]).maps;
   expect(first?.name.length).toBeLessThan(2 * coreLimits.failureText);

@@ -5,10 +5,11 @@ import type { Failure } from "@acme/protocol/dashboard";
 import type { Task } from "../engine/model.js";
 import type { TurnWith } from "../engine/turn.js";
 import { coreLimits } from "../limits.js";
+import { isUsersTask } from "./outcomes.js";
 import { shown } from "./waiting.js";
 
 export class FailureRecord {
-  /** Ever. */
+  /** Ever; the tasks of maps are kept, and not counted. */
   count = 0;
   /** Oldest first. */
   latest: Failure[] = [];
@@ -23,7 +24,7 @@ export function recordFailure({ state, nowMs }: Turn, task: Task): void {
   if (rare === null || (rare.blame !== null && rare.blame !== task)) return;
   const { failures } = state;
   const { failuresKept, failureText } = coreLimits;
-  failures.count += 1;
+  if (isUsersTask(task.key)) failures.count += 1;
   failures.latest.push({
     atMs: nowMs,
     key: shortened(shown(task.key), failureText),

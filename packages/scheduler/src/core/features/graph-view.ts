@@ -1,5 +1,6 @@
 // How tasks depend on each other, for a drawing: task by task while there are few, else function by function.
 // Made in steps, since there may be a million tasks; of a function with many of them only some are looked at.
+import { isInternalKey } from "@acme/protocol";
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import { each } from "../engine/collections.js";
 import type { Task, TaskPrefix } from "../engine/model.js";
@@ -14,11 +15,13 @@ export function graphView(state: EngineState): Generator<undefined, GraphView> {
 
 /** Few enough to be made at once. */
 function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
-  const places = new Map([...tasks.values()].map((task, place) => [task, place]));
+  const users = [...tasks.values()].filter(({ key }) => !isInternalKey(key));
+  const places = new Map(users.map((task, place) => [task, place]));
   const edges: [number, number, number][] = [];
   const nodes = Array.from(places, ([task, place]): GraphNode => {
     for (const dependency of each(task.dependencies)) {
-      edges.push([places.get(dependency) as number, place, 1]);
+      const from = places.get(dependency);
+      if (from !== undefined) edges.push([from, place, 1]);
     }
     const { name } = task.group.prefix;
     return { name: shown(task.key), function: name, states: { [task.state]: 1 } };
@@ -27,7 +30,9 @@ function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
 }
 
 function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
-  const live = [...state.prefixes.values()].filter(({ size }) => size > 0);
+  const live = [...state.prefixes.values()].filter(
+    ({ size, name }) => size > 0 && !isInternalKey(name),
+  );
   const largest = live.sort((a, b) => b.size - a.size).slice(0, coreLimits.graphTasks);
   const places = new Map(largest.map((prefix, place) => [prefix, place]));
   const most = Math.ceil(coreLimits.graphLooked / Math.max(1, places.size));

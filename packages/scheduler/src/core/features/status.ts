@@ -1,12 +1,14 @@
 // The state in one look, for a page or a cluster that asks again every second: totals, functions, workers,
 // and what was logged last. Reads kept counters and never walks over tasks; long lists are cut short.
-import { LongValue, plainNumber } from "@acme/protocol";
+import { isInternalKey, LongValue, plainNumber } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
-import { codeOf, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
+import type { Task, TaskPrefix, WorkerState } from "../engine/model.js";
 import { expectedWorkers } from "../engine/restrictions.js";
 import { byName, type EngineState } from "../engine/state.js";
 import { coreLimits } from "../limits.js";
-import type { Activities } from "./activities.js";
+import { type Activities, openCalls } from "./activities.js";
+import type { Outcomes } from "./outcomes.js";
+import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Shuffles } from "./shuffle-layout.js";
 import { listShuffles, type ShuffleStatus } from "./shuffle-runs.js";
 import type { Timeline } from "./timeline.js";
@@ -67,7 +69,12 @@ export function identity(state: EngineState, where: Whereabouts, workersListed =
 export const keysIn = (tasks: Iterable<Task>): LongValue =>
   LongValue.list(tasks, (task) => task.wire);
 
-type State = EngineState & { shuffles: Shuffles; activities: Activities; timeline: Timeline };
+type State = EngineState & {
+  shuffles: Shuffles;
+  activities: Activities;
+  timeline: Timeline;
+  outcomes: Outcomes;
+};
 
 /** What the core knows of it; the time, and how busy the scheduler is, its shell adds. */
 export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
@@ -76,7 +83,6 @@ export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
 }
 
 export function status(state: State): Status {
-  const { functions, functionCount } = functionsOf(state);
   const { workers, memory, busyThreads } = workersOf(state);
   const { notices } = coreLimits;
   return {
@@ -86,14 +92,17 @@ export function status(state: State): Status {
     threads: state.totalThreads,
     busyThreads,
     workerCount: state.workers.size,
-    functionCount,
     tasks: state.counters.states,
     ended: { finished: state.counters.finished, erred: state.counters.erred },
     timeLeftMs: timeLeftMs(state),
     memory,
-    functions,
+    ...functionsOf(state),
+    outcomes: [...state.outcomes.functions]
+      .slice(-coreLimits.statusFunctions)
+      .map(([name, counts]) => ({ name: name.slice(0, coreLimits.statusText), ...counts })),
+    longest: longestRuns(state),
     workers,
-    maps: [...state.activities.maps.values()].reverse(),
+    maps: Array.from(state.activities.maps.values(), (map) => map.status).reverse(),
     jobs: [...state.activities.jobs.values()].flat(),
     shuffles: listShuffles(state, coreLimits.statusWorkers),
     notices: state.notices
@@ -104,54 +113,30 @@ export function status(state: State): Status {
 }
 
 /** Those with the most to do come first, then the largest. */
-function functionsOf(state: EngineState): Pick<Status, "functions" | "functionCount"> {
-  const live = [...state.prefixes.values()].filter((prefix) => prefix.size > 0);
+function functionsOf(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
+  const { done, failed, skipped, functions } = state.outcomes;
+  const calls = openCalls(state.activities, state.nowMs);
+  const openOf = (prefix: TaskPrefix) => Math.max(openTasks(prefix), calls.get(prefix.name) ?? 0);
+  const live = [...state.prefixes.values()].filter(
+    ({ size, name }) => size > 0 && !isInternalKey(name),
+  );
   live.sort((a, b) => openTasks(b) - openTasks(a) || b.size - a.size || (a.name < b.name ? -1 : 1));
   return {
+    totals: { done, failed, skipped, open: live.reduce((sum, prefix) => sum + openOf(prefix), 0) },
     functionCount: live.length,
-    functions: live.slice(0, coreLimits.statusFunctions).map((prefix) => ({
-      name: prefix.name.slice(0, coreLimits.statusText),
-      states: byName(prefix.states),
-      made: prefix.made,
-      failed: prefix.failed,
-      open: openTasks(prefix),
-      durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
-    })),
+    functions: live.slice(0, coreLimits.statusFunctions).map((prefix) => {
+      const ofMaps = calls.has(prefix.name) ? functions.get(prefix.name) : undefined;
+      const open = openOf(prefix);
+      return {
+        name: prefix.name.slice(0, coreLimits.statusText),
+        states: byName(prefix.states),
+        made: ofMaps === undefined ? prefix.made : ofMaps.done + ofMaps.failed + open,
+        failed: (ofMaps ?? prefix).failed,
+        open,
+        durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
+      };
+    }),
   };
-}
-
-const openCodes = (["waiting", "no-worker", "queued", "processing"] as const).map(codeOf);
-
-function openTasks({ states }: TaskPrefix): number {
-  let open = 0;
-  for (const code of openCodes) open += states[code] as number;
-  return open;
-}
-
-/** What is left of all runs, shared by all threads; but no run ends before its own time is over. */
-function timeLeftMs(state: State): number | null {
-  let leftUs = 0;
-  let longestUs = 0;
-  for (const prefix of state.prefixes.values()) {
-    const open = openTasks(prefix);
-    if (open === 0) continue;
-    const { durationUs, states } = prefix;
-    if (durationUs < 0 || state.totalThreads === 0) return null;
-    leftUs += open * durationUs;
-    if (open > (states[codeOf("processing")] as number))
-      longestUs = Math.max(longestUs, durationUs);
-  }
-  const nowMs = state.nowMs - state.settings.startedMs;
-  for (const { running } of state.timeline.workers.values()) {
-    for (const { task, startMs } of running) {
-      if (task.state !== "processing") continue;
-      const { durationUs } = task.group.prefix;
-      const doneUs = Math.min(durationUs, (nowMs - startMs) * 1000);
-      leftUs -= doneUs;
-      longestUs = Math.max(longestUs, durationUs - doneUs);
-    }
-  }
-  return Math.max(leftUs / Math.max(1, state.totalThreads), longestUs) / 1000;
 }
 
 function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "busyThreads"> {

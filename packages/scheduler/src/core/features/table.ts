@@ -60,6 +60,7 @@ import {
   tendReplicas,
 } from "./memory.js";
 import { forgetMetadata, type MetadataLevel, setMetadata } from "./metadata.js";
+import { countTask, Outcomes } from "./outcomes.js";
 import { answerRenewed, type Overtaking, renew, retry, tendOvertaking } from "./overtaking.js";
 import type { Parked } from "./parked.js";
 import { registerPlugin, unregisterPlugin } from "./plugins.js";
@@ -178,6 +179,7 @@ export class SchedulerState extends EngineState {
   histories = new Histories();
   failures = new FailureRecord();
   activities = new Activities();
+  outcomes = new Outcomes();
   memoryManager: MemoryManager = {
     isRunning: this.settings.managesMemory,
     nextMs: Number.POSITIVE_INFINITY,
@@ -221,7 +223,7 @@ const features: Features = {
   },
   isAwaited: isScattering,
   tasksDesired: [expectTasks, noteSubmitter],
-  taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure],
+  taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure, countTask],
   runEnded: [
     recordBars,
     ({ state }: Turn, { key }, { address }, message, isLast) => {

@@ -1,6 +1,6 @@
 // Who ran what when, for the whole life of a scheduler: what workers tell of their runs, as bars in lanes.
 // How bars are kept and joined to make room is in timeline-bars.ts. Decides nothing.
-import { type TaskKey, taskKey } from "@acme/protocol";
+import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
 import type { TimelineLane } from "@acme/protocol/dashboard";
 import type { Task, WorkerState } from "../engine/model.js";
 import type { Heartbeat, RunEnd, TurnWith } from "../engine/turn.js";
@@ -47,6 +47,8 @@ class WorkerLanes {
   };
   /** What the worker said last that it runs, and where that is shown. */
   running: RunningTask[] = [];
+  /** The call that each task of a map is at, as far as it says. */
+  calls: Heartbeat["calls"];
   isGone = false;
   readonly address: string;
 
@@ -66,6 +68,7 @@ const kindCount = Object.keys(kindOf).length;
 
 /** A run has ended: what its worker says of the time that it took. */
 export function recordBars(turn: Turn, task: Task, worker: WorkerState, message: RunEnd): void {
+  if (isInternalKey(task.key)) return;
   const { timeline, settings } = turn.state;
   const { startstops } = message;
   const lanes = lanesOf(timeline, worker);
@@ -188,7 +191,11 @@ function clockErrorMs(startstops: RunEnd["startstops"], nowMs: number): number {
 }
 
 /** A heartbeat says what runs, which may take long, and for how long it has. */
-export function noteRunning(turn: Turn, worker: WorkerState, { executing }: Heartbeat): void {
+export function noteRunning(
+  turn: Turn,
+  worker: WorkerState,
+  { executing, calls }: Heartbeat,
+): void {
   const { timeline, settings, tasks } = turn.state;
   if (executing === undefined || executing.size === 0) {
     const lanes = timeline.workers.get(worker.address);
@@ -196,6 +203,7 @@ export function noteRunning(turn: Turn, worker: WorkerState, { executing }: Hear
     return;
   }
   const lanes = lanesOf(timeline, worker);
+  lanes.calls = calls;
   const before = new Map(lanes.running.map((one) => [one.task, one]));
   const taken = new Set(lanes.running.map(({ lane }) => lane));
   lanes.running = [];
@@ -203,6 +211,7 @@ export function noteRunning(turn: Turn, worker: WorkerState, { executing }: Hear
     const task = tasks.get(taskKey(wire));
     const processing = task?.processing;
     if (task === undefined || processing?.worker !== worker || !(seconds >= 0)) continue;
+    if (isInternalKey(task.key)) continue;
     const group = processing.longRunning ? lanes.waiting : lanes.threads;
     const sinceMs = processing.longRunning ? processing.leftSlotMs : turn.nowMs - seconds * 1000;
     const known = before.get(task);

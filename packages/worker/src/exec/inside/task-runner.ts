@@ -39,6 +39,8 @@ export interface RunnerPort {
   claim(cell: number): boolean;
   /** True once the control thread wants the run of this cell stopped. */
   isCancelled(cell: number): boolean;
+  /** The run of a cell begins a call of a map; only threads can tell that at no cost. */
+  beginCall?(cell: number, index: number): void;
   /** How the run of a cell ended; told with the next `ring` at the latest. */
   ended(report: Report, cell: number): void;
   /** Tells the control thread of what ended. */
@@ -306,6 +308,7 @@ export class TaskRunner {
       isCancelled: () => this.#isCancelled(run),
       interruption: () => this.#interruption(run),
       cleansUp: (ms) => this.#port.tell({ type: "cleans-up", orderId: run.command.orderId, ms }),
+      beginCall: (index) => this.#port.beginCall?.(run.command.cell, index),
       secede: () => {
         if (run.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
@@ -353,6 +356,7 @@ interface TaskHooks {
   isCancelled(): boolean;
   interruption(): ReturnType<JobSignals["during"]>;
   cleansUp(ms: number): void;
+  beginCall(index: number): void;
   secede(): void;
   hold(change: 1 | -1): void;
   cluster(): Promise<ClusterContact>;
@@ -396,6 +400,11 @@ class CurrentTask {
   /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
   cleansUp(ms: number): void {
     this.#hooks.cleansUp(ms);
+  }
+
+  /** A task of a map says which call it is at, so that the dashboard can name one that hangs. */
+  beginCall(index: number): void {
+    this.#hooks.beginCall(index);
   }
 
   /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
