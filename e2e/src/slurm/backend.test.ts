@@ -2,6 +2,7 @@
 // them.
 import { chownSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { contract, program } from "../backend/fixtures/contract.js";
@@ -27,4 +28,22 @@ it.for([
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
+});
+
+it.for([
+  ["-n1 --pty bash", "node $WHERE; exit", "by itself"],
+  ["-n2 --pty bash", "node $WHERE; exit", "by itself"],
+  ["-n2 --mpi=pmi2 --pty bash", "node $WHERE; exit", "by itself"],
+  ["-n2 --pty bash", "srun --overlap -n2 node $WHERE; exit", "on ranks"],
+  ["-n2 --pty node $WHERE", "", "on ranks"],
+] as const)("after srun %s, %j computes %s", async ([words, typed, where], context) => {
+  const farm = await slurmFarm(context);
+  const cwd = mkdtempSync(join(farm.shared, "backend-"));
+  context.onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const WHERE = fileURLToPath(new URL("../backend/fixtures/where.mjs", import.meta.url));
+  const env = { ...farm.env, WHERE, HOME: cwd, ACME_HOME: join(cwd, ".acme") };
+  // script gives srun the terminal that it asks for.
+  const terminal = execa("script", ["-qec", `srun ${words}`, "/dev/null"], { cwd, env });
+  terminal.stdin.write(`${typed}\n`);
+  expect((await terminal).stdout).toContain(`2 ${where}`);
 });
