@@ -23,6 +23,17 @@ class Model:
     def twice(x):
         return 2 * x
 
+class Sampler:
+    def __init__(self, backend, data):
+        self.backend = backend
+        self.earlier = backend.map(abs, data)
+    def simulate(self, x):
+        return x + 1
+    def misuse(self, x):
+        return self.backend.size()
+    def run(self, method):
+        return self.backend.collect(self.backend.map(method, self.earlier))
+
 if __name__ == "__main__":
     backend = Backend()
     print(backend.size())
@@ -41,6 +52,12 @@ if __name__ == "__main__":
         backend.collect(backend.map(lambda x: 1 / (x - 3), data))
     except ZeroDivisionError as error:
         print(type(error).__name__)
+    sampler = Sampler(backend, data)
+    print(sampler.run(sampler.simulate))
+    try:
+        sampler.run(sampler.misuse)
+    except RuntimeError as error:
+        print(str(error).split(",")[0])
 `;
 
 it("runs the maps of ABCpy on workers of Python", { timeout: 300_000 }, async (context) => {
@@ -60,5 +77,7 @@ it("runs the maps of ABCpy on workers of Python", { timeout: 300_000 }, async (c
     "[11, 21, 31, 41] [1, 2, 3, 4] []",
     "[3, 2, 1]",
     "ZeroDivisionError",
+    "[2, 3, 4, 5]",
+    "the backend was sent to a call of map()",
   ]);
 });

@@ -16,7 +16,7 @@ import {
   validityFrom,
   validityOf,
 } from "./certificates.js";
-import { type Contact, parseContact } from "./contact-file.js";
+import { type Contact, existsNow, parseContact } from "./contact-file.js";
 import {
   ClusterNameError,
   ContactFileError,
@@ -144,7 +144,7 @@ function filesIn(folder: string): ClusterFiles {
 }
 
 function readContact(path: string): Contact | null {
-  if (!existsSync(path)) return null;
+  if (!existsNow(path)) return null;
   const text = readPrivateFile(path);
   try {
     return parseContact(text);

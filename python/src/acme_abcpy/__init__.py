@@ -33,6 +33,18 @@ class Backend(AbcpyBackend):
     def __init__(self, client: Client | None = None) -> None:
         self.client = Client() if client is None else client
 
+    def __getstate__(self) -> dict[str, Any]:
+        """A sampler that holds its backend is sent along with its methods, without the client."""
+        return {name: value for name, value in vars(self).items() if name != "client"}
+
+    def __getattr__(self, name: str) -> Any:
+        if name == "client":
+            raise RuntimeError(
+                "the backend was sent to a call of map(), and works only in the program that made it: "
+                "collect or broadcast there what the call needs"
+            )
+        raise AttributeError(f"{type(self).__name__!r} object has no attribute {name!r}")
+
     def size(self) -> int:
         """How many calls run at the same time."""
         return sum(self.client.nthreads().values())

@@ -3,7 +3,7 @@
 // trusted, and neither is one whose scheduler does not answer.
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
-import { type ClusterDirectory, type Contact, existsNow } from "@acme/credentials";
+import type { ClusterDirectory, Contact } from "@acme/credentials";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
@@ -145,7 +145,7 @@ const waitingText = ({ word, reason }: JobStatus): string =>
 
 function contactIn(directory: ClusterDirectory): Contact | null {
   try {
-    return existsNow(directory.files.contact) ? directory.contact() : null;
+    return directory.contact();
   } catch {
     // A shared file system may show a file before all that is in it.
     return null;
