@@ -20,3 +20,8 @@ export function skipWithReason(context: SkippableContext, reason: string, cause?
   }
   context.skip(reason);
 }
+
+/** For `beforeEach` in files whose tests look at processes through /proc, which macOS does not have. */
+export function needsProc(context: SkippableContext): void {
+  if (process.platform !== "linux") skipWithReason(context, "there is no /proc here");
+}

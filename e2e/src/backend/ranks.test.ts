@@ -3,8 +3,11 @@ import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
-import { describe, expect, it } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { type MpiKind, MpiSite } from "./fixtures/launchers.js";
+
+beforeEach(needsProc);
 
 const program = (name: string) => fileURLToPath(new URL(`fixtures/${name}`, import.meta.url));
 

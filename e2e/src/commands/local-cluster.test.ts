@@ -11,8 +11,11 @@ import { availableParallelism } from "node:os";
 import { join, parse } from "node:path";
 import { Client, LocalCluster } from "@acme/client";
 import { execa } from "execa";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { ask, processesWith, TestFolder } from "./processes.js";
+
+beforeEach(needsProc);
 
 const small = { threadsPerWorker: 1, logLevel: "silent" } as const;
 const alive = (pid: number) => existsSync(`/proc/${pid}`);

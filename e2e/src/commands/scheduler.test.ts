@@ -4,8 +4,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { connect } from "@acme/comm";
 import { accessByAddress } from "@acme/credentials";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { ask, childrenOf, command, contactIn, startMs, TestFolder } from "./processes.js";
+
+beforeEach(needsProc);
 
 async function started(folder: TestFolder, ...args: string[]) {
   const file = folder.file("scheduler.json");

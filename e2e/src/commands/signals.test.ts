@@ -5,8 +5,11 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { command, startMs, TestFolder } from "./processes.js";
+
+beforeEach(needsProc);
 
 const require = createRequire(import.meta.url);
 const openingMs = 500;

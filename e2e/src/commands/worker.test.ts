@@ -1,7 +1,8 @@
 // `acme-worker` without a scheduler, with one that refuses it, goes away or comes back, and
 // without the nanny that was to watch it.
 import { writeFileSync } from "node:fs";
-import { expect, it, onTestFinished } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import {
   ask,
   childrenOf,
@@ -14,6 +15,8 @@ import {
   TestFolder,
   workersAt,
 } from "./processes.js";
+
+beforeEach(needsProc);
 
 function schedulerAt(port: number): { scheduler: Running; address: string } {
   const scheduler = command("scheduler", ["--port", `${port}`, "--no-dashboard"]);

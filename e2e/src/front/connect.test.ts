@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import {
   command,
   processesWith,
@@ -13,9 +13,12 @@ import {
   startMs,
   TestFolder,
 } from "../commands/processes.js";
+import { needsProc } from "../skip-with-reason.js";
 import { toolPath } from "./debian-tool.js";
 import { NamedCluster } from "./named-cluster.js";
 import { SshServer } from "./ssh-server.js";
+
+beforeEach(needsProc);
 
 const fixture = fileURLToPath(new URL("./fixtures/one-call.mjs", import.meta.url));
 const controlFolders = () => readdirSync(tmpdir()).filter((name) => name.startsWith("acme-ssh-"));

@@ -1,9 +1,12 @@
 // The HTTP server of a real `acme-scheduler`, as others on the machine meet it: without the token
 // nobody sees more than that it lives, and the token is nowhere but in its file.
 import { execa } from "execa";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
 import { processesWith } from "../commands/processes.js";
+import { needsProc } from "../skip-with-reason.js";
 import { NamedCluster } from "./named-cluster.js";
+
+beforeEach(needsProc);
 
 it("refuses without a token, and tells the token to nobody", async () => {
   await using cluster = await new NamedCluster("guarded").started();

@@ -1,8 +1,11 @@
 // A small part of the chaos soak: kills of each kind, and some of the named points.
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { killsOf, namedPoints } from "./chaos-plan.js";
 import { type Chaos, chaosRun } from "./chaos-run.js";
 import { ChaosSite } from "./chaos-site.js";
+
+beforeEach(needsProc);
 
 /** Runs these one after the other; most of the time each waits for processes to start. */
 async function runAll(runs: readonly [turn: number, chaos: Chaos][]): Promise<number> {

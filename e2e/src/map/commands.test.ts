@@ -4,8 +4,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Client, command, each, isAcmeError, LocalCluster, ParallelMap } from "@acme/client";
-import { expect, test } from "vitest";
+import { beforeEach, expect, test } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { mapSite, temporaryFolder } from "./fixtures/map-site.js";
+
+beforeEach(needsProc);
 
 const site = mapSite();
 

@@ -7,7 +7,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { type Dataset, File, ready } from "h5wasm/node";
-import { expect, onTestFinished, test } from "vitest";
+import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
+
+beforeEach(needsProc);
 
 const program = fileURLToPath(new URL("./fixtures/interrupted.mjs", import.meta.url));
 

@@ -12,8 +12,11 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
 import { ParallelMap, range } from "@acme/client";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { mapSite, temporaryFolder } from "./fixtures/map-site.js";
+
+beforeEach(needsProc);
 
 const site = mapSite();
 const calls = 300;

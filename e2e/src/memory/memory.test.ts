@@ -1,11 +1,14 @@
 // Goal: a memory limit is kept and nothing is lost by it. Method: real workers with small limits;
 // the soak does the same with large ones.
 import { Client, LocalCluster } from "@acme/client";
-import { expect, it } from "vitest";
+import { beforeEach, expect, it } from "vitest";
+import { needsProc } from "../skip-with-reason.js";
 import { pauseAndResume, pauseTasks } from "./pause-and-resume.js";
 import { residentBytes } from "./real-memory.js";
 import { innocentTasks, runTaskAway } from "./run-away.js";
 import { spillAndGather } from "./spill-and-gather.js";
+
+beforeEach(needsProc);
 
 const MB = 1_000_000;
 

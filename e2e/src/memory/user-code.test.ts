@@ -4,9 +4,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { Client, command, LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
-import { afterEach, expect, it, vi } from "vitest";
-import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { needsProc, type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { residentBytes } from "./real-memory.js";
+
+beforeEach(needsProc);
 
 const MB = 1_000_000;
 const one = { nWorkers: 1, threadsPerWorker: 1, memoryLimit: "2 GB" };

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "@acme/client";
 import { execa } from "execa";
-import { afterEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import {
   childrenOf,
   command,
@@ -15,6 +15,9 @@ import {
   TestFolder,
 } from "../commands/processes.js";
 import { pythonSite } from "../python/site.js";
+import { needsProc } from "../skip-with-reason.js";
+
+beforeEach(needsProc);
 
 const running: Running[] = [];
 afterEach(async () => {

@@ -4,8 +4,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, type Future } from "@acme/client";
-import { expect, it, onTestFinished } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { childrenOf, command, contactIn, startMs, TestFolder } from "../commands/processes.js";
+import { needsProc } from "../skip-with-reason.js";
+
+beforeEach(needsProc);
 
 const shape = { tasks: 6_000, taskMs: 20, kills: 10, workers: 2, nthreads: 2 } as const;
 const slots = shape.workers * shape.nthreads;

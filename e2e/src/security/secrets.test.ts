@@ -3,10 +3,13 @@
 // the programs they start can see, and in everything that was said.
 import { inspect } from "node:util";
 import { Client, LocalCluster } from "@acme/client";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
 import { processesWith } from "../commands/processes.js";
+import { needsProc } from "../skip-with-reason.js";
 import { ClusterSite } from "./cluster-site.js";
 import { approaches, intrude } from "./intruder.js";
+
+beforeEach(needsProc);
 
 let site: ClusterSite;
 let client: Client;
