@@ -383,6 +383,10 @@ importers:
       selfsigned:
         specifier: 'catalog:'
         version: 5.5.0
+    optionalDependencies:
+      koffi:
+        specifier: 'catalog:'
+        version: 3.3.6
 
   packages/config:
     dependencies:

@@ -70,7 +70,11 @@ test.each([
   await expect.poll(() => processesWith(mark), { timeout: 10_000 }).toEqual([]);
 });
 
-test("under nohup a map goes on after SIGHUP to its process group", async () => {
+test.each([
+  ["nohup", '["1","2"]'],
+  // The same streams without it, which only there can be told apart.
+  ["", process.arch === "x64" ? "SIGHUP: cancelling" : '["1","2"]'],
+])("SIGHUP to the process group of `%s node map.mjs >out`", async (nohup, said) => {
   const folder = mkdtempSync(join(tmpdir(), "nohup-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const text = `const { command, ParallelMap } = await import(${JSON.stringify(import.meta.resolve("@acme/client"))});
@@ -78,8 +82,12 @@ test("under nohup a map goes on after SIGHUP to its process group", async () => 
     const options = { output: "memory", nWorkers: 1, progress: false };
     console.log(JSON.stringify(await new ParallelMap(hangsUp, [1, 2]).compute(options)));`;
   writeFileSync(join(folder, "map.mjs"), text);
-  await execa("sh", ["-c", "exec nohup node map.mjs >out 2>&1"], { cwd: folder, detached: true });
-  expect(readFileSync(join(folder, "out"), "utf8")).toContain('["1","2"]');
+  await execa("sh", ["-c", `exec ${nohup} node map.mjs >out 2>&1`], {
+    cwd: folder,
+    detached: true,
+    reject: false,
+  });
+  expect(readFileSync(join(folder, "out"), "utf8")).toContain(said);
 });
 
 test("calls that end while they are cancelled are counted, and the container has them", async () => {

@@ -25,16 +25,26 @@ const functions = {
 
 const endings = {
   cancelled: (id: string) => ["scancel", id],
-  // As preemption does.
-  requeued: (id: string) => ["scontrol", "requeue", id],
+  preempted: () => [
+    "sbatch",
+    "-p",
+    "urgent",
+    "--exclusive",
+    "-N",
+    "4",
+    "-o",
+    "/dev/null",
+    "--wrap=true",
+  ],
   "at its time limit": (id: string) => ["scontrol", "update", `JobId=${id}`, "EndTime=now+2"],
 };
 
 it.for([
   ["program", "cancelled"],
-  ["program", "requeued"],
+  ["program", "preempted"],
   ["program", "at its time limit"],
   ["JavaScript", "cancelled"],
+  ["JavaScript", "preempted"],
   ["Python", "cancelled"],
 ] as const)("%s, its job %s", { timeout: 240_000 }, async ([kind, ending], context) => {
   const farm = await slurmFarm(context);
@@ -45,7 +55,7 @@ it.for([
     rmSync(folder, { recursive: true, force: true });
   });
   await using cluster = await SLURMCluster.start({
-    ...{ ...small, nWorkers: 1, walltime: "00:10:00", requeue: ending === "requeued" },
+    ...{ ...small, nWorkers: 1, walltime: "00:10:00", queue: "preempt" },
     ...(kind === "Python" && { python: { workers: 1, executable: pythonFor(context) } }),
   });
   const said: string[] = [];

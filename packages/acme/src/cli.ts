@@ -34,24 +34,28 @@ function give({ lines, exitCode }: MapOutcome): void {
   process.exitCode = exitCode;
 }
 
-// Also while inputs are read and results are printed, when no map listens.
-const ignoresHangup = isUnderNohup();
-if (ignoresHangup) process.on("SIGHUP", () => {});
+/** Also while inputs are read and results are printed, when no map listens. */
+function heedNohup(): void {
+  if (isUnderNohup()) process.on("SIGHUP", () => {});
+}
 
 function stoppedBySignals(): AbortController {
+  heedNohup();
   const stop = new AbortController();
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"] as const) {
-    if (signal !== "SIGHUP" || !ignoresHangup) process.on(signal, () => stop.abort());
+    if (signal !== "SIGHUP" || !isUnderNohup()) process.on(signal, () => stop.abort());
   }
   return stop;
 }
 
 const actions: Actions = {
   async map(target, flags) {
+    heedNohup();
     give(await mapCommand(target, flags));
   },
 
   async resume(folder, flags) {
+    heedNohup();
     give(await resumeCommand(folder, flags));
   },
 

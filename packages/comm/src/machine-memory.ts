@@ -1,4 +1,5 @@
-// How much memory this process may use. Knows nothing of how it is shared out.
+// How much memory this process may use, for workers and the scheduler alike.
+// Knows nothing of how it is shared out.
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { dirname, join, relative } from "node:path";

@@ -34,7 +34,7 @@ async function main(): Promise<number> {
   const program = command().parse();
   const flags = program.opts<Flags>();
   const leave = new AbortController();
-  const ignoresHangup = isUnderNohup();
+  const ignoresHangup = isUnderNohup({ guess: true });
   for (const [signal, exitCode] of Object.entries(signalExit)) {
     process.on(signal, () => {
       // A terminal that closes may send it twice.

@@ -138,6 +138,8 @@ function samplingThreads(): number {
 }
 
 it("begins with a question, finds new threads, and ends by itself", async () => {
+  // Only Linux lists the threads of a process.
+  if (process.platform !== "linux") return;
   const limits = { samplingMs: 2_000, lookForThreadsMs: 50 };
   room = await Room.open({ nthreads: 2, limits });
   const [before, forEverId] = [samplingThreads(), await room.teach(forEver)];
