@@ -95,7 +95,7 @@ it("knows how many inputs are needed", () => {
 });
 
 it("fills in what is known of the call, where no input says otherwise", () => {
-  const facts = { taskId: 7, seed: 11, attempt: 2, outputDir: undefined };
+  const facts = { taskId: 7, seed: 11, seed31: 5, attempt: 2, outputDir: undefined };
   const filled = (word: string, ...inputs: unknown[]) =>
     fillWords(readTemplate(word), inputs, facts);
   expect(filled("{taskId}.{attempt}.{seed}.log")).toEqual(["7.2.11.log"]);
