@@ -12,6 +12,7 @@ const ofCluster = ["nWorkers", "partition", "memPerWorker", "setupTimeout", "loc
 const ofCalls = [
   "retries",
   "timeLimitMs",
+  "gracePeriodMs",
   "parallelism",
   "maxInFlight",
   "resources",
