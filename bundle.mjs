@@ -56,6 +56,7 @@ const shipped = {
   client: [
     "src/parallel-map/calls/result-files.ts",
     "src/parallel-map/calls/make-calls.ts",
+    "src/parallel-map/calls/file-stamp.ts",
     "src/command/run-command.ts",
   ],
 };

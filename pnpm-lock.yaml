@@ -160,6 +160,9 @@ importers:
       execa:
         specifier: 'catalog:'
         version: 9.6.1
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
       h5wasm:
         specifier: 'catalog:'
         version: 0.10.3
@@ -339,6 +342,9 @@ importers:
       read-excel-file:
         specifier: 'catalog:'
         version: 9.3.20
+      tinyglobby:
+        specifier: 'catalog:'
+        version: 0.2.17
     optionalDependencies:
       koffi:
         specifier: 'catalog:'

@@ -58,6 +58,7 @@ const long = [
   "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
   "e2e/src/python/{failed-transfers,js-from-python,map-calls,mixed,numpy}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
+  "e2e/src/rerun/**/*.test.ts",
   "e2e/src/resilience/{full-spill-disk,much-data,open-files,service,shared-pages,ten-kills}.test.ts",
   "e2e/src/security/commands.test.ts",
   "examples/{connectome,other-languages}/src/*.test.ts",

@@ -42,17 +42,17 @@ test("a resumed run computes what failed, from the folder alone", async () => {
   expect(calls).toEqual(range(12));
 });
 
-test("results for inputs that cannot be compared are used again with a warning", async () => {
+test("inputs from a generator are compared as they are read", async () => {
   const folder = temporaryFolder();
   const outputDir = join(folder, "out");
   function* gains(by: number) {
     for (const i of range(3)) yield i * by;
   }
   const logs = [join(folder, "first.log"), join(folder, "second.log")];
-  for (const [at, logfile] of logs.entries()) {
-    const pmap = new ParallelMap((x: number) => x, each(gains(1_000 ** at)));
-    await pmap.compute({ ...here(), outputDir, logfile });
-  }
+  const compute = (by: number, logfile?: string) =>
+    new ParallelMap((x: number) => x, each(gains(by))).compute({ ...here(), outputDir, logfile });
+  for (const logfile of logs) await compute(1, logfile);
+  await expect(compute(1_000)).rejects.toMatchObject({ code: "INPUTS_CHANGED", index: 1 });
   const [first = "", second = ""] = logs.map((path) => readFileSync(path, "utf8"));
   expect(first).not.toContain("WARNING");
   expect(

@@ -37,7 +37,8 @@ export class FunctionEditedError extends AcmeError {
     const change = `--function FILE#${name} --accept-new-code`;
     super(
       `${file} was edited after this run had begun. To keep its results and compute the rest with ` +
-        `the new version: npx @acme/acme resume ${run} ${change}`,
+        `the new version: npx @acme/acme resume ${run} ${change}. To compute all with it: ` +
+        `npx @acme/acme resume ${run} --update`,
       { cause },
     );
   }

@@ -15,6 +15,7 @@ import {
   type Output,
   ParallelMap,
   type StackedResults,
+  workingFolderOf,
 } from "@acme/client";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
@@ -49,7 +50,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
       ? new ParallelMap(fn as never, ...inputs)
       : ParallelMap.times(flags.times, fn as never, ...inputs);
   const { output, outputDir, resultShape, resultDtype } = flags;
-  const { resultDims, units, cleanupPayload, seed } = flags;
+  const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
   return compute(pmap as unknown as AnyMap, flags, {
     output,
     outputDir,
@@ -58,23 +59,33 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     units,
     cleanupPayload,
     seed,
+    ...(flags.command === undefined && { needs, makes }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   });
 }
 
 /** @throws NoRunError, InputsChangedError, CodeChangedError, RunInUseError, … */
 export async function resumeCommand(folder: string, flags: ResumeFlags): Promise<MapOutcome> {
-  const { name, function: target } = flags;
+  const { name, function: target, update, dryRun, acceptNewCode } = flags;
   const fn = target === undefined ? undefined : await exported(target);
-  return compute(await opened(folder, { name, fn }), flags, {});
+  const cwd = await workingFolderOf(folder, { name });
+  const path = folder.startsWith("~") ? folder : resolve(folder);
+  // Modules may read relative paths when they are loaded, here and on the workers that start here.
+  if (cwd !== process.cwd()) {
+    if (!flags.quiet) process.stderr.write(`acme: working in ${cwd}\n`);
+    process.chdir(cwd);
+  }
+  const which = { name, fn, reload: update || dryRun || acceptNewCode };
+  return compute(await opened(path, folder, which), flags, {});
 }
 
-async function opened(folder: string, which: WhichMap): Promise<AnyMap> {
+/** @param folder - as it was typed */
+async function opened(path: string, folder: string, which: WhichMap): Promise<AnyMap> {
   try {
-    return await ParallelMap.open(folder, which);
+    return await ParallelMap.open(path, which);
   } catch (error) {
     if (!isAcmeError(error, "MODULE_MISMATCH")) throw error;
-    const run = await describeRun(folder, which);
+    const run = await describeRun(path, which);
     const { location = "its file" } = error as FunctionShipError;
     const place = which.name === undefined ? folder : `${folder} --name ${which.name}`;
     throw new FunctionEditedError(place, run.function, location, error);
@@ -105,8 +116,17 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
 function programOf(line: string, flags: MapFlags): AnyFunction {
   checkShellSigns(line, warn);
   const [program = "", ...args] = splitWords(line);
-  const { reads, exitCodes, env, cwd, stdin, log, inputs } = flags;
-  const fn = command(program, args, { output: reads, exitCodes, env, cwd, stdin, log });
+  const { reads, exitCodes, env, cwd, stdin, log, inputs, needs, makes } = flags;
+  const fn = command(program, args, {
+    output: reads,
+    exitCodes,
+    env,
+    cwd,
+    stdin,
+    log,
+    needs,
+    makes,
+  });
   const texts = [program, ...args, ...Object.values(env), cwd, stdin];
   if (inputs.length > 0 && !texts.some((text) => /\{[^{}]/.test(text ?? ""))) {
     warn(
@@ -157,6 +177,7 @@ async function compute(
   const client = await connected(flags);
   const { workers: nWorkers, partition, mem: memPerWorker, onError, retries } = flags;
   const { timeLimit, acceptNewCode, quiet, setupTimeout, interactive, local } = flags;
+  const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
   let failed = 0;
   const note = (progress: { readonly failed: number }) => {
     failed = progress.failed;
@@ -172,7 +193,7 @@ async function compute(
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),
       ...(flags.gracePeriod === undefined ? {} : { gracePeriodMs: flags.gracePeriod * 1_000 }),
-      ...(acceptNewCode ? { resume: { acceptNewCode } } : {}),
+      ...(Object.values(resume).some(Boolean) ? { resume } : {}),
       progress: quiet !== true,
       onError,
       onProgress: note,

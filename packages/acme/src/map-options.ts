@@ -20,6 +20,9 @@ export interface ClusterFlags {
   /** False: nobody is asked anything. */
   interactive: boolean;
   acceptNewCode?: boolean;
+  update?: boolean;
+  dryRun?: boolean;
+  redo?: readonly number[];
   paths?: boolean;
   quiet?: boolean;
 }
@@ -29,6 +32,8 @@ export interface MapFlags extends ClusterFlags {
   inputs: readonly GivenInput[];
   type?: Readonly<Record<string, ValueType>>;
   seed?: number;
+  needs?: readonly string[];
+  makes?: readonly string[];
   times?: number;
   grid?: boolean;
   output: "files" | "single" | "serialized" | "memory" | "none";
@@ -134,6 +139,16 @@ function addMap(acme: Command, actions: MapActions): void {
     .option("--grid", "a call for every combination of the inputs' values")
     .option("--times <n>", "so many calls, where no input says how many", count)
     .option("--type <name=type>", `of an input or column: ${valueTypes.join(", ")}`, statedType)
+    .option(
+      "--needs <path>",
+      "a file, folder or glob that each call reads: data/{subject}.nii",
+      more,
+    )
+    .option(
+      "--makes <path>",
+      "one that each call must write; both may be given several times",
+      more,
+    )
     .option("--seed <n>", "from which the seeds of the calls are made (default: a new one)", count);
   addOutput(map);
   addProgram(map);
@@ -179,6 +194,8 @@ function addOutput(map: Command): void {
     .option("--units <text>", "of its numbers, as mV")
     .option("--cleanup-payload", "remove the files of the calls once the container holds all");
 }
+
+const more = (text: string, before: readonly string[] = []): string[] => [...before, text];
 
 const list = (text: string): string[] => text.split(",").map((name) => name.trim());
 
@@ -243,6 +260,12 @@ function addCluster(command: Command): void {
     .option("--retries <n>", "further attempts of a call that failed", count)
     .option("--time-limit <seconds>", "that one attempt of a call may take", seconds)
     .option("--grace-period <seconds>", "between SIGTERM and SIGKILL (default: 5)", seconds)
+    .option(
+      "--update",
+      "compute what is new or has changed since the run in the folder, keep the rest",
+    )
+    .option("--dry-run", "print what --update would do, and compute nothing")
+    .option("--redo <calls>", "compute these calls again, as 3,7", codes)
     .option("--accept-new-code", "keep results of an earlier version of the function")
     .option("--paths", "print the path of each call's result instead of the container's")
     .option("-q, --quiet", "tell nothing but errors");

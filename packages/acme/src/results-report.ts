@@ -104,7 +104,10 @@ function failuresText({ failures, failuresFile, inputs }: RunDescription): strin
   const lines = shown.map(([error, indexes]) => {
     const text = error.length > errorChars ? `${error.slice(0, errorChars)}…` : error;
     const times = indexes.length === 1 ? "" : ` (${indexes.length} times)`;
-    return `  call ${indexes[0]}${givenText(inputs, indexes[0] as number)}: ${text}${times}\n`;
+    const { index, taskId = index } = failures.find((one) => one.index === indexes[0]) ?? {
+      index: 0,
+    };
+    return `  call ${taskId}${givenText(inputs, index)}: ${text}${times}\n`;
   });
   const more = failures.length - shown.flatMap(([, indexes]) => indexes).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);

@@ -238,13 +238,24 @@ export const tableLimits = Object.freeze({
   fileBytes: 128 * MiB,
 });
 
+export const rerunLimits = Object.freeze({
+  /** Bytes of one file, and of all, that the client hashes itself; workers read the others. */
+  hashedFileBytes: 64 * MiB,
+  hashedHereBytes: 1024 * MiB,
+  /** A longer text is no path; lists and objects of an argument are searched for paths this deep. */
+  pathChars: 4_096,
+  argumentDepth: 4,
+  /** Files that are looked at or hashed in one turn of the event loop. */
+  filesPerTurn: 100,
+  /** How often a run looks whether calls write to files that they share. */
+  sharedFilesMs: 1_000,
+});
+
 export const recordLimits = Object.freeze({
   /** How long lines of the journal wait for others. */
   manifestBatchMs: 100,
   /** Inputs that take more are not kept; a run with such goes on only where they are made again. */
   inputsKeptBytes: 2 ** 28,
-  /** Calls whose arguments are encoded at a time when they are compared one by one. */
-  rowsCompared: 1_000,
   /** Files that are looked at at a time. */
   filesAtOnce: 32,
   /** How often a run says that it is alive, and looks whether its folder still is. */

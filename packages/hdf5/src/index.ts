@@ -46,6 +46,7 @@ export {
   type DatasetSummary,
   type FileSummary,
   inspectFile,
+  inspectGroups,
   isCompleteFile,
 } from "./inspect-file.js";
 export { RANK_MAX, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";

@@ -48,14 +48,62 @@ export interface FileSummary {
  * const found = await inspectFile("f_payload/f_0.h5");
  * console.log(found?.datasets.map(({ name, shape }) => `${name} ${shape}`));
  */
-export async function inspectFile(
+export function inspectFile(
   path: string,
   names?: readonly string[],
 ): Promise<FileSummary | undefined> {
+  return withRoot(path, async (file, messages) => {
+    const all = await linksIn(file, messages);
+    const hard = all.filter((link) => link !== undefined);
+    const wanted = hard.filter(({ name }) => names?.includes(name) ?? true);
+    const datasets = await datasetsAt(file, wanted);
+    const hasLinks = hard.length < all.length;
+    return { bytes: file.size, datasets, hasLinks, attributes: await attributes(file, messages) };
+  });
+}
+
+/**
+ * The datasets of groups in the root of a file, as {@link inspectFile} describes those of the root.
+ *
+ * @returns by name, those groups that are there; undefined as `inspectFile` does
+ * @throws Hdf5Error `read-failed` when the file exists and cannot be read
+ * @example
+ * const groups = await inspectGroups("f.h5", ["comp_0", "comp_1"]);
+ * console.log(groups?.get("comp_1")?.map(({ name }) => name));
+ */
+export function inspectGroups(
+  path: string,
+  names: readonly string[],
+): Promise<ReadonlyMap<string, readonly DatasetSummary[]> | undefined> {
+  return withRoot(path, async (file, messages) => {
+    const wanted = new Set(names);
+    const groups = new Map<string, readonly DatasetSummary[]>();
+    for (const link of await linksIn(file, messages)) {
+      if (link === undefined || !wanted.has(link.name)) continue;
+      const members = await linksIn(file, await header(file, link.at));
+      groups.set(
+        link.name,
+        await datasetsAt(
+          file,
+          members.filter((one) => one !== undefined),
+        ),
+      );
+    }
+    return groups;
+  });
+}
+
+async function withRoot<T>(
+  path: string,
+  read: (file: FileBytes, messages: readonly Message[]) => Promise<T>,
+): Promise<T | undefined> {
   try {
     const handle = await open(path, "r");
     try {
-      return await inspectOpen(handle, names);
+      const file = await FileBytes.of(handle);
+      const { size, start } = file;
+      expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
+      return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
     } finally {
       await handle.close();
     }
@@ -82,24 +130,13 @@ interface Message {
   readonly body: Buffer;
 }
 
-async function inspectOpen(
-  handle: FileHandle,
-  names: readonly string[] | undefined,
-): Promise<FileSummary> {
-  const file = await FileBytes.of(handle);
-  const { size, start } = file;
-  expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
-  const messages = await header(file, address(start, SUPERBLOCK_BYTES - 12));
+async function datasetsAt(file: FileBytes, links: readonly HardLink[]): Promise<DatasetSummary[]> {
   const datasets: DatasetSummary[] = [];
-  const all = await linksIn(file, messages);
-  const hard = all.filter((link) => link !== undefined);
-  for (const { name, at } of hard) {
-    if (names !== undefined && !names.includes(name)) continue;
+  for (const { name, at } of links) {
     const summary = datasetSummary(name, await header(file, at));
     if (summary !== undefined) datasets.push(withElements(summary, file));
   }
-  const hasLinks = hard.length < all.length;
-  return { bytes: size, datasets, hasLinks, attributes: await attributes(file, messages) };
+  return datasets;
 }
 
 /** A file that is being read; a small one is in memory after a single question to its disk. */

@@ -15,7 +15,7 @@ export {
 
 export { decodeError, encodeError } from "./calls/errors.js";
 export { Snapshot } from "./calls/snapshot.js";
-export { codeChanges, codeHash, formerCodeHash } from "./functions/code-changes.js";
+export { codeChanges, codeHash, formerCodeHash, moduleFilesOf } from "./functions/code-changes.js";
 export {
   exportsOf,
   importedName,
@@ -35,6 +35,7 @@ export {
   type PackOptions,
   packFunction,
 } from "./functions/pack-function.js";
+export { boundArgument, mapTexts, withCurrentModules } from "./functions/stored-code.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
 export { defaultedParameter } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";

@@ -130,6 +130,12 @@ export const programLimits = Object.freeze({
   /** Between SIGTERM and SIGKILL, and for helpers that outlive a program, unless an option says. */
   gracePeriodMs: 5_000,
   gracePeriodMaxMs: 86_400_000,
+  /** @deprecated The grace period has replaced these three. */
+  cancelGraceMs: 5_000,
+  /** @deprecated */
+  timeLimitGraceMs: 5_000,
+  /** @deprecated */
+  leftoverMs: 5_000,
   /** Between two looks whether they have ended. */
   pollMs: 100,
   /** A daemon that a program has started may go on writing to its streams this long. */

@@ -5,6 +5,7 @@ import { checkOptions } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { programLimits } from "./command-errors.js";
+import { type DeclaredFilesOptions, readDeclared } from "./declared-files.js";
 import {
   type ProgramCalls,
   refuseProgramCalls,
@@ -21,7 +22,8 @@ import { runCommand } from "./run-command.js";
 import { inputsNeeded, readTemplate, textOf } from "./template.js";
 
 /** Options of {@link command}. Texts with braces are filled in as the arguments are. */
-export interface CommandOptions<O extends CommandOutput = CommandOutput> {
+export interface CommandOptions<O extends CommandOutput = CommandOutput>
+  extends DeclaredFilesOptions {
   /**
    * What the program's standard output is: `"text"` (default), `"lines"`, `"json"`, `"numbers"` (a
    * Float64Array of all numbers in it), or `"none"`, if its results are files of its own.
@@ -70,6 +72,8 @@ const commandNames = Object.keys({
   log: true,
   ranks: true,
   name: true,
+  needs: true,
+  makes: true,
 } satisfies All<CommandOptions>);
 
 /** A program as a function of its inputs. */
@@ -105,6 +109,7 @@ export function command<O extends CommandOutput = "text">(
 ): CommandFunction<CommandValues[O]> {
   check(program, args, options);
   const template = (text: string | undefined) => (text === undefined ? null : readTemplate(text));
+  const files = readDeclared(options);
   const spec: CommandSpec = {
     program: readTemplate(program),
     args: args.map(readTemplate),
@@ -118,15 +123,22 @@ export function command<O extends CommandOutput = "text">(
     log: template(options.log),
     ...(options.ranks === undefined ? {} : { ranks: options.ranks }),
     ...(options.gracePeriodMs === undefined ? {} : { gracePeriodMs: options.gracePeriodMs }),
+    ...(files === undefined ? {} : { files }),
   };
-  const fn = runCommand.bind(null, spec) as CommandFunction<CommandValues[O]>;
   const name = options.name ?? basename(program.replaceAll(/[{}]/g, "_"));
-  Object.defineProperty(fn, "name", { value: name });
+  return commandOf(spec, name) as CommandFunction<CommandValues[O]>;
+}
+
+const specs = new WeakMap<object, CommandSpec>();
+
+export function commandOf(spec: CommandSpec, name: string): CommandFunction<unknown> {
+  const fn = Object.defineProperty(runCommand.bind(null, spec), "name", { value: name });
   specs.set(fn, spec);
   return fn;
 }
 
-const specs = new WeakMap<object, CommandSpec>();
+/** Undefined unless the function was made by {@link command}. */
+export const commandSpec = (fn: object): CommandSpec | undefined => specs.get(fn);
 
 /** How many inputs a function made by {@link command} needs; undefined for others. */
 export function commandInputs(fn: object): number | undefined {

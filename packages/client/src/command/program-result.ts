@@ -8,6 +8,7 @@ import {
   type ProgramPlace,
   programLimits,
 } from "./command-errors.js";
+import type { DeclaredFiles } from "./declared-files.js";
 import type { ProgramEnd } from "./start-program.js";
 import type { Template } from "./template.js";
 
@@ -155,6 +156,7 @@ export interface CommandSpec {
   /** Processes of MPI; undefined: it is a program like any other. */
   readonly ranks?: number | undefined;
   readonly gracePeriodMs?: number | undefined;
+  readonly files?: DeclaredFiles | undefined;
 }
 
 /** One call, filled in. */

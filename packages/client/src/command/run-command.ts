@@ -7,6 +7,7 @@ import { exportsOf } from "@acme/serialize";
 import { runningTask } from "../in-task.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
+import { watchDeclared } from "./declared-files.js";
 import { GroupGuard, ProcessGroup } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
@@ -22,7 +23,7 @@ import {
   programStarter,
   type RunningProgram,
 } from "./start-program.js";
-import { fillText, fillWords, type Template } from "./template.js";
+import { type CallFacts, fillText, fillWords, type Template } from "./template.js";
 
 /**
  * Runs the program with these inputs.
@@ -43,10 +44,13 @@ async function runProgram(
   inputs: readonly unknown[],
   context: ProgramContext,
 ): Promise<unknown> {
-  const call = fillCall(spec, inputs, context);
+  const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
+  const facts = { taskId, seed, seed31, attempt, outputDir };
+  const call = fillCall(spec, inputs, facts);
   const { signal } = context;
   signal.throwIfAborted();
   refuseFolder(call);
+  const checkMade = spec.files && watchDeclared(spec.files, { inputs, facts, folder: call.folder });
   const words = await wordsOf(call);
   const startProgram = await programStarter();
   signal.throwIfAborted();
@@ -72,6 +76,7 @@ async function runProgram(
     if (spec.output === "numbers" && (value as Float64Array).length === 0) {
       warn(context, `${call.program} wrote no number to its standard output: the result is empty`);
     }
+    checkMade?.();
     return value;
   } finally {
     guard.release();
@@ -111,13 +116,7 @@ function ownEnvironment(): Record<string, string | undefined> {
   return copy;
 }
 
-function fillCall(
-  spec: CommandSpec,
-  inputs: readonly unknown[],
-  context: ProgramContext,
-): ProgramCall {
-  const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
-  const facts = { taskId, seed, seed31, attempt, outputDir };
+function fillCall(spec: CommandSpec, inputs: readonly unknown[], facts: CallFacts): ProgramCall {
   const fill = (template: Template | null) =>
     template === null ? undefined : fillText(template, inputs, facts);
   const given = fill(spec.cwd);

@@ -2,7 +2,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { python } from "../python/python-function.js";
-import { howToGoOn, newCodeText, storedFunctionText } from "./run-report.js";
+import { updateText } from "./rerun/plan-text.js";
+import { howToGoOn, storedFunctionText } from "./run-report.js";
 
 const f = () => 1;
 
@@ -12,7 +13,7 @@ test("whoever typed a command is told a command", () => {
   expect(goOn(process.cwd())).toBe("npx @acme/acme resume .");
   expect(goOn("/data/of all")).toBe("npx @acme/acme resume '/data/of all'");
   expect(howToGoOn("/data/out", "shell", "fit")).toMatch(/acme resume \/data\/out --name fit$/);
-  expect(newCodeText("shell")).toMatch(/--accept-new-code .* --output-dir /);
+  expect(updateText("shell", true)).toMatch(/--accept-new-code .* --output-dir /);
   expect(storedFunctionText(f, "shell")).toContain("--function FILE#f --accept-new-code");
 });
 
@@ -20,7 +21,7 @@ test("whoever wrote a program is told what to write", () => {
   expect(howToGoOn("/data/out", "program")).toContain('ParallelMap.resume("/data/out")');
   const named = 'ParallelMap.resume("/data/out", { name: "fit" })';
   expect(howToGoOn("/data/out", undefined, "fit")).toContain(named);
-  expect(newCodeText()).toContain("`resume: { acceptNewCode: true }`");
+  expect(updateText(undefined, true)).toContain("`resume: { acceptNewCode: true }`");
   const change = "ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })";
   expect(storedFunctionText(f)).toContain(change);
   expect(storedFunctionText(python("m:f"), "shell")).toContain(change);

@@ -5,6 +5,7 @@ import type { Attributes } from "@acme/hdf5";
 import { checkOptions } from "@acme/protocol";
 import type { Client } from "../client.js";
 import { gracePeriods, isGracePeriod } from "../command/command.js";
+import { type DeclaredFilesOptions, readDeclared } from "../command/declared-files.js";
 import { isClient } from "../current-client.js";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
@@ -52,7 +53,8 @@ export interface RetryOptions {
 
 /** Options of {@link ParallelMap.compute}; those of tasks go for each call. */
 export interface ComputeMapOptions<O extends Output = Output, E extends OnError = OnError>
-  extends Omit<TaskOptions, "retries"> {
+  extends Omit<TaskOptions, "retries">,
+    DeclaredFilesOptions {
   /**
    * What a failed call does to the others: `"throw"` (default) lets all end and throws then,
    * `"continue"` throws nothing and leaves its place empty, `"fail-fast"` cancels the others.
@@ -195,6 +197,8 @@ export interface MapPlan {
   /** As they were when the run was asked for. */
   readonly inputs: Inputs;
   readonly options: ComputeMapOptions;
+  /** Where calls read relative paths; default: the working directory of this process. */
+  readonly cwd?: string | undefined;
   /** What to tell when the calls begin. */
   readonly note?: string | undefined;
   /** The calls are made in this process: by the function itself, and what one throws is thrown. */
@@ -217,6 +221,13 @@ const isText = (value: unknown): boolean => typeof value === "string";
 const isSeed = (value: unknown): boolean =>
   Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < mapLimits.seeds;
 
+function isResume(value: unknown): boolean {
+  const { update = false, plan = false, redo = [] } = (value ?? {}) as ResumeOptions;
+  return (
+    isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
+  );
+}
+
 const trueOrFalse: Rule = [isBoolean, "true or false"];
 
 /** Every option, with a rule where another value would mean something else than was meant. */
@@ -230,7 +241,12 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   cleanupPayload: trueOrFalse,
   attributes: true,
   cleanupThresholdDays: true,
-  resume: true,
+  resume: [
+    isResume,
+    "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
+  ],
+  needs: true,
+  makes: true,
   fsync: true,
   client: true,
   nWorkers: true,
@@ -279,6 +295,7 @@ const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>
 /** @throws ArgumentError for options that do not exist, or contradict each other */
 export function storageRules(options: ComputeMapOptions): CheckedStorage {
   refuseWrong(options);
+  readDeclared(options);
   const { output = "files" } = options;
   if (!Object.hasOwn(uselessWith, output)) {
     const outputs = Object.keys(uselessWith).map((name) => `"${name}"`);
@@ -334,6 +351,15 @@ export interface ResumeOptions {
    * Default: a run with another version is refused.
    */
   readonly acceptNewCode?: boolean | undefined;
+  /**
+   * Bring the folder in line with this map: compute the calls that are new, or whose code or files have
+   * changed, and keep the others. Default: any such difference is refused.
+   */
+  readonly update?: boolean | undefined;
+  /** Print what `update` would do, change nothing, and resolve with no results. */
+  readonly plan?: boolean | undefined;
+  /** The `taskId`s of calls to compute again, although nothing has changed. */
+  readonly redo?: readonly number[] | undefined;
 }
 
 /**

@@ -1,5 +1,6 @@
 // What calls were given, as one column per argument, for the container and for those who ask. Bounded; where
 // it is shown, others decide.
+import { isDeepStrictEqual } from "node:util";
 import {
   type Attributes,
   asArray,
@@ -169,6 +170,13 @@ export class TakenArguments {
 
   has(index: number): boolean {
     return this.taken.entries[0]?.[index] !== undefined;
+  }
+
+  /** False if nothing is known of the call. */
+  differs(index: number, args: readonly unknown[]): boolean {
+    const isOther = (entries: Entry[], k: number) =>
+      !isDeepStrictEqual(entries[index], entryOf(args[k]));
+    return this.has(index) && this.taken.entries.some(isOther);
   }
 
   add(index: number, args: readonly unknown[]): void {

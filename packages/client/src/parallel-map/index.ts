@@ -27,6 +27,7 @@ export {
   type VerifyProblem,
   type VerifyReport,
   verify,
+  workingFolderOf,
 } from "./folder/describe-run.js";
 export {
   type CleanupOptions,

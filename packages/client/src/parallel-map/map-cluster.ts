@@ -9,6 +9,8 @@ import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
 import { type ProvideOptions, provideCluster, startLocalCluster } from "../cluster-provider.js";
+import { commandSpec } from "../command/command.js";
+import { type FilePattern, fillPatterns, readDeclared } from "../command/declared-files.js";
 import { currentClient, setCurrentClient } from "../current-client.js";
 import { NoClusterError } from "../errors.js";
 import type { Future } from "../future.js";
@@ -53,6 +55,8 @@ import {
 } from "./core/state.js";
 import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
+import { callFacts } from "./rerun/call-files.js";
+import { type CallList, taskIdAt } from "./rerun/match-calls.js";
 
 /** How the origin of a client begins whose cluster was started for the map. */
 const ownCluster = "a cluster of its own";
@@ -255,6 +259,8 @@ export interface MapTask {
   readonly python: PythonCallsOfMap | undefined;
   /** What the keys of this run begin with, and of no other. */
   readonly prefix: string;
+  /** The `taskId` of the call at a position of the inputs. */
+  readonly idOf: (index: number) => number;
   readonly options: TaskOptions;
 }
 
@@ -263,6 +269,8 @@ export interface PythonCallsOfMap {
   readonly fn: AnyFunction;
   readonly layout: CallLayout;
   readonly shared: readonly unknown[];
+  /** The files that a call is declared to make. */
+  readonly productsOf: (id: number, args: readonly unknown[]) => readonly FilePattern[] | undefined;
   /** What the keys of these calls begin with. */
   readonly prefix: string;
 }
@@ -271,13 +279,12 @@ export interface PythonCallsOfMap {
 interface ResultPlace {
   readonly paths: RunPaths;
   readonly job: StorePlace;
+  readonly calls: CallList;
 }
 
 /** The task carries the function, so that workers load it once. */
-export async function taskOfMap(
-  { fn, inputs, options, isHere = false }: MapPlan,
-  folder: ResultPlace | undefined,
-): Promise<MapTask> {
+export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined): Promise<MapTask> {
+  const { fn, inputs, options, isHere = false, cwd = process.cwd() } = plan;
   const { output = "files", outputDir, seed, verbose, progress, ranks, timeLimitMs } = options;
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
@@ -295,7 +302,15 @@ export async function taskOfMap(
     : { fn: isHere ? fn : await onTeam(fn, ranks, inputs.snapshot), calls: inputs.layout };
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
-  const job: CallJob = { ...called, ...limits, context };
+  const files = readDeclared(options);
+  // A command has its own folder. A function needs a process to change it, since threads share theirs.
+  const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
+  const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
+  const job: CallJob = {
+    ...{ ...called, ...limits, context },
+    ...(files && !isPython && { declared: { ...files, folder: cwd } }),
+    ...(changesFolder && { cwd }),
+  };
   const task =
     folder === undefined
       ? returnResults.bind(null, { ...job, layout, returns: output !== "none" })
@@ -305,10 +320,15 @@ export async function taskOfMap(
   const { shared, snapshot } = inputs;
   // Never by content: two runs of one map are two runs, and a random function differs each time.
   const prefix = mapKeyPrefix(name, randomUUID().replaceAll("-", ""));
-  const common = { task, snapshot, prefix, options: taskOptions(options) };
+  const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
+  const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
+  const common = { task, snapshot, prefix, idOf, options: placed };
   if (!isPython) return { ...common, shared, python: undefined };
   const given = pythonOfMap(fn, context, { output, isStacked: layout !== null });
-  const python = { fn: given, layout: inputs.layout, shared, prefix };
+  const productsOf = (id: number, args: readonly unknown[]) =>
+    files &&
+    fillPatterns(files.makes, { inputs: args, facts: callFacts(context, id), folder: cwd });
+  const python = { fn: given, layout: inputs.layout, shared, prefix, productsOf };
   // The scheduler learns durations by name, and storing takes another time than calling.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
@@ -413,7 +433,7 @@ export class LocalSender implements CallSender {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     for (const order of orders) {
       this.#wanted.add(order.taskId);
-      const rows = order.indexes.map((index) => [index, ...rowOf(index)] as const);
+      const rows = order.indexes.map((index) => [this.#task.idOf(index), ...rowOf(index)] as const);
       this.#make(order, rows).catch((error: unknown) => this.#listener.onFatal(error));
     }
   }

@@ -8,7 +8,10 @@ import { isPlainObject } from "../plain-object.js";
 
 /** One call that failed. */
 export interface MapFailure {
+  /** Its position among the inputs. */
   readonly index: number;
+  /** Its number in messages and file names, where an update has made that another than `index`. */
+  readonly taskId?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
   /** What the function threw where it ran, at the last attempt, with its remote stack. */
@@ -152,18 +155,19 @@ export class ResultValueError extends AcmeError {
   }
 }
 
-/** The arguments of a map are not those of the run that its folder holds. */
+/** The arguments of a map, or the files that they name, are not those of the run in its folder. */
 export class InputsChangedError extends AcmeError {
   readonly code = "INPUTS_CHANGED";
   readonly path: string;
   /** The first call whose arguments differ; undefined when it is not about one call. */
   readonly index: number | undefined;
 
-  constructor(path: string, what: string, index?: number) {
-    super(
-      `${path} holds results for other inputs: ${what}. Give the same inputs to go on with that ` +
-        "run, or another folder (outputDir, --output-dir) for a new one.",
-    );
+  /** @param whatToDo - a sentence */
+  constructor(path: string, what: string, index?: number, whatToDo?: string) {
+    const advice =
+      whatToDo ??
+      "Give the same inputs to go on with that run, or another folder (outputDir, --output-dir) for a new one.";
+    super(`${path} holds results for other inputs: ${what}. ${advice}`);
     this.path = path;
     this.index = index;
   }

@@ -119,7 +119,8 @@ function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
 }
 
 function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
-  const { index, args, error, worker, logTail: output } = failure;
+  const { args, error, worker, logTail: output } = failure;
+  const index = failure.taskId ?? failure.index;
   return {
     index,
     error: `${error.name}: ${error.message}`.slice(0, mapLimits.newsChars),

@@ -19,13 +19,16 @@ import {
 } from "./compute-options.js";
 import type { MapEnd, MapRules } from "./core/state.js";
 import { countEnded } from "./folder/describe-run.js";
-import { isRestored } from "./folder/run-description.js";
 import { RunFolder } from "./folder/run-folder.js";
 import { fileNameOf } from "./folder/run-paths.js";
+import { isRestored } from "./folder/stored-code.js";
 import { callArguments } from "./inputs.js";
 import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
 import { MapNews } from "./map-news.js";
+import { refuseMissingNeeds } from "./rerun/call-files.js";
+import type { HashFiles } from "./rerun/file-records.js";
+import { hashHere, hashOnWorkers } from "./rerun/file-watch.js";
 import { RunCalls } from "./run-calls.js";
 import { checkLogfile, handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
 import {
@@ -180,6 +183,7 @@ export class MapRun<R, O extends Output = "files">
     const { output } = this.#plan.options;
     const { layout } = this.#storage;
     if (output === "none") return undefined;
+    if (this.#plan.options.resume?.plan) return [];
     if (output === "single") return [this.resultsContainer];
     if (output !== "memory" || layout === null) return results;
     return stackValues(layout, results as Parameters<typeof stackValues>[1]);
@@ -217,9 +221,15 @@ export class MapRun<R, O extends Output = "files">
     const { fn, inputs, options, isHere } = this.#plan;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
-    if (leavesFiles(options.output ?? "files")) {
-      this.#folder = await RunFolder.open({ fn, inputs, options });
+    const hash = isHere ? hashHere : this.#hashOnCluster(stop);
+    if (options.resume?.plan) {
+      for (const line of await RunFolder.plan(this.#plan, hash))
+        standardError.write(`acme: ${line}\n`);
+      return this.#report.end("complete");
     }
+    if (leavesFiles(options.output ?? "files"))
+      this.#folder = await RunFolder.open(this.#plan, hash);
+    else refuseMissingNeeds(this.#plan);
     const calls = this.#newCalls();
     this.#calls = calls;
     try {
@@ -235,6 +245,19 @@ export class MapRun<R, O extends Output = "files">
       if (!calls.hasBegun) await this.#folder?.discard();
       throw error;
     }
+  }
+
+  /** Before the calls are known, so on a cluster of its own unless the map has been given one. */
+  #hashOnCluster(signal: AbortSignal): HashFiles {
+    const { options } = this.#plan;
+    return (paths) => {
+      this.#printer.say(
+        `large files have new times: workers compare the content of ${paths.length}`,
+      );
+      const wish = clusterWish(options, paths.length, undefined);
+      const cluster = { ...options, wish, signal, stopClient: "auto" } as const;
+      return withClient(cluster, (client) => hashOnWorkers(client)(paths));
+    };
   }
 
   #newCalls(): RunCalls {
@@ -261,6 +284,9 @@ export class MapRun<R, O extends Output = "files">
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const known = this.#folder?.found ?? 0;
+    const { plan, notes = [] } = this.#folder?.findings ?? {};
+    for (const note of notes) this.#printer.say(note, "WARNING");
+    if (plan !== undefined) this.#printer.say(plan);
     if (inputs.isLazy && known > 0) {
       this.#printer.say(uncomparedText(known, options.advice), "WARNING");
     }
@@ -352,6 +378,8 @@ export class MapRun<R, O extends Output = "files">
 
   #conclude(): void {
     this.#tellOfLinks();
+    const note = this.#folder?.files.note;
+    if (note !== undefined) this.#printer.say(forReader(note, this.#plan.options.advice));
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.facts,
@@ -363,7 +391,7 @@ export class MapRun<R, O extends Output = "files">
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);
     }
-    if (this.#folder !== undefined) this.#printer.results(this.#folder);
+    if (this.#folder !== undefined) this.#printer.results(this.#folder, this.#plan.options.advice);
   }
 
   /** Said before the container is copied home alone, and its folder deleted. */

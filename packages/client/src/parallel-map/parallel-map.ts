@@ -14,7 +14,12 @@ import {
   type Output,
   optionsOf,
 } from "./compute-options.js";
-import { restoreRun, type WhichMap, whichMapNames } from "./folder/describe-run.js";
+import {
+  type RestoredRun,
+  restoreRun,
+  type WhichMap,
+  whichMapNames,
+} from "./folder/describe-run.js";
 import { resumedOptions } from "./folder/earlier-options.js";
 import {
   callArguments,
@@ -43,14 +48,17 @@ export interface ResumeRunOptions<E extends OnError = OnError>
   extends Omit<ComputeMapOptions<"files", E>, "output">,
     WhichMap {}
 
+/** The run that a map was opened from. */
+type EarlierRun = Pick<RestoredRun, "options" | "cwd">;
+
 /** Stands for the arguments where something else than the constructor makes calls of them. */
 class MadeInputs {
   readonly make: () => Inputs;
-  readonly options: ComputeMapOptions | undefined;
+  readonly earlier: EarlierRun | undefined;
 
-  constructor(make: () => Inputs, options?: ComputeMapOptions) {
+  constructor(make: () => Inputs, earlier?: EarlierRun) {
     this.make = make;
-    this.options = options;
+    this.earlier = earlier;
   }
 }
 
@@ -70,8 +78,7 @@ class MadeInputs {
 export class ParallelMap<const A extends readonly unknown[], R> {
   readonly #fn: (...args: never[]) => unknown;
   readonly #inputs: Inputs;
-  /** The options of the run that it was opened from. */
-  readonly #earlier: ComputeMapOptions | undefined;
+  readonly #earlier: EarlierRun | undefined;
   #resultsContainer: string | undefined;
 
   /**
@@ -89,7 +96,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;
     const made = first instanceof MadeInputs ? first : undefined;
-    this.#earlier = made?.options;
+    this.#earlier = made?.earlier;
     this.#inputs = made?.make() ?? zipInputs(this.#fn, args);
   }
 
@@ -151,8 +158,8 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<ParallelMap<readonly unknown[], unknown>> {
     expectKind(["the folder of a run", dir], "text", 'ParallelMap.open("results")');
     checkOptions(whichMapNames, which);
-    const { fn, inputs, options } = await restoreRun(dir, which);
-    return ParallelMap.#of(fn, () => inputs, options);
+    const { fn, inputs, ...earlier } = await restoreRun(dir, which);
+    return ParallelMap.#of(fn, () => inputs, earlier);
   }
 
   /**
@@ -173,18 +180,19 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     dir: string,
     options: ResumeRunOptions<E> = {},
   ): Promise<Computed<unknown, "files", E>> {
-    const { name, fn, ...rest } = options;
-    const pmap = await ParallelMap.open(dir, { name, fn });
+    const { update, plan, acceptNewCode } = options.resume ?? {};
+    const { name, fn, reload = update || plan || acceptNewCode, ...rest } = options;
+    const pmap = await ParallelMap.open(dir, { name, fn, reload });
     return pmap.compute<"files", E>(rest);
   }
 
   static #of<A extends readonly unknown[], R>(
     fn: unknown,
     make: () => Inputs,
-    options?: ComputeMapOptions,
+    earlier?: EarlierRun,
   ): ParallelMap<A, R> {
     const Made = ParallelMap as unknown as new (fn: unknown, made: MadeInputs) => ParallelMap<A, R>;
-    return new Made(fn, new MadeInputs(make, options));
+    return new Made(fn, new MadeInputs(make, earlier));
   }
 
   /** @internal For who wants to send one to a task, or to return one. */
@@ -255,7 +263,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     // Before anything else: the program may change its values as soon as it goes on.
     const plan = { ...this.#plan(options), isHere: debug };
     const run = new MapRun<unknown, Output>(plan);
-    if (triesOne) {
+    if (triesOne && !options.resume?.plan) {
       standardError.write(`acme: ${dryRunText(await dryRun(plan.fn, plan.inputs))}\n`);
       await askToGoOn(options.interactive ?? true);
     }
@@ -333,11 +341,12 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   #plan(options: ComputeMapOptions) {
     const fn = this.#fn;
     const inputs = takeInputs(fn, this.#inputs);
-    const resumed = this.#earlier && resumedOptions(this.#earlier, options);
+    const resumed = this.#earlier && resumedOptions(this.#earlier.options, options);
     const { client, signal, onProgress, ...data } = resumed?.options ?? options;
     return {
       fn,
       inputs,
+      cwd: this.#earlier?.cwd,
       note: resumed?.note,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => (await estimateMap(fn, inputs, {})).memoryPerTask,

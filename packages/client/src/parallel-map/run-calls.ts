@@ -30,6 +30,7 @@ import {
   taskOfMap,
 } from "./map-cluster.js";
 import type { MapFailure } from "./map-errors.js";
+import { otherTaskId } from "./rerun/match-calls.js";
 import type { RunPrinter } from "./run-printer.js";
 import { inWordsOfMap, type RunningReport } from "./run-report.js";
 import { adviseReader } from "./shell-advice.js";
@@ -79,9 +80,9 @@ export class RunCalls {
     return this.#sender?.hasGivenUp === true;
   }
 
-  /** Of a call that has not ended; else undefined. */
-  argumentsOf(index: number): readonly unknown[] | undefined {
-    const row = this.#rows.get(index);
+  /** Of a call that has not ended, by its number; else undefined. */
+  argumentsOf(taskId: number): readonly unknown[] | undefined {
+    const row = this.#rows.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
     return row && rowArguments(this.#plan.inputs, row);
   }
 
@@ -148,7 +149,7 @@ export class RunCalls {
       }
       this.#loop?.post(event);
     };
-    const onLog = (index: number, text: string) => this.#printer.callLog(index, text);
+    const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
     const onMissing = (language: string | null) => {
       const worker = language === null ? "worker" : `${language} worker`;
       this.#printer.say(`there is no ${worker} yet: the calls wait for the first one`, "WARNING");
@@ -208,7 +209,8 @@ export class RunCalls {
   #failed({ index, attempts, payload }: Outcome): object {
     const row = this.#letGo(index);
     const args = row === undefined ? [] : rowArguments(this.#plan.inputs, row);
-    const failure: MapFailure = { index, args, attempts, ...(payload as FailedCall) };
+    const number = this.#folder && otherTaskId(this.#folder.calls, index);
+    const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
     this.#report.fail(failure);
     this.#folder?.failed(failure);

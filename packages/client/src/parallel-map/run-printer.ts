@@ -10,7 +10,7 @@ import { mapLimits } from "../limits.js";
 import type { Session } from "../shell/session.js";
 import type { RunFolder } from "./folder/run-folder.js";
 import type { Inputs } from "./inputs.js";
-import { type FailedRun, failureText, type MapReport } from "./run-report.js";
+import { type FailedRun, failureText, type MapReport, type Reader } from "./run-report.js";
 
 /** How a run begins. */
 interface RunStart {
@@ -120,7 +120,10 @@ export class RunPrinter {
     this.say(failureText(run), "WARNING");
   }
 
-  results({ container, paths: { folder, payload }, fallbacks, rows }: RunFolder): void {
+  results(
+    { container, paths: { folder, payload }, fallbacks, rows }: RunFolder,
+    reader?: Reader,
+  ): void {
     const { done, total } = this.#report;
     this.log?.line("ANNOUNCE", `${done} of ${total} calls of ${this.#name} are done`);
     this.say(`results are in ${container ?? folder}`);
@@ -133,7 +136,7 @@ export class RunPrinter {
         "WARNING",
       );
     }
-    if (rows !== undefined) this.say(rowsText(rows));
+    if (rows !== undefined) this.say(rowsText(rows, reader));
     if (pickles.length === 0) return;
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
@@ -159,9 +162,12 @@ export class RunPrinter {
   }
 }
 
-const rowsText = ([rows, length]: readonly [number, number]): string =>
+const rowsText = ([rows, length]: readonly [number, number], reader: Reader): string =>
   `a list of ${rows} lists is ${rows} outputs, result_0 to result_${rows - 1}; to store a matrix, return ` +
-  `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give resultShape: [null, ${rows}, ${length}]`;
+  `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give ` +
+  (reader === "shell"
+    ? `--result-shape _,${rows},${length}`
+    : `resultShape: [null, ${rows}, ${length}]`);
 
 function firstOf(files: readonly string[]): string {
   const { fallbacksTold } = mapLimits;

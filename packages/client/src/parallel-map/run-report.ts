@@ -155,19 +155,19 @@ function alike(failures: readonly MapFailure[]): Map<string, [MapFailure, ...Map
 }
 
 /** The words of a failure, but for which call it was. */
-export function kindOf({ index, error }: MapFailure): string {
+export function kindOf({ index, taskId = index, error }: MapFailure): string {
   const { name, message, errorTail } = error as Error & { errorTail?: string };
   // A program's arguments are in the message, and differ.
   const words = `${name}: ${errorTail || message}`;
   // Messages of ours name tasks, processes and addresses.
   if (isAcmeError(error) && !("exitCode" in error)) return words.replaceAll(/\d+/g, "");
-  return words.replaceAll(new RegExp(`\\bcall ${index}\\b`, "g"), "call");
+  return words.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
 }
 
 function timesText(group: readonly MapFailure[], count: number): string {
   if (count === 1) return "";
   const { indexesTold } = mapLimits;
-  const indexes = group.slice(0, indexesTold).map(({ index }) => index);
+  const indexes = group.slice(0, indexesTold).map(({ index, taskId }) => taskId ?? index);
   const rest = count > indexes.length ? ", …" : "";
   return `\n  ${count} times: calls ${indexes.join(", ")}${rest}`;
 }
@@ -182,7 +182,7 @@ function describe(name: string, failure: MapFailure): string {
   const place = worker === "" ? "" : `on ${host}, worker ${worker}`;
   const facts = [tries, place, job].filter((fact) => fact !== "").join(", ");
   const log = logTail === "" ? "" : `\n  it wrote last:\n${indented(indented(logTail.trimEnd()))}`;
-  const head = `call ${index}, ${name}(${argumentsText(args)})${facts === "" ? "" : ` ${facts}`}:`;
+  const head = `call ${failure.taskId ?? index}, ${name}(${argumentsText(args)})${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indented(stackText(error))}${log}`;
 }
 
@@ -213,6 +213,8 @@ const indented = (text: string): string => text.replaceAll(/^/gm, "  ");
 /** One failed call as it stands in the file. */
 export interface FailureRecord {
   readonly index: number;
+  /** Where an update has made its number another than its position. */
+  readonly taskId?: number;
   readonly arguments: string;
   readonly error: {
     readonly name: string;
@@ -231,6 +233,7 @@ export function recordOf({ index, args, error, ...facts }: MapFailure): FailureR
   const { attempts, worker, host, jobId, logTail } = facts;
   return {
     index,
+    ...(facts.taskId === undefined ? {} : { taskId: facts.taskId }),
     arguments: wholeArgumentsText(args),
     error: {
       name: error.name,
@@ -269,18 +272,6 @@ export function nameText(name: string, reader?: Reader): string {
   return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
 }
 
-/** To keep the results of an earlier version of a function, or to make all of them again. */
-export function newCodeText(reader?: Reader): string {
-  const [option, place] =
-    reader === "shell"
-      ? ["--accept-new-code", "map again with another --output-dir"]
-      : ["`resume: { acceptNewCode: true }`", "give another outputDir"];
-  return (
-    `Give ${option} to keep them and compute the rest with this version (each result keeps the ` +
-    `hash of the code that made it), or ${place} to compute all anew.`
-  );
-}
-
 /** That a function came out of the records of its run, whatever has become of its file since. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
   const name = fn.name || "the function";
@@ -292,18 +283,26 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: R
   return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;
 }
 
-/** That results are used again although nobody can tell whether they belong to these inputs. */
+/** That results are used again although it is not certain that they belong to these inputs. */
 export function uncomparedText(results: number, reader?: Reader): string {
   const place = reader === "shell" ? "--output-dir" : "outputDir";
   return (
-    `${results} results of an earlier run are used again; inputs that are read only once cannot be ` +
-    `compared with those of then: if they have changed, give another ${place}`
+    `${results} results of an earlier run are used again; inputs that are read only once are compared ` +
+    `as far as they were recorded, and their files not at all: if those have changed, give another ${place}`
   );
+}
+
+let typedIn = "";
+try {
+  // Before `acme resume` changes to the directory where its run was started.
+  typedIn = process.cwd();
+} catch {
+  // The working directory has been deleted, which is no reason for an import to fail.
 }
 
 /** From the folder where it is typed, as long as that is shorter to read. */
 function asTyped(folder: string): string {
-  const near = relative("", folder) || ".";
+  const near = relative(typedIn, folder) || ".";
   const path = near.startsWith("..") ? folder : near;
   return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }

@@ -115,15 +115,15 @@ export class TaskSender implements CallSender {
     rowOf: (index: number) => Row,
     memoryBytes: number | null,
   ): Promise<void> {
-    const { task, shared, prefix, python } = this.#task;
+    const { task, shared, python, idOf } = this.#task;
     const limits = memoryBytes === null ? {} : { memoryBytes };
     const options = { ...this.#task.options, ...limits };
     const named = nameFutures(this.#session);
     const before =
-      python && (await packPythonCalls(python, orders, { rowOf, options, name: named }));
+      python && (await packPythonCalls(python, orders, { rowOf, idOf, options, name: named }));
     const rows = orders.map((order): [SentCalls] => {
       const ownOf = (index: number) => before?.rowOf(order, index) ?? rowOf(index);
-      const calls = order.indexes.map((index) => [index, ...ownOf(index)] as const);
+      const calls = order.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
       return [{ attempt: order.attempt, rows: calls }];
     });
     const name = Object.assign(
@@ -141,7 +141,7 @@ export class TaskSender implements CallSender {
     const batch = { orders, template, items, before: before?.batch, options: placed };
     this.#post(
       batch,
-      orders.map((order) => keyOf(prefix, order)),
+      orders.map((order) => keyOf(this.#task, order)),
     );
   }
 
@@ -312,9 +312,11 @@ interface PackedOrders {
 }
 
 /** Unique for each call of a run and each of its attempts. */
-function keyOf(prefix: string, { indexes, attempt }: TaskOrder): TaskKey {
+function keyOf({ prefix, idOf }: MapTask, { indexes, attempt }: TaskOrder): TaskKey {
   const several = indexes.length > 1 ? `+${indexes.length - 1}` : "";
-  return taskKey(`${prefix}-${indexes[0]}${several}${attempt > 1 ? `-try${attempt}` : ""}`);
+  return taskKey(
+    `${prefix}-${idOf(indexes[0] as number)}${several}${attempt > 1 ? `-try${attempt}` : ""}`,
+  );
 }
 
 function byMemory(orders: readonly TaskOrder[]): Map<number | null, TaskOrder[]> {
@@ -336,23 +338,22 @@ interface PythonTasks {
 
 /** Packs the Python calls of some tasks of a map. */
 async function packPythonCalls(
-  { fn, layout, shared, prefix }: PythonCallsOfMap,
+  { fn, layout, shared, prefix, productsOf }: PythonCallsOfMap,
   orders: readonly TaskOrder[],
   given: {
     readonly rowOf: (index: number) => Row;
+    readonly idOf: (index: number) => number;
     readonly options: TaskOptions;
     readonly name: NameRemote;
   },
 ): Promise<PythonTasks> {
-  const { rowOf, name } = given;
+  const { rowOf, idOf, name } = given;
+  const argumentsOf = (index: number) => assembleArguments(layout, [...rowOf(index), ...shared]);
   const { executor: _, ...options } = given.options;
   const keyOf = ({ taskId }: TaskOrder, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);
   const calls = orders.flatMap((order) => order.indexes.map((index) => ({ order, index })));
-  const rows = calls.map(({ order: { attempt }, index }) => [
-    ...[index, attempt],
-    ...assembleArguments(layout, [...rowOf(index), ...shared]),
-  ]);
+  const rows = calls.map(({ order, index }) => [idOf(index), order.attempt, ...argumentsOf(index)]);
   const { template, items } = await packCalls({ fn, rows, shared: [] }, name);
   return {
     batch: {
@@ -362,7 +363,10 @@ async function packPythonCalls(
       desired: false,
       options: batchOptions(options),
     },
-    rowOf: (order, index) => [new KeyReference(keyOf(order, index))],
+    rowOf: (order, index) => [
+      new KeyReference(keyOf(order, index)),
+      productsOf(idOf(index), argumentsOf(index)),
+    ],
   };
 }
 

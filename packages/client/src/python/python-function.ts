@@ -2,7 +2,7 @@
 // file whose text travels, or from text. They run on Python workers only; how they are sent is
 // elsewhere.
 
-import { basename } from "node:path";
+import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readPythonFile } from "@acme/config";
 import { expectKind } from "@acme/protocol";
@@ -52,6 +52,23 @@ const places = new WeakMap<PythonTarget, string>();
 /** What messages call the text of a function, if that is not its own file name. */
 export const placeOf = (target: PythonTarget): string | undefined => places.get(target);
 
+const files = new WeakMap<PythonTarget, string>();
+
+/** The absolute path of the file that the text of a function came from, if it did. */
+export const sourceFile = (target: PythonTarget): string | undefined => files.get(target);
+
+/** @param path - absolute, of the file that the text was read from @param place - as the user wrote it */
+export function pythonFromText<F extends AnyFunction = Untyped>(
+  source: PythonSource,
+  path?: string,
+  place?: string,
+): PythonFunction<F> {
+  const target = { type: "source", source } as const;
+  if (path !== undefined) files.set(target, path);
+  if (place !== undefined) places.set(target, place);
+  return functionOf<F>({ target, keywords: {} });
+}
+
 const identifier = "[A-Za-z_][A-Za-z0-9_]*";
 const dotted = new RegExp(`^${identifier}(\\.${identifier})*$`);
 
@@ -83,10 +100,9 @@ export function python<F extends AnyFunction>(where: string): PythonFunction<F> 
     );
   }
   if (/[/\\]|\.py$/.test(place)) {
-    const source = { text: readSource(place), filename: basename(place), name };
-    const target = { type: "source", source } as const;
-    places.set(target, place);
-    return functionOf<F>({ target, keywords: {} });
+    const path = place.startsWith("file:") ? fileURLToPath(place) : place;
+    const source = { text: readSource(path), filename: basename(place), name };
+    return pythonFromText<F>(source, resolve(path), place);
   }
   if (!dotted.test(place)) {
     throw new ArgumentError(`${JSON.stringify(place)} is no module of Python, and no file *.py`);
@@ -121,8 +137,7 @@ function source<F extends AnyFunction>(
   if (!dotted.test(name)) {
     throw new ArgumentError(`${JSON.stringify(name)} is no name of a Python function`);
   }
-  const target = { type: "source", source: { text, filename, name } } as const;
-  return functionOf<F>({ target, keywords: {} });
+  return pythonFromText<F>({ text, filename, name });
 }
 
 /**
@@ -162,8 +177,7 @@ function functionOf<F extends AnyFunction>(what: PythonFacts): PythonFunction<F>
   });
 }
 
-function readSource(place: string): string {
-  const path = place.startsWith("file:") ? fileURLToPath(place) : place;
+function readSource(path: string): string {
   try {
     return readPythonFile(path);
   } catch (cause) {

@@ -134,7 +134,8 @@ it("keeps a column as text if two of its values would become one number", () => 
 it("reads infinity, and booleans where their type is stated", () => {
   const table = "id,limit,ok\n007,inf,TRUE\n008,-Inf,FALSE\n009,2,NA\n";
   expect(read(table).warnings).toEqual([
-    't.csv: ok stays text, and JavaScript takes the text FALSE for true; for boolean values give types: { "ok": "boolean" }',
+    "t.csv: ok stays text, and JavaScript takes the text FALSE for true; " +
+      'for boolean values give types: { "ok": "boolean" }',
   ]);
   expect(rows(table, { types: { id: "number", ok: "boolean" } })).toEqual([
     { id: 7, limit: Infinity, ok: true },

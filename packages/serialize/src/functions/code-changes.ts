@@ -1,6 +1,7 @@
 // Whether two packed functions do the same: by their text, the modules they import and what they
 // capture, and not by where the text stands, since a line added above a function changes nothing in it.
 import { fileURLToPath } from "node:url";
+import { filePath } from "../modules/specifiers.js";
 import {
   type GraphDocument,
   hashFrames,
@@ -127,7 +128,21 @@ function editedFiles(old: Side, young: Side): Set<string> {
   return new Set(edited.map(([url]) => fileURLToPath(url)));
 }
 
-function filesOf({ functions, table }: Side): (readonly [string, string])[] {
+/**
+ * The paths of the user's own modules that a packed function needs.
+ *
+ * @throws FunctionShipError with code BAD_DOCUMENT
+ * @example
+ * ```ts
+ * moduleFilesOf((await packFunction(fit)).frames); // ["/study/fit.mjs", "/study/model.mjs"]
+ * ```
+ */
+export function moduleFilesOf(frames: readonly Uint8Array[]): string[] {
+  const document = unpackDocument(frames[0]);
+  return document.plain ? [] : filesOf(document).flatMap(([url]) => filePath(url) ?? []);
+}
+
+function filesOf({ functions, table }: GraphDocument): (readonly [string, string])[] {
   return functions.flatMap((index) => {
     const node = table[index] as Node;
     if (node[1] === tag.modules) return node[2] as [string, string][];

@@ -331,7 +331,7 @@ export function writeModules(encoder: GraphEncoder): void {
 }
 
 /** What the functions of a document import. */
-export function modulesIn(encoder: GraphEncoder): NeededModules {
+export function modulesIn(encoder: Pick<GraphEncoder, "functionEntries">): NeededModules {
   const named = encoder.functionEntries().map((node) => modulesOf(node as readonly unknown[]));
   return neededModules({
     urls: [...new Set(named.flatMap(({ urls }) => urls))],

@@ -5,6 +5,12 @@ import { hostname } from "node:os";
 import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
+import {
+  checkProducts,
+  type DeclaredFiles,
+  type FilePattern,
+  watchDeclared,
+} from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
 import { runningTask } from "../../in-task.js";
 import { ResultValueError } from "../map-errors.js";
@@ -54,6 +60,10 @@ export interface CallJob {
   readonly context?: ContextRules | undefined;
   /** What a call throws is thrown as it is, and ends the task. */
   readonly throws?: boolean | undefined;
+  /** What each call needs and makes, and the folder in which relative paths begin. */
+  readonly declared?: (DeclaredFiles & { readonly folder: string }) | undefined;
+  /** The working directory for the calls, if the worker's own may be another. */
+  readonly cwd?: string | undefined;
   /** The calls get what Python told of its own. */
   readonly isPython?: boolean | undefined;
 }
@@ -122,9 +132,12 @@ export async function runEach(
   store?: ResultStore,
 ): Promise<CallsReport> {
   const calls = new TaskCalls(job, shared, store);
+  const before = job.cwd === undefined ? undefined : process.cwd();
   try {
+    if (job.cwd !== undefined) process.chdir(job.cwd);
     await calls.make(sent);
   } finally {
+    if (before !== undefined) process.chdir(before);
     // Also of a task that ends early: what it has done is not to be done again.
     await calls.flush();
   }
@@ -198,7 +211,20 @@ class TaskCalls {
 
   #call(call: CurrentCall, own: readonly unknown[]): unknown {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    return call.run(() => callOnce(this.#job, call, args));
+    const { declared, isPython } = this.#job;
+    const run = () => call.run(() => callOnce(this.#job, call, args));
+    // Python has made the call already; the client has filled in its products.
+    if (isPython) checkProducts((own[1] ?? []) as readonly FilePattern[]);
+    if (declared === undefined) return run();
+    const checkMade = watchDeclared(declared, {
+      inputs: args,
+      facts: call,
+      folder: declared.folder,
+    });
+    return Promise.resolve(run()).then((value) => {
+      checkMade();
+      return value;
+    });
   }
 
   /**

@@ -34,6 +34,7 @@ import {
   textsIn,
 } from "../calls/stacked-arrays.js";
 import { type ArgumentColumn, inputAttributes, inputValues } from "../given-arguments.js";
+import { type CallList, taskIdAt } from "../rerun/match-calls.js";
 import { forEachFile, type RunPaths } from "./run-paths.js";
 
 /** The result of each call that is done. */
@@ -45,6 +46,10 @@ export interface ContainerContent {
   readonly layout: ResultLayout | null;
   readonly kind: FileOutputKind;
   readonly count: number;
+  /** The numbers of the calls; everything else here is by position. */
+  readonly calls: CallList;
+  /** By their numbers: calls whose files do not count. */
+  readonly outdated?: ReadonlyMap<number, unknown> | undefined;
   readonly attributes: Attributes;
   /** What the calls were given; undefined if nobody knows any more. */
   readonly inputs?: readonly ArgumentColumn[] | undefined;
@@ -160,7 +165,8 @@ class Components {
     }
     const values: FilledValue[] = arrays.map((array) => array.values);
     // A whole number below 2^53 in two halves, which no typed array of 64 bits takes as quickly.
-    const taskId = Uint32Array.of(index % 2 ** 32, Math.floor(index / 2 ** 32));
+    const id = taskIdAt(this.#content.calls, index);
+    const taskId = Uint32Array.of(id % 2 ** 32, Math.floor(id / 2 ** 32));
     values.push(taskId, undefined, undefined, undefined);
     values.push(...inputValues(this.#inputs, index));
     return filledGroup(pattern, values);
@@ -179,7 +185,7 @@ class Components {
   #attributes(index: number, { host, codeHash, apart }: FoundResult): Attributes {
     const { attributes, paths } = this.#content;
     return {
-      task_id: asArray(BigInt(index)),
+      task_id: asArray(BigInt(taskIdAt(this.#content.calls, index))),
       host,
       run_id: String(attributes.run_id),
       code_hash: codeHash ?? String(attributes.code_hash),
@@ -309,7 +315,7 @@ function arrayInFile(path: string, summary: DatasetSummary): FoundArray {
   return { name, elements: { shape, dtype, read }, copy };
 }
 
-async function readBytes(path: string, start: number, length: number): Promise<Uint8Array> {
+export async function readBytes(path: string, start: number, length: number): Promise<Uint8Array> {
   const bytes = new Uint8Array(length);
   if (length === 0) return bytes;
   const handle = await open(path, "r");

@@ -27,6 +27,7 @@ import type { ComputeMapOptions } from "../compute-options.js";
 import { inputsGroup } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { OutputExistsError, systemCodeOf } from "../map-errors.js";
+import { taskIdAt } from "../rerun/match-calls.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { version } from "./provenance.js";
 import type { KnownRun } from "./run-description.js";
@@ -201,18 +202,21 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
     shape: withCalls(count, present),
     maxShape: withCalls(count, slot),
     dtype,
-    sources: Array.from({ length: count }, (_, i) => ({
-      file: sourceOf(content, i),
-      dataset: "result_0",
-      start: withCalls(i, zeros),
-      count: withCalls(1, slot),
-      ...selection,
-    })),
+    // The file of an outdated result is still there, and must not show.
+    sources: Array.from({ length: count }, (_, i) => i)
+      .filter((i) => results[i] || !content.outdated?.has(taskIdAt(content.calls, i)))
+      .map((i) => ({
+        file: sourceOf(content, i),
+        dataset: "result_0",
+        start: withCalls(i, zeros),
+        count: withCalls(1, slot),
+        ...selection,
+      })),
   });
 }
 
-const sourceOf = ({ paths }: ContainerContent, i: number): string =>
-  `${paths.payloadName}/${payloadFile(paths.name, i)}`;
+const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
+  `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
 
 const reserved =
   "run_id user host command code_hash inputs_hash git_commit run_seed holds_all results_are_in".split(
@@ -251,7 +255,7 @@ export function ownAttributes(
  */
 function nameDimensions(
   members: Map<string, Member>,
-  { layout, count, attributes }: ContainerContent,
+  { layout, count, attributes, calls }: ContainerContent,
 ): string {
   const given = attributes.result_dims as readonly string[] | undefined;
   const usual = (_: unknown, at: number) => (at === stackAt ? "call" : `dim_${at}`);
@@ -267,7 +271,7 @@ function nameDimensions(
     members.set("result_0", { ...whole, dimensions: names, ...own } as Member);
   }
   for (const [name, length] of sizes) {
-    const indexes = Int32Array.from({ length }, (_, i) => i);
+    const indexes = Int32Array.from({ length }, (_, i) => (name === call ? taskIdAt(calls, i) : i));
     members.set(name, dataset(indexes, { isScale: true }));
   }
   return call;
@@ -276,23 +280,36 @@ function nameDimensions(
 /** Attribute of a container that holds every result there is to be. */
 const wholeAttribute = "holds_all";
 
+/** How many calls the container has results of, if that is all of this run and revision. */
+export async function countInside({ run, paths }: KnownRun): Promise<number | undefined> {
+  const { attributes } = (await inspectFile(paths.container, [])) ?? {};
+  if (attributes?.get(wholeAttribute) !== 1n || attributes.get("run_id") !== run.runId)
+    return undefined;
+  if (run.revision && attributes.get("inputs_revision") !== BigInt(run.revision)) return undefined;
+  return run.count ?? Number(attributes.get("n_inputs"));
+}
+
 /**
  * The results of a run whose container has them all, so that files of calls are not needed.
  *
  * @param known - what the journal says of each
- * @returns undefined if the container is not there, not whole or of another run
+ * @returns by the numbers of their calls; undefined as from {@link countInside}
  */
 export async function resultsInside(
-  { run, paths: { container, payload } }: Pick<KnownRun, "run" | "paths">,
+  whole: KnownRun,
   known: ReadonlyMap<number, WrittenResult>,
 ): Promise<Map<number, WrittenResult> | undefined> {
-  const found = await inspectFile(container, []);
-  const isWhole = found?.attributes.get(wholeAttribute) === 1n;
-  if (!isWhole || found?.attributes.get("run_id") !== run.runId) return undefined;
-  const count = run.count ?? Number(found.attributes.get("n_inputs"));
+  const {
+    run,
+    calls,
+    paths: { payload },
+  } = whole;
+  const count = await countInside(whole);
+  if (count === undefined) return undefined;
   const serialized = new Set(await namesIn(payload));
   const results = new Map<number, WrittenResult>();
-  for (let i = 0; i < count; i++) {
+  for (let at = 0; at < count; at++) {
+    const i = taskIdAt(calls, at);
     const others = ["msgpack", "pickle"].map((extension) => payloadFile(run.name, i, extension));
     const fallback = others.find((name) => serialized.has(name));
     const file = fallback ?? payloadFile(run.name, i);
@@ -305,10 +322,18 @@ export async function resultsInside(
 /**
  * Removes the files of calls that are in the container; what HDF5 cannot hold stays.
  *
+ * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
  * @returns how many there were
  */
-export async function removeCopied(payload: string): Promise<number> {
-  const copied = (await namesIn(payload)).filter((name) => name.endsWith(".h5"));
+export async function removeCopied(
+  { paths: { payload, name: title }, calls }: KnownRun,
+  { withRemoved }: { readonly withRemoved: boolean },
+): Promise<number> {
+  const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));
+  const copied = (await namesIn(payload)).filter((name) => {
+    const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
+    return isRemoved ? withRemoved : name.endsWith(".h5");
+  });
   for (const name of copied) await rm(join(payload, name), { force: true });
   await rmdir(payload).catch((error: unknown) => {
     if (systemCodeOf(error) !== "ENOTEMPTY" && systemCodeOf(error) !== "ENOENT") throw error;

@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { type FileSummary, inspectFile, isCompleteFile, isTemporaryName } from "@acme/hdf5";
 import { expectKind } from "@acme/protocol";
 import { readPythonPickle } from "@acme/python";
-import { decodeValue } from "@acme/serialize";
+import { decodeValue, FunctionShipError } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import type { All } from "../../known-options.js";
 import {
@@ -20,29 +20,31 @@ import type { ComputeMapOptions } from "../compute-options.js";
 import { plainEntries } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
+import { byPosition, otherTaskId, taskIdAt } from "../rerun/match-calls.js";
+import { moveBetween, workingFolder } from "../rerun/project-move.js";
 import { nameText } from "../run-report.js";
 import { resultsInside } from "./container.js";
 import { earlierOptions } from "./earlier-options.js";
-import { callsIn, Journal, resultNames } from "./open-run.js";
+import { callsIn, currentFiles, resultNames } from "./found-results.js";
+import { Journal } from "./journal.js";
 import {
   givenArguments,
   isInContainer,
   type KnownRun,
   knownRun,
-  readCode,
   readRunFile,
-  restoreFunction,
   restoreInputs,
 } from "./run-description.js";
+import { ownerOf } from "./run-owner.js";
 import {
   fileNameOf,
   forEachFile,
   givenFolder,
   guestIn,
   mainRecords,
-  ownerOf,
   runPaths,
 } from "./run-paths.js";
+import { restoreFunction } from "./stored-code.js";
 
 /** A map that was computed, or the folder of its run. */
 export type RunTarget = string | { readonly resultsContainer: string | undefined };
@@ -66,9 +68,18 @@ export interface WhichRun {
 export interface WhichMap extends WhichRun {
   /** Instead of the function that was stored with the run: once its module has changed. */
   readonly fn?: ((...args: never[]) => unknown) | undefined;
+  /**
+   * true: the modules or the Python file of the stored function are loaded as they are now. Default: an
+   * edited module is refused, unless the run is resumed with `update`, `plan` or `acceptNewCode`.
+   */
+  readonly reload?: boolean | undefined;
 }
 
-export const whichMapNames = Object.keys({ name: true, fn: true } satisfies All<WhichMap>);
+export const whichMapNames = Object.keys({
+  name: true,
+  fn: true,
+  reload: true,
+} satisfies All<WhichMap>);
 
 /** @throws NoRunError if there is none, or several and no name */
 export async function findRun(dir: string, { name }: WhichRun = {}): Promise<KnownRun> {
@@ -77,7 +88,7 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Kno
   for (const guest of await guestsOf(folder)) {
     const place = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
     const run = await readRunFile(runPaths(folder, place).run);
-    if (run !== undefined) runs.push(knownRun(run, folder, guest !== undefined));
+    if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
   }
   const names = runs.map(({ run }) => run.name).join(", ");
   const isWanted = ({ run }: KnownRun) => run.name === name || run.function === name;
@@ -119,17 +130,22 @@ async function guestsOf(folder: string): Promise<(string | undefined)[]> {
 export interface RestoredRun {
   readonly fn: (...args: never[]) => unknown;
   readonly inputs: Inputs;
+  /** Where its calls read relative paths. */
+  readonly cwd: string;
   /** Where results go, and the resources, limits and retries that the run had. */
   readonly options: ComputeMapOptions;
 }
 
-async function storedFunction(known: KnownRun): Promise<RestoredRun["fn"]> {
+async function storedFunction(
+  known: KnownRun,
+  how: Parameters<typeof restoreFunction>[1],
+): Promise<RestoredRun["fn"]> {
   const { run, paths } = known;
-  const code = await readCode(known).catch((error: unknown) => {
+  const fn = await restoreFunction(known, how).catch((error: unknown) => {
+    if (error instanceof FunctionShipError) throw error;
     throw new NoRunError(paths.records, "its function cannot be read", error);
   });
-  const fn = await restoreFunction(code);
-  // A bound function that was given another name, as a command is, arrives without it.
+  // A bound function that was given another name arrives without it.
   if (fileNameOf(fn) !== run.name) Object.defineProperty(fn, "name", { value: run.function });
   return fn;
 }
@@ -140,8 +156,10 @@ async function storedFunction(known: KnownRun): Promise<RestoredRun["fn"]> {
  */
 export async function restoreRun(dir: string, which: WhichMap): Promise<RestoredRun> {
   const known = await findRun(dir, which);
-  const inputs = await restoreInputs(known);
-  const fn = which.fn ?? (await storedFunction(known));
+  const cwd = workingFolder(known.run.place, known.paths.folder);
+  const move = moveBetween(known.run.place?.cwd, cwd);
+  const inputs = await restoreInputs(known, { move });
+  const fn = which.fn ?? (await storedFunction(known, { move, reload: which.reload ?? false }));
   const { layout, dtype, kind } = known.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
   const options = {
@@ -151,7 +169,23 @@ export async function restoreRun(dir: string, which: WhichMap): Promise<Restored
     resultShape: layout === null ? undefined : shape?.toSpliced(layout.stackAt, 0, null),
     resultDtype: dtype ?? undefined,
   };
-  return { fn, inputs, options };
+  return { fn, inputs, cwd, options };
+}
+
+/**
+ * The working directory in which a run is resumed: where it was started, or the same place in its
+ * project if that has moved.
+ *
+ * @param dir - the folder of the run
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * console.log(await workingFolderOf("results"));
+ * ```
+ */
+export async function workingFolderOf(dir: string, which: WhichRun = {}): Promise<string> {
+  const { run, paths } = await findRun(dir, which);
+  return workingFolder(run.place, paths.folder);
 }
 
 /** A run, as it is on disk. */
@@ -187,8 +221,12 @@ export interface RunDescription {
   readonly lost: number;
   /** Shape of `result_0` in the container; null if it shows no array over all calls. */
   readonly shape: readonly number[] | null;
-  /** By index of the call. */
-  readonly failures: readonly { readonly index: number; readonly error: string }[];
+  /** By position of the call; with its `taskId` where an update has made that another number. */
+  readonly failures: readonly {
+    readonly index: number;
+    readonly taskId?: number;
+    readonly error: string;
+  }[];
   /** Path of the file that tells of failures with arguments and stacks; null if there is none. */
   readonly failuresFile: string | null;
   /**
@@ -219,10 +257,10 @@ export async function describeRun(
   const known = await findRun(folderOf(target), which);
   const { run, paths } = known;
   const { name, count: calls, created, output = "files" } = run;
-  const { files, done, failures, journal } = await endedCalls(known);
+  const { files, done, failures, written } = await endedCalls(known);
   const held = await inspectFile(paths.container, ["result_0"]);
   const all = [...files.values()].map((file) => join(paths.payload, file));
-  const count = calls ?? callsIn(journal.done, journal.failed, files);
+  const count = calls ?? Math.max(callsIn(written, files), (failures.at(-1)?.index ?? -1) + 1);
   const given = await givenArguments(known, count);
   const isLost = (index: number) => !files.has(index);
   return {
@@ -235,13 +273,13 @@ export async function describeRun(
     done: done.size,
     failed: failures.length,
     missing: calls === null ? null : calls - done.size - failures.length,
-    notHdf5: output === "files" ? await countApart(files, journal.done) : 0,
+    notHdf5: output === "files" ? await countApart(files, written) : 0,
     // Of a folder that may not be written to, a machine elsewhere cannot be told.
     computedBy: (await ownerOf(paths.records).catch(() => undefined)) ?? null,
     bytes: (await sizeOf(all)) + (held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),
-    lost: held && refersToFiles(held) ? [...journal.done.keys()].filter(isLost).length : 0,
+    lost: held && refersToFiles(held) ? [...written.keys()].filter(isLost).length : 0,
     shape: held?.datasets.find((one) => one.name === "result_0")?.shape ?? null,
     failures,
     failuresFile: existsSync(paths.failures) ? paths.failures : null,
@@ -269,18 +307,25 @@ export async function countEnded(
   }
 }
 
+/** By the positions of the calls. */
 async function endedCalls(known: KnownRun) {
-  const journal = await Journal.read(known.paths.journal);
-  const { files } = await resultNames(known.paths);
+  const { run, paths, calls } = known;
+  const journal = await Journal.read(paths.journal);
+  const names = await resultNames(paths);
+  const files = byPosition(calls, currentFiles(known, journal, names));
+  const written = byPosition(calls, journal.done);
   // Results that were put into one file have none of their own any more.
-  const isInside = isInContainer(known.run);
-  const inside = isInside ? ((await resultsInside(known, journal.done)) ?? journal.done) : files;
-  const done = new Set([...inside.keys(), ...files.keys()]);
-  const failures = [...journal.failed]
+  const held = isInContainer(run) ? await resultsInside(known, journal.done) : undefined;
+  const inside = held && byPosition(calls, held);
+  const done = new Set([
+    ...(inside ?? (isInContainer(run) ? written : files)).keys(),
+    ...files.keys(),
+  ]);
+  const failures = [...byPosition(calls, journal.failed)]
     .filter(([index]) => !done.has(index))
     .sort(([a], [b]) => a - b)
-    .map(([index, error]) => ({ index, error }));
-  return { files, done, failures, journal };
+    .map(([index, error]) => ({ index, ...otherTaskId(calls, index), error }));
+  return { names, files, written, inside, done, failures };
 }
 
 /** Only views have elements that are in no one place. */
@@ -348,8 +393,8 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
   const { run, paths } = known;
   const { payload, container, name } = paths;
   const { output = "files" } = run;
-  const journal = await Journal.read(paths.journal);
-  const { files, leftOver, others } = await resultNames(paths);
+  const { names, files, written, inside } = await endedCalls(known);
+  const { leftOver, others } = names;
   const temporary = "a temporary file of a process that died";
   const problems: VerifyProblem[] = leftOver
     .filter(isTemporaryName)
@@ -358,14 +403,13 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
     problems.push(problem("left-over", join(payload, file), "this is no result of the run"));
   }
   await forEachFile(files, async ([index, file]) => {
-    const found = await checkFile(payload, file, journal.done.get(index));
+    const found = await checkFile(payload, file, written.get(index));
     if (found !== undefined) problems.push({ index, ...found });
   });
-  const inside = isInContainer(run) ? await resultsInside(known, journal.done) : undefined;
-  const count = run.count ?? callsIn(journal.done, files);
+  const count = run.count ?? callsIn(written, files);
   for (let index = 0; index < count; index++) {
     if (files.has(index) || inside?.has(index)) continue;
-    const path = join(payload, `${name}_${index}.h5`);
+    const path = join(payload, `${name}_${taskIdAt(known.calls, index)}.h5`);
     problems.push({ index, ...problem("missing", path, "there is no result") });
   }
   if (output !== "serialized" && !(await isCompleteFile(container))) {

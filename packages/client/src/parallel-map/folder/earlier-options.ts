@@ -1,9 +1,11 @@
-// The options that a run keeps when it is resumed: resources, limits and retries. They are read from
-// `provenance.json`, where every version has recorded them. Clients and addresses are never kept.
+// What a resumed run takes from `provenance.json`, where every version has recorded it: its resources,
+// limits and retries, and where it began. Clients and addresses are never kept.
+import { readFile } from "node:fs/promises";
+import { basename, resolve } from "node:path";
 import { inspect } from "node:util";
 import { currentClient } from "../../current-client.js";
 import type { ComputeMapOptions } from "../compute-options.js";
-import { sessionsIn } from "./provenance.js";
+import type { RunPlace } from "../rerun/project-move.js";
 import type { RunPaths } from "./run-paths.js";
 
 /** They describe a cluster that the map starts by itself. */
@@ -22,6 +24,8 @@ const ofCalls = [
   "memoryBytes",
   "maxDurationMs",
   "priority",
+  "needs",
+  "makes",
 ] as const;
 
 const kept = [...ofCluster, ...ofCalls];
@@ -64,10 +68,34 @@ export function resumedOptions(
   const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
   const texts = names.map((name) => {
     const value = options[name];
-    if (name === "timeLimitMs" && given.advice === "shell")
+    if (/^(?:timeLimit|gracePeriod)Ms$/.test(name) && given.advice === "shell")
       return `${name} ${Number(value) / 1_000}`;
     if (name === "retries" && given.advice === "shell") return `--retries ${inspect(value)}`;
     return name === "local" ? `local: ${value}` : `${name} ${inspect(value)}`;
   });
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
+}
+
+interface StoredSession {
+  readonly session?: unknown;
+  /** The working directory. */
+  readonly folder?: string;
+  readonly options?: { readonly outputDir?: string };
+}
+
+/** Where a run was begun whose `run.json` is too old to say so. */
+export async function firstPlace({ provenance, folder }: RunPaths): Promise<RunPlace | undefined> {
+  const [{ folder: cwd, options } = {}] = await sessionsIn(provenance);
+  if (cwd === undefined) return undefined;
+  return { cwd, folder: resolve(cwd, options?.outputDir ?? basename(folder)) };
+}
+
+/** None if the file is missing or damaged. */
+export async function sessionsIn(path: string): Promise<StoredSession[]> {
+  try {
+    const { sessions } = JSON.parse(await readFile(path, "utf8"));
+    return Array.isArray(sessions) ? sessions : [];
+  } catch {
+    return [];
+  }
 }

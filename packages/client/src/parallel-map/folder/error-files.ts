@@ -26,7 +26,7 @@ export class ErrorFiles {
     }
   }
 
-  keep({ index, error, args, ...facts }: MapFailure): void {
+  keep({ index: position, taskId: index = position, error, args, ...facts }: MapFailure): void {
     if (this.#there.size >= recordLimits.errorFiles && !this.#there.has(index)) return;
     this.#there.add(index);
     const { name, message, stack } = error;

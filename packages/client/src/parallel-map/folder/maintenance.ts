@@ -1,19 +1,25 @@
 // A run folder for those who put it in order: a container that is behind, results that are to be in
 // it alone, folders that nobody needs any more. Computes nothing.
+import { existsSync } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { type Attributes, Hdf5Error } from "@acme/hdf5";
+import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { decodeValue } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import { readFrames } from "../calls/result-files.js";
 import { RunInUseError, systemCodeOf } from "../map-errors.js";
-import { endContainer, holdResults, removeCopied, resultsInside } from "./container.js";
+import { byPosition } from "../rerun/match-calls.js";
+import { countInside, endContainer, holdResults, removeCopied } from "./container.js";
 import type { ContainerContent, WrittenResults } from "./container-results.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "./describe-run.js";
-import { callsIn, damagedText, findResults, Journal } from "./open-run.js";
+import { callsIn, damagedText, findResults, isCopied } from "./found-results.js";
+import { Journal } from "./journal.js";
+import { revisionAttributes } from "./provenance.js";
 import { givenArguments, isInContainer, type KnownRun, writeRunFile } from "./run-description.js";
-import { isOwned, isRunFolderName, mainRecords, OwnerToken } from "./run-paths.js";
+import { isOwned, OwnerToken } from "./run-owner.js";
+import { isRunFolderName, mainRecords } from "./run-paths.js";
+import { promoteLeftOver } from "./staged-results.js";
 
 /**
  * Looks at all results. The folder may be in the hands of others: nothing in it is run or removed.
@@ -24,35 +30,38 @@ export async function contentOf(
   known: KnownRun,
   { copies = true }: { readonly copies?: boolean } = {},
 ): Promise<ContainerContent & { results: WrittenResults }> {
-  const { run, rules, paths } = known;
+  const { run, rules, paths, calls } = known;
   const { layout, kind = "files" } = rules;
   const journal = await Journal.read(paths.journal);
-  const found = await findResults(known, journal, { removes: false, copies });
+  const checksSinceMs = copies || isCopied(known, journal) ? -1 : Number.POSITIVE_INFINITY;
+  const found = await findResults(known, journal, { removes: false, checksSinceMs });
   if (copies && found.damaged.length > 0) {
     const advice = "resume the run, which computes them again";
-    throw new ArgumentError(`some results cannot be read (${damagedText(found)}): ${advice}`);
+    throw new ArgumentError(
+      `some results cannot be read (${damagedText(found.damaged)}): ${advice}`,
+    );
   }
-  const { done } = found;
+  const done = byPosition(calls, found.done);
   const count = run.count ?? callsIn(done);
   const stored = await readFrames(paths.attributes);
   const kept = (await decodeValue(stored, { onlyData: true })) as Attributes;
-  const attributes = { ...kept, n_inputs: BigInt(count) };
+  const attributes = { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) };
   const results = Array.from({ length: count }, (_, i) => done.get(i));
-  return {
-    paths,
-    layout,
-    kind,
-    count,
-    attributes,
-    inputs: await givenArguments(known, count),
-    results,
-  };
+  const inputs = await givenArguments(known, count);
+  const { outdated } = journal;
+  return { paths, layout, kind, count, calls, outdated, attributes, inputs, results };
 }
 
 /** Has `work` done while this process owns the run. @throws RunInUseError */
-async function asOwner<T>({ paths }: KnownRun, work: () => Promise<T>): Promise<T> {
+async function asOwner<T>(known: KnownRun, work: () => Promise<T>): Promise<T> {
+  const { paths } = known;
   const owner = await OwnerToken.claim(paths.records);
   try {
+    if (existsSync(paths.staging)) {
+      const journal = await Journal.read(paths.journal);
+      await journal.append(paths.journal);
+      await promoteLeftOver(known, journal).finally(() => journal.close());
+    }
     return await work();
   } finally {
     await owner.release();
@@ -95,7 +104,10 @@ async function isOwn({ paths }: KnownRun): Promise<boolean> {
 /** Whoever ended a run in good order, also by Ctrl-C, has written its container last. */
 async function isBehind({ run, rules, paths }: KnownRun): Promise<boolean> {
   if (rules.kind === "serialized" || isInContainer(run)) return false;
+  const revision = (await inspectFile(paths.container, []))?.attributes.get("inputs_revision");
+  if (run.revision && revision !== BigInt(run.revision)) return true;
   if (!(await Journal.read(paths.journal)).isOpen) return false;
+  if (existsSync(paths.staging)) return true;
   const all = [changedMs(paths.container), changedMs(paths.payload)] as const;
   const [written, changed] = await Promise.all(all);
   // Times of files advance in steps of some milliseconds: a result may have that of the container.
@@ -142,7 +154,7 @@ export async function consolidate(target: RunTarget, which: WhichRun = {}): Prom
   if (isInContainer(run)) return paths.container;
   await asOwner(known, async () => {
     // It may have the only good copy of a result whose file is damaged or gone.
-    const isWhole = (await resultsInside(known, new Map())) !== undefined;
+    const isWhole = (await countInside(known)) !== undefined;
     if (!isWhole) await holdResults(await contentOf(known));
   });
   return paths.container;
@@ -151,7 +163,8 @@ export async function consolidate(target: RunTarget, which: WhichRun = {}): Prom
 /**
  * Leaves the results of a run in its container alone, which takes a fraction of the room and of the files.
  * They are put there first, where they are not, and flushed to the disk. What HDF5 cannot hold keeps its
- * files, and the run can be gone on with as ever. A map does so by itself with `cleanupPayload: true`.
+ * files, the results of inputs that an update has removed go, and the run can be gone on with as ever.
+ * A map does so by itself with `cleanupPayload: true`.
  *
  * @param target - the folder of the run, or the map
  * @param which - `name`: the function, where the folder holds runs of several
@@ -170,15 +183,14 @@ export async function tidy(
 ): Promise<{ readonly container: string; readonly removed: number }> {
   const known = await findRun(folderOf(target), which);
   const { run, rules, paths } = known;
-  const { folder, container, payload } = paths;
+  const { folder, container } = paths;
   if (rules.kind === "serialized") {
     throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
   }
   return asOwner(known, async () => {
-    const { done } = await Journal.read(paths.journal);
-    if ((await resultsInside(known, done)) === undefined) await putInside(known);
+    if ((await countInside(known)) === undefined) await putInside(known);
     if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
-    return { container, removed: await removeCopied(payload) };
+    return { container, removed: await removeCopied(known, { withRemoved: true }) };
   });
 }
 

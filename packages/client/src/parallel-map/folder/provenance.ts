@@ -1,11 +1,13 @@
 // `provenance.json`, for whoever finds the results in five years: who started the run, when, where,
 // and with which versions and options. Nothing here decides whether a result is valid.
 import { execFile } from "node:child_process";
-import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
 import { type Attributes, publishBytes } from "@acme/hdf5";
+import { decodeValue } from "@acme/serialize";
 import { recordLimits } from "../../limits.js";
+import { readFrames } from "../calls/result-files.js";
+import { sessionsIn } from "./earlier-options.js";
 import type { KnownRun, RunFile } from "./run-description.js";
 
 const require = createRequire(import.meta.url);
@@ -61,6 +63,13 @@ async function currentCommit(folder: string) {
   return commit === undefined ? undefined : { commit, modified: /^[^#]/m.test(status) };
 }
 
+/** What an update changes. */
+export const revisionAttributes = ({ code, inputs, revision }: RunFile): Attributes => ({
+  code_hash: code.at(-1)?.sha256 ?? "",
+  inputs_hash: inputs.sha256,
+  ...(revision ? { inputs_revision: BigInt(revision) } : {}),
+});
+
 /** What the container says of the session that it was written by. */
 export function provenanceAttributes(run: RunFile, start: SessionStart): Attributes {
   const { git, user, host, command } = start;
@@ -69,8 +78,7 @@ export function provenanceAttributes(run: RunFile, start: SessionStart): Attribu
     user,
     host,
     command: command.join(" "),
-    code_hash: run.code.at(-1)?.sha256 ?? "",
-    inputs_hash: run.inputs.sha256,
+    ...revisionAttributes(run),
     run_seed: BigInt(run.seed ?? 0),
     ...(git === undefined ? {} : { git_commit: git.modified ? `${git.commit}+` : git.commit }),
   };
@@ -106,12 +114,14 @@ export async function writeProvenance(
   await publishBytes(paths.provenance, [Buffer.from(text)], { replace: true });
 }
 
-/** None if the file is missing or damaged. */
-export async function sessionsIn(path: string): Promise<{ session?: unknown; options?: object }[]> {
+/** What the user said of the run when it was begun, unless it is said anew. */
+export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
-    const { sessions } = JSON.parse(await readFile(path, "utf8"));
-    return Array.isArray(sessions) ? sessions : [];
+    const stored = await decodeValue(await readFrames(path), { onlyData: true });
+    const { git_commit: _, ...kept } = stored as Attributes;
+    return kept;
   } catch {
-    return [];
+    // They were never needed to go on.
+    return {};
   }
 }

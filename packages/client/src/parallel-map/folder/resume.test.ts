@@ -7,9 +7,9 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
 import { range } from "../markers.js";
 import { describeRun, restoreRun } from "./describe-run.js";
-import { storedCodeOf } from "./run-description.js";
 import { RunFolder } from "./run-folder.js";
 import { runPaths } from "./run-paths.js";
+import { storedCodeOf } from "./stored-code.js";
 
 type F = (x: number, y?: unknown) => unknown;
 
@@ -179,7 +179,7 @@ test("a run that knows its function by the former hash goes on, and by the whole
   expect(formerHash).not.toBe(hash);
   writeFileSync(path, JSON.stringify({ ...run(), code: [{ sha256: formerHash, since: "" }] }));
   await (await begin(outputDir, usesModules)).end();
-  expect(run().code.map(({ sha256 }: { sha256: string }) => sha256)).toEqual([formerHash, hash]);
+  expect(run().code).toMatchObject([{ sha256: formerHash, stored: hash }]);
 });
 
 test("a run whose owner lives is refused; one whose owner is dead is taken over", async () => {

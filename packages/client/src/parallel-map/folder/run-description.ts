@@ -1,21 +1,10 @@
-// What a run is, written before its first call: `run.json`, the function and the inputs, which
-// later sessions compare with theirs.
+// What a run is, written before its first call: `run.json`, its inputs and the numbers of its calls.
+// Comparing them with those of a later map is the job of `rerun/`.
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
-import {
-  codeHash,
-  decodeValue,
-  type EncodedValue,
-  encodeValue,
-  encodeValues,
-  formerCodeHash,
-  packFunction,
-  type Snapshot,
-} from "@acme/serialize";
-import type { AnyFunction } from "../../graph/call-batch.js";
+import { decodeValue, type EncodedValue, encodeValue, mapTexts } from "@acme/serialize";
 import { mapLimits, recordLimits } from "../../limits.js";
-import { type PythonFacts, python, pythonFacts } from "../../python/python-function.js";
 import type { CallLayout } from "../calls/make-calls.js";
 import { readFrames } from "../calls/result-files.js";
 import type { FileOutputKind, ResultLayout, StorageRules } from "../calls/result-values.js";
@@ -26,9 +15,11 @@ import {
   takenColumns,
 } from "../given-arguments.js";
 import { type Inputs, makeInputs } from "../inputs.js";
-import { InputsChangedError, NoRunError, systemCodeOf } from "../map-errors.js";
+import { NoRunError, systemCodeOf } from "../map-errors.js";
+import type { CallList } from "../rerun/match-calls.js";
+import type { Move, RunPlace } from "../rerun/project-move.js";
+import { firstPlace } from "./earlier-options.js";
 import {
-  codePath,
   fileNameOf,
   markedFileNameOf,
   plainFileNameOf,
@@ -38,7 +29,8 @@ import {
 
 /** What is written; `schema` changes when an older reader would misunderstand. */
 export interface RunFile {
-  readonly schema: 1;
+  /** 2: it has been updated, and has a `revision`. */
+  readonly schema: 1 | 2;
   readonly runId: string;
   /** The function's own name, and its name in file names. */
   readonly function: string;
@@ -55,8 +47,20 @@ export interface RunFile {
   readonly tidied?: true;
   /** From which the seeds of calls are made; default 0. */
   readonly seed?: number;
-  /** Every function that was accepted, the newest last. */
-  readonly code: readonly { readonly sha256: string; readonly since: string }[];
+  /** How often its inputs were replaced, or results declared outdated; default 0. */
+  readonly revision?: number;
+  /** Where it was started last; the paths in its function and inputs are those of that place. */
+  readonly place?: RunPlace | undefined;
+  /** The file of a Python function whose text is stored. */
+  readonly pythonFile?: string | undefined;
+  /** Every version of the code that was accepted, the newest last. */
+  readonly code: readonly {
+    /** The `code_hash` of its results. */
+    readonly sha256: string;
+    /** The hash in the name of the function's file; default: the same. */
+    readonly stored?: string;
+    readonly since: string;
+  }[];
   readonly inputs: {
     readonly sha256: string;
     readonly bytes: number;
@@ -70,13 +74,23 @@ export interface KnownRun {
   readonly run: RunFile;
   readonly rules: StorageRules;
   readonly paths: RunPaths;
+  readonly calls: CallList;
 }
 
-/** @param isGuest - another function was in the folder first */
-export const knownRun = (run: RunFile, folder: string, isGuest: boolean): KnownRun => {
-  const { name, output: kind } = run;
-  return { run, rules: rulesOf(run), paths: runPaths(folder, { name, kind, isGuest }) };
-};
+/** @param isGuest - another function was in the folder first @throws NoRunError */
+export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<KnownRun> {
+  const { name, output: kind, revision } = run;
+  const paths = runPaths(folder, { name, kind, isGuest, revision });
+  const place = run.place ?? (await firstPlace(paths));
+  let calls: CallList = { removed: [] };
+  try {
+    calls = (await decodeValue(await readFrames(paths.calls), { onlyData: true })) as CallList;
+  } catch (error) {
+    if (revision)
+      throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
+  }
+  return { run: { ...run, place }, rules: rulesOf(run), paths, calls };
+}
 
 /** @returns undefined if there is none */
 export async function readRunFile(path: string): Promise<RunFile | undefined> {
@@ -93,7 +107,7 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
   } catch (error) {
     throw new NoRunError(path, "is damaged: give another folder (outputDir, --output-dir)", error);
   }
-  if (run.schema !== 1) {
+  if (run.schema !== 1 && run.schema !== 2) {
     const why = `was written by a newer version (schema ${run.schema}): use that one`;
     throw new NoRunError(path, why);
   }
@@ -150,63 +164,6 @@ function rulesOf(run: RunFile): StorageRules {
   return { layout, dtype, kind };
 }
 
-/** A function as a run knows it. */
-export interface Code {
-  /** Of what it does: its place may change. */
-  readonly hash: string;
-  /** What records have that are older than hashes of imported modules. */
-  readonly formerHash?: string;
-  readonly frames: readonly Uint8Array[];
-}
-
-const restored = new WeakMap<object, Code>();
-
-/** Whether a function came out of the records of a run. */
-export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
-
-/**
- * @param snapshot - knows what it had captured when the run was asked for
- * @throws FunctionShipError if it cannot leave the process
- */
-export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
-  const known = restored.get(fn);
-  if (known !== undefined) return known;
-  const facts = pythonFacts(fn);
-  const packing =
-    facts === undefined
-      ? packFunction(fn, { snapshot })
-      : encodeValue(storedFacts(facts), { refOf });
-  const { frames } = await packing;
-  return { hash: codeHash(frames), formerHash: formerCodeHash(frames), frames };
-}
-
-/** The function that a run was last computed with. */
-export async function readCode({ run, paths }: Pick<KnownRun, "run" | "paths">): Promise<Code> {
-  const hash = run.code.at(-1)?.sha256 ?? "";
-  return { hash, frames: await readFrames(codePath(paths, hash)) };
-}
-
-/** As runs have always had them. */
-const storedFacts = ({ target, keywords }: PythonFacts): PythonFacts => ({ target, keywords });
-
-/**
- * The function of a run, which is known by what it was stored as from then on.
- *
- * @throws FunctionShipError if it cannot be loaded here
- */
-export async function restoreFunction(code: Code): Promise<AnyFunction> {
-  const stored = await decodeValue(code.frames);
-  const fn = typeof stored === "function" ? stored : pythonFunction(stored as PythonFacts);
-  restored.set(fn, code);
-  return fn as AnyFunction;
-}
-
-function pythonFunction({ target, keywords }: PythonFacts): AnyFunction {
-  if (target.type === "module") return python(`${target.module}:${target.name}`).with(keywords);
-  const { text, name, filename } = target.source;
-  return python.source(text, name, filename).with(keywords);
-}
-
 /** Inputs as one value. */
 interface InputsDocument {
   readonly count: number;
@@ -247,7 +204,7 @@ function columnsOf(inputs: Inputs): unknown[][] | undefined {
 }
 
 /** A future stands for a value that goes with its cluster: its key is what can be compared. */
-function refOf(value: object): string | undefined {
+export function refOf(value: object): string | undefined {
   return "key" in value && "release" in value && typeof value.key === "string"
     ? value.key
     : undefined;
@@ -260,12 +217,16 @@ function sha256(frames: readonly Uint8Array[]): string {
 }
 
 /**
- * @param options - `onlyData`: functions among them are not made, but refused
+ * @param options - `onlyData`: functions among them are not made, but refused; `move`: for the paths
+ *   among them
  * @throws NoRunError if they were too large to be kept, or are damaged
  */
 export async function restoreInputs(
   { run, paths }: Pick<KnownRun, "run" | "paths">,
-  options: { readonly onlyData?: boolean } = {},
+  {
+    onlyData = false,
+    move,
+  }: { readonly onlyData?: boolean; readonly move?: Move | undefined } = {},
 ): Promise<Inputs> {
   const why = "its inputs were too large to be kept: make the map again, with the same outputDir";
   if (!run.inputs.stored) throw new NoRunError(paths.run, why);
@@ -273,7 +234,9 @@ export async function restoreInputs(
   try {
     const frames = await readFrames(paths.inputs);
     if (sha256(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
-    document = (await decodeValue(frames, options)) as InputsDocument;
+    document = (await decodeValue(move ? mapTexts(frames, move) : frames, {
+      onlyData,
+    })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
   }
@@ -309,57 +272,4 @@ export async function givenArguments(
   } catch {
     return undefined;
   }
-}
-
-/**
- * Makes sure that a map has the inputs of the run that it goes on with.
- *
- * @throws InputsChangedError naming the first call that differs
- */
-export async function compareInputs(
-  inputs: Inputs,
-  encoded: EncodedInputs,
-  was: Pick<KnownRun, "run" | "paths">,
-): Promise<void> {
-  const { run } = was;
-  const { records: folder } = was.paths;
-  if (encoded.facts.sha256 === run.inputs.sha256) return;
-  if (inputs.count !== (run.count ?? Number.POSITIVE_INFINITY)) {
-    throw new InputsChangedError(
-      folder,
-      `${run.count ?? "any number of"} calls then, ${inputs.count} now`,
-    );
-  }
-  if (!run.inputs.stored) throw new InputsChangedError(folder, "their checksum differs");
-  const before = await restoreInputs(was);
-  if (before.layout.ownCount !== inputs.layout.ownCount) {
-    const what = `then ${before.description}, now ${inputs.description}`;
-    throw new InputsChangedError(folder, what);
-  }
-  const { snapshot } = inputs;
-  const given = await encodeValue([inputs.shared, inputs.layout], { refOf, snapshot });
-  const known = await encodeValue([before.shared, before.layout]);
-  if (sha256(known.frames) !== sha256(given.frames)) {
-    throw new InputsChangedError(folder, "what all calls get has changed");
-  }
-  for (let from = 0; from < inputs.count; from += recordLimits.rowsCompared) {
-    const to = Math.min(from + recordLimits.rowsCompared, inputs.count);
-    await compareRows(folder, [before, inputs], { from, to });
-  }
-}
-
-async function compareRows(
-  folder: string,
-  [before, now]: readonly [Inputs, Inputs],
-  { from, to }: { readonly from: number; readonly to: number },
-): Promise<void> {
-  const indexes = Array.from({ length: to - from }, (_, k) => from + k);
-  const old = await encodeValues(indexes.map((i) => before.row(i)));
-  const given = await encodeValues(
-    indexes.map((i) => now.row(i)),
-    { refOf, snapshot: now.snapshot },
-  );
-  const first = indexes.find((_, k) => sha256(old[k]!.frames) !== sha256(given[k]!.frames));
-  if (first === undefined) return;
-  throw new InputsChangedError(folder, `call ${first} has other arguments`, first);
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { repeatInputs } from "../inputs.js";
+import { hashHere } from "../rerun/file-watch.js";
 import { describeRun } from "./describe-run.js";
 import { openRun } from "./open-run.js";
 import { RunFolder } from "./run-folder.js";
@@ -59,7 +60,8 @@ test("a run whose files were named by an earlier version keeps them", async () =
   const outputDir = temporaryFolder();
   const fn = named("größe");
   const options = { outputDir };
-  const { owner, journal } = await openRun({ fn, inputs, options, rules }, outputDir, "gr__e");
+  const place = { cwd: process.cwd(), folder: outputDir, name: "gr__e", hashElsewhere: hashHere };
+  const { owner, journal } = await openRun({ fn, inputs, options, rules, ...place });
   await journal.close();
   await owner.release();
   const again = await RunFolder.open({ fn, inputs, options });

@@ -1,18 +1,18 @@
 // The folder of one run while this process computes it: what became of each call goes into its
 // journal once, and the container, `failures.json` and `provenance.json` are made from that. How
 // calls are made is not known here.
-import { readdir, rm, rmdir, unlink, writeFile } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { mkdir, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Attributes, encodeFile, file, syncFolder } from "@acme/hdf5";
-import { decodeValue, encodeValue } from "@acme/serialize";
+import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { mapLimits } from "../../limits.js";
 import {
   describeResult,
   holdsNothing,
   type ResultOrigin,
-  readFrames,
   type StorePlace,
   type WrittenResult,
   writeFrames,
@@ -25,7 +25,10 @@ import {
   takenColumns,
 } from "../given-arguments.js";
 import { askWhoSees } from "../map-cluster.js";
-import type { MapFailure } from "../map-errors.js";
+import { InputsChangedError, type MapFailure } from "../map-errors.js";
+import type { HashFiles } from "../rerun/file-records.js";
+import { FileWatch, hashHere } from "../rerun/file-watch.js";
+import { byPosition, type CallList, taskIdAt } from "../rerun/match-calls.js";
 import { type FailureRecord, recordOf } from "../run-report.js";
 import {
   beginContainer,
@@ -38,16 +41,12 @@ import {
 import { type ContainerContent, EarlyGroups } from "./container-results.js";
 import { holdsSeveral } from "./describe-run.js";
 import { ErrorFiles } from "./error-files.js";
+import { callsIn, resultNames } from "./found-results.js";
+import type { CallFacts } from "./journal.js";
 import { tidyRunFolders } from "./maintenance.js";
+import { type MapOnDisk, type OpenRun, openRun, planRun, removeRecords } from "./open-run.js";
 import {
-  type CallFacts,
-  callsIn,
-  type MapOnDisk,
-  type OpenRun,
-  openRun,
-  resultNames,
-} from "./open-run.js";
-import {
+  earlierAttributes,
   provenanceAttributes,
   type SessionFacts,
   type SessionStart,
@@ -55,8 +54,10 @@ import {
   writeProvenance,
 } from "./provenance.js";
 import { readTaken, recordedName, writeRunFile } from "./run-description.js";
+import { FolderWatch } from "./run-owner.js";
 import * as paths from "./run-paths.js";
-import { FolderWatch, removeTemporaries } from "./run-paths.js";
+import { removeTemporaries } from "./run-paths.js";
+import { promote } from "./staged-results.js";
 
 /** How a session ended; `done` and `failed`: every call has. */
 export type RunOutcome = "done" | "failed" | "cancelled";
@@ -89,6 +90,9 @@ export class RunFolder {
   readonly #opened: Opened;
   readonly #watch: FolderWatch;
   readonly #errors: ErrorFiles;
+  readonly files: FileWatch;
+  /** Where workers write: not where the results belong, once those may be outdated ones. */
+  readonly #written: string;
   readonly #failures: FailureRecord[] = [];
   #failed = 0;
   #where: SessionFacts | undefined;
@@ -101,12 +105,14 @@ export class RunFolder {
 
   private constructor(opened: Opened) {
     const { map, run, attributes } = opened;
-    const { paths, rules, journal } = run;
+    const { paths, rules, journal, calls } = run;
     const { runId, code, fsync, seed = 0 } = run.run;
     this.#opened = opened;
     this.isNew = run.isNew;
     this.session = run.session;
-    this.found = journal.done.size;
+    this.found = run.done.size;
+    this.files = new FileWatch(run, map.cwd);
+    this.#written = run.run.revision || journal.outdated.size > 0 ? paths.staging : paths.payload;
     this.#watch = new FolderWatch(run.owner, paths.payload);
     this.#errors = new ErrorFiles(run, opened.errorFiles);
     const codeHash = code.at(-1)?.sha256 ?? "";
@@ -115,7 +121,16 @@ export class RunFolder {
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const inputs = argumentColumns(map.inputs);
     this.#taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
-    this.#content = { paths, layout, kind, count, attributes, inputs };
+    this.#content = {
+      paths,
+      layout,
+      kind,
+      count,
+      calls,
+      outdated: journal.outdated,
+      attributes,
+      inputs,
+    };
     const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
     const early = inputs && hasGroups ? new EarlyGroups(this.#content) : undefined;
     this.#content = { ...this.#content, early };
@@ -127,20 +142,17 @@ export class RunFolder {
    * @throws OutputExistsError if there are results without records; RunInUseError, InputsChangedError,
    *   CodeChangedError, FunctionShipError; ArgumentError, Hdf5Error for attributes that cannot be stored
    */
-  static async open(plan: MapPlan): Promise<RunFolder> {
-    const map = { ...plan, rules: storageRules(plan.options) };
-    const { outputDir, cleanupThresholdDays } = map.options;
-    const name =
-      outputDir === undefined
-        ? paths.fileNameOf(map.fn)
-        : await recordedName(map.fn, paths.givenFolder(outputDir));
-    const own = ownAttributes(map.fn, map.inputs, map.options);
+  static async open(plan: MapPlan, hashElsewhere: HashFiles = hashHere): Promise<RunFolder> {
+    const { outputDir, cleanupThresholdDays } = plan.options;
+    const named = await mapOnDisk(plan, hashElsewhere);
+    const own = ownAttributes(plan.fn, plan.inputs, plan.options);
     const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays) : [];
     const place = await paths.makeRunFolder(outputDir);
+    const map = { ...named, folder: place };
     const starting = sessionStart();
     let run: OpenRun | undefined;
     try {
-      run = await openRun(map, place, name);
+      run = await openRun(map);
       const start = await starting;
       const earlier = run.isNew ? {} : await earlierAttributes(run.paths.attributes);
       const attributes = { ...earlier, ...provenanceAttributes(run.run, start), ...own };
@@ -151,7 +163,7 @@ export class RunFolder {
       const errorFiles = await paths.namesIn(run.paths.errors);
       const taken = await readTaken(run.paths);
       const folder = new RunFolder({ map, run, start, attributes, errorFiles, taken });
-      folder.notes = [...notes, ...run.notes];
+      folder.notes = notes;
       if (await holdsSeveral(place)) folder.nameInFolder = run.paths.name;
       return folder;
     } catch (error) {
@@ -160,6 +172,22 @@ export class RunFolder {
       else await discardRun(run, { withContainer: false });
       throw error;
     }
+  }
+
+  /** What an update of the folder would do, as lines for the user; changes nothing. */
+  static async plan(plan: MapPlan, hashElsewhere: HashFiles): Promise<readonly string[]> {
+    // A map without a folder has nothing to compare with, like one whose folder is not there.
+    const folder = paths.givenFolder(plan.options.outputDir ?? `ACME_${randomUUID()}`);
+    return planRun({ ...(await mapOnDisk(plan, hashElsewhere)), folder });
+  }
+
+  /** What comparing the map with the folder has shown. */
+  get findings(): Pick<OpenRun, "plan" | "notes"> {
+    return this.#run;
+  }
+
+  get calls(): CallList {
+    return this.#run.calls;
   }
 
   get #run(): OpenRun {
@@ -175,9 +203,9 @@ export class RunFolder {
     return this.#run.isInside;
   }
 
-  /** What is on disk, whole, of each call that is done. */
+  /** What is on disk, whole, of each call that is done; by position. */
   get done(): ReadonlyMap<number, WrittenResult> {
-    return this.#run.journal.done;
+    return this.#run.done;
   }
 
   /**
@@ -195,8 +223,12 @@ export class RunFolder {
 
   /** What workers must know to store results. */
   get job(): StorePlace {
-    const { name, payload } = this.paths;
-    return { name, payload, ...this.#run.rules, origin: this.origin };
+    return {
+      name: this.paths.name,
+      payload: this.#written,
+      ...this.#run.rules,
+      origin: this.origin,
+    };
   }
 
   /** The files of the calls go once the container has everything. */
@@ -216,6 +248,9 @@ export class RunFolder {
     const { journal, run, paths } = this.#run;
     this.#where = where;
     const sign = { run: paths.run, runId: run.runId, payload: paths.payload };
+    await mkdir(this.#written, { recursive: true });
+    await this.files.recorded;
+    this.files.begin(client);
     journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
     const [views] = await Promise.all([
       client && askWhoSees(client, sign),
@@ -249,25 +284,41 @@ export class RunFolder {
     return Array.from({ length: this.#content.count }, (_, i) => this.done.get(i));
   }
 
-  /** A call is done. Costs no I/O; what is told is written in batches. */
-  finished(i: number, written: WrittenResult, facts: CallFacts & { ms?: number | undefined } = {}) {
+  /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
+  finished(
+    index: number,
+    written: WrittenResult,
+    facts: CallFacts & { ms?: number | undefined } = {},
+  ) {
     const { small, ...kept } = written;
     const { codeHash: code = this.origin.codeHash, isRows: _, ...result } = kept;
     const { ms, ...where } = facts;
-    const { journal } = this.#run;
-    journal.add({ state: "done", i, ...result, t: Date.now(), ...where, code, ms });
+    const { journal, paths, done } = this.#run;
+    const i = taskIdAt(this.calls, index);
+    const entry = { state: "done", i, ...result, t: Date.now(), ...where, code, ms } as const;
+    if (this.#written === paths.payload) journal.add(entry);
+    else promote(paths, { journal, entry }, journal.outdated.get(i));
     this.#errors.forget(i);
-    const isEncoded = this.#content.early?.add(i, written) === true;
+    this.files.callEnded();
+    const isEncoded = this.#content.early?.add(index, written) === true;
     for (const { values } of isEncoded ? [] : (small?.arrays ?? [])) {
       this.#elementsKept += values.length;
     }
     const isKept = !isEncoded && this.#elementsKept <= mapLimits.elementsKept;
-    journal.done.set(i, isKept ? written : kept);
+    done.set(index, isKept ? written : kept);
   }
 
   /** A call failed for good. */
   failed(failure: MapFailure): void {
-    const { index: i, error, attempts: attempt, worker, host, jobId: job } = failure;
+    const {
+      index,
+      taskId: i = index,
+      error,
+      attempts: attempt,
+      worker,
+      host,
+      jobId: job,
+    } = failure;
     const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
     const where = { attempt, worker, host, job, code: this.origin.codeHash };
     this.#run.journal.add({ state: "failed", i, ...why, ...where });
@@ -278,8 +329,15 @@ export class RunFolder {
     this.#watch.lookSoon();
   }
 
-  /** What a call was given, where that is not known beforehand. */
+  /**
+   * What a call was given, where that is not known beforehand.
+   *
+   * @throws InputsChangedError if the result of an earlier start was made from other arguments
+   */
   take(index: number, args: () => readonly unknown[]): void {
+    if (this.done.has(index) && this.#taken?.differs(index, args())) {
+      throw new InputsChangedError(this.paths.records, `call ${index} has other arguments`, index);
+    }
     // A result of an earlier start stays with the arguments that made it.
     if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
   }
@@ -325,6 +383,7 @@ export class RunFolder {
     try {
       if (!this.lost.aborted) {
         if (goesOn) await this.#awaitCancelled();
+        await this.files.end({ waits: outcome !== "cancelled" });
         // The files of the calls have everything, and one file for all is not worth much before its end.
         const isCut = outcome === "cancelled" && this.#content.kind === "single";
         if (!isCut) isAllInside = await this.#writeResults(count);
@@ -333,7 +392,7 @@ export class RunFolder {
       await this.#letGo(outcome);
     }
     if (outcome !== "cancelled" && this.#cleansUp && isAllInside) {
-      await removeCopied(this.paths.payload);
+      await removeCopied(this.#run, { withRemoved: false });
     }
   }
 
@@ -344,10 +403,11 @@ export class RunFolder {
     let late: (readonly [number, string])[];
     do {
       await sleep(mapLimits.cancelledMs);
-      late = [...(await resultNames(this.paths)).files].filter(([i]) => !this.done.has(i));
+      const { files } = await resultNames({ ...this.paths, payload: this.#written });
+      late = [...byPosition(this.calls, files)].filter(([i]) => !this.done.has(i));
       const before = this.done.size;
       await paths.forEachFile(late, async ([i, name]) => {
-        const result = await describeResult(this.paths.payload, name);
+        const result = await describeResult(this.#written, name);
         if (result !== undefined) this.finished(i, result);
       });
       if (this.done.size === before) return;
@@ -358,12 +418,12 @@ export class RunFolder {
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const { run, paths, isInside } = this.#run;
+    const { run, paths, isInside, isSettled } = this.#run;
     const { early, results, ...content } = this.#contentOf(calls);
     this.#content = content;
     // An earlier session may have been stopped while it removed files.
     let isAllInside = isInside && this.done.size === this.found;
-    if (!isInside) {
+    if (!isInside && !isSettled) {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
         const ended = await endContainer({ ...content, results, early }, { holds: this.#cleansUp });
@@ -394,6 +454,8 @@ export class RunFolder {
     try {
       if (this.lost.aborted) return;
       await removeTemporaries(paths.payload);
+      await removeTemporaries(paths.staging);
+      await rmdir(paths.staging).catch(() => undefined);
       if (this.#taken !== undefined) {
         const { frames } = await encodeValue(this.#taken.taken);
         // On a full disk the journal matters more; the next start reads the arguments again.
@@ -411,6 +473,7 @@ export class RunFolder {
 
   /** Undoes `open`; for a run that could not begin. */
   async discard(): Promise<void> {
+    await this.files.recorded.catch(() => undefined);
     await this.#watch.end();
     await discardRun(this.#run, { withContainer: this.#hasMadeContainer });
   }
@@ -426,16 +489,17 @@ export class RunFolder {
   }
 }
 
-/** What the user said of the run when it was begun, unless it is said anew. */
-async function earlierAttributes(path: string): Promise<Attributes> {
-  try {
-    const stored = await decodeValue(await readFrames(path), { onlyData: true });
-    const { git_commit: _, ...kept } = stored as Attributes;
-    return kept;
-  } catch {
-    // They were never needed to go on.
-    return {};
-  }
+async function mapOnDisk(
+  plan: MapPlan,
+  hashElsewhere: HashFiles,
+): Promise<Omit<MapOnDisk, "folder">> {
+  const { fn, options, cwd = process.cwd() } = plan;
+  const { outputDir } = options;
+  const name =
+    outputDir === undefined
+      ? paths.fileNameOf(fn)
+      : await recordedName(fn, paths.givenFolder(outputDir));
+  return { ...plan, rules: storageRules(options), cwd, name, hashElsewhere };
 }
 
 /** Removes what there is of a run that could not begin, unless an earlier session did. */
@@ -445,12 +509,8 @@ async function discardRun(
 ): Promise<void> {
   await journal.close();
   if (!isNew) return owner.release();
-  // Guests of the folder keep theirs: theirs are folders in this one.
-  for (const entry of await readdir(of.records, { withFileTypes: true })) {
-    if (entry.isFile()) await unlink(join(of.records, entry.name));
-  }
   await rm(of.provenance, { force: true });
   await rm(of.errors, { recursive: true, force: true });
-  await rmdir(of.records).catch(() => undefined);
+  await removeRecords(of);
   await paths.discardRunFolder(of, how);
 }

@@ -1,0 +1,192 @@
+// A second `acme map` after something has changed: what is noticed, what is refused and in which words,
+// and what `--update` computes.
+import {
+  cpSync,
+  existsSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  utimesSync,
+} from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { readContainer } from "./fixtures/container.js";
+import { Project } from "./fixtures/project.js";
+
+const script = (factor: number) => `echo $1 >> "$CALLS"; echo $((${factor} * $(cat "$1")))`;
+const data = { "a.dat": "1", "b.dat": "2", "c.dat": "3" };
+const mapOf = (inputs: string, ...more: string[]) => [
+  ...["map", "--command", "sh fit.sh {0}", "--reads", "numbers", "--input", inputs, "-o", "out"],
+  ...more,
+];
+const resultsOf = async (project: Project, name = "sh") =>
+  (await readContainer(project.path(`out/${name}.h5`))).results.flat();
+
+test("differences are named and refused; --dry-run shows the plan, --update carries it out", async () => {
+  const project = new Project({ ...data, "fit.sh": script(10) });
+  await project.succeeds(...mapOf("a.dat,b.dat"));
+  project.takeCalls();
+  for (const name of ["a.dat", "fit.sh"]) utimesSync(project.path(name), 1, 1);
+  expect(await project.succeeds(...mapOf("a.dat,b.dat"))).toContain("all 2 results are there");
+  project.write({ "b.dat": "7" });
+  expect(await project.fails(...mapOf("c.dat,b.dat,a.dat"))).toMatch(
+    /1 new input \(2 calls then, 3 now\); b\.dat changed: call 1\. Give --update /,
+  );
+  const plan = "1 kept, 1 new, 1 outdated (b.dat changed)";
+  expect(await project.succeeds(...mapOf("c.dat,b.dat,a.dat", "--dry-run"))).toBe(`acme: ${plan}`);
+  expect([project.takeCalls(), await resultsOf(project)]).toEqual([[], [10, 20]]);
+  const { stdout, stderr } = await project.run(
+    ...mapOf("c.dat,b.dat,a.dat", "--update", "--paths"),
+  );
+  expect(stderr).toContain(plan);
+  expect(stdout.split("\n")).toEqual(
+    [2, 1, 0].map((id) => project.path(`out/sh_payload/sh_${id}.h5`)),
+  );
+  expect([project.takeCalls(), await resultsOf(project)]).toEqual([
+    ["b.dat", "c.dat"],
+    [30, 70, 10],
+  ]);
+  await project.succeeds("resume", "out", "--redo", "2");
+  expect(project.takeCalls()).toEqual(["c.dat"]);
+});
+
+test("an edited script is another version, whose results are told from the old ones", async () => {
+  const project = new Project({ "a.dat": "1", "fit.sh": `set -e; test -e $1; ${script(10)}` });
+  await project.fails(...mapOf("a.dat,b.dat"));
+  project.write({ "b.dat": "2", "fit.sh": script(100) });
+  expect(await project.fails("resume", "out")).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+  await project.succeeds("resume", "out", "--accept-new-code");
+  const { results, versions } = await readContainer(project.path("out/sh.h5"));
+  expect([results.flat(), new Set(versions).size]).toEqual([[10, 200], 2]);
+  expect(await project.succeeds("resume", "out", "--update")).toContain(
+    "1 kept, 0 new, 1 outdated",
+  );
+  expect(await resultsOf(project)).toEqual([100, 200]);
+});
+
+test("an old result stays on disk, and out of the container, until its successor is written", async () => {
+  const project = new Project({ ...data, "fit.sh": script(10) });
+  await project.succeeds(...mapOf("a.dat,b.dat"));
+  project.write({ "b.dat": "not a (number" });
+  await project.fails(...mapOf("b.dat,a.dat", "--update"));
+  expect(existsSync(project.path("out/sh_payload/sh_1.h5"))).toBe(true);
+  expect(await project.succeeds("results", "out")).toMatch(
+    /done +1 .*call 1 \(argument_1: b\.dat\)/s,
+  );
+  project.write({ "b.dat": "5" });
+  await project.succeeds("resume", "out");
+  expect(await resultsOf(project)).toEqual([50, 10]);
+});
+
+test("the result of a removed input stays until tidy, also if the container had the only copy", async () => {
+  const project = new Project({ ...data, "fit.sh": script(10) });
+  await project.succeeds(...mapOf("a.dat,b.dat", "--cleanup-payload"));
+  await project.succeeds(...mapOf("a.dat", "--update", "--cleanup-payload"));
+  expect(readdirSync(project.path("out/sh_payload"))).toEqual(["sh_1.h5"]);
+  await project.succeeds(...mapOf("b.dat,a.dat", "--update"));
+  expect([project.takeCalls(), await resultsOf(project)]).toEqual([
+    ["a.dat", "b.dat"],
+    [20, 10],
+  ]);
+  await project.succeeds(...mapOf("a.dat", "--update"));
+  await project.succeeds("results", "out", "--tidy");
+  expect(existsSync(project.path("out/sh_payload"))).toBe(false);
+});
+
+test("files that calls write, folders and vanished files are no reason to refuse", async () => {
+  const files = { ...data, "log.txt": "", "a.dat.out": "", "figures/x": "" };
+  const project = new Project({ ...files, "fit.sh": "echo $1 | tee -a $2 > $3" });
+  const words = [
+    "map",
+    "--command",
+    "sh fit.sh {0} log.txt {0}.out figures",
+    "-i",
+    "a.dat,b.dat",
+    "-o",
+    "out",
+  ];
+  await project.succeeds(...words);
+  project.write({
+    "log.txt": "emptied",
+    "a.dat.out": "edited",
+    "b.dat.out": "too",
+    "figures/y": "",
+  });
+  rmSync(project.path("b.dat"));
+  expect(await project.succeeds(...words)).toMatch(/gone since .*: b\.dat\n.*all 2 results/);
+});
+
+test("a large file is compared by its content, on a worker", async () => {
+  const project = new Project({ "big.dat": "x" });
+  truncateSync(project.path("big.dat"), 65 * 2 ** 20);
+  const words = ["map", "--command", "head -c 1 {0}", "--input", "big.dat", "-o", "out"];
+  await project.succeeds(...words);
+  utimesSync(project.path("big.dat"), 1, 1);
+  expect(await project.succeeds(...words)).toMatch(/workers compare .*all 1 results/s);
+  project.write({ "big.dat": "y" });
+  truncateSync(project.path("big.dat"), 65 * 2 ** 20);
+  expect(await project.fails(...words)).toContain("big.dat changed: call 0");
+});
+
+test("needs are checked before anything starts, and makes when a call ends", async () => {
+  const copy = 'echo $1 >> "$CALLS"; [ $1 = b ] || cat data/$1/* > $1.sum';
+  const project = new Project({ "data/a/1": "1", "fit.sh": copy });
+  const words = ["map", "--command", "sh fit.sh {0}", "-i", "a,b", "-o", "out"];
+  words.push("--needs", "data/{0}", "--makes", "{0}.s*");
+  expect(await project.fails(...words)).toContain("missing: data/b (call 1). No call was started");
+  expect(readdirSync(project.path("out"))).toEqual([]);
+  project.write({ "data/b/1": "2" });
+  expect(await project.fails(...words)).toMatch(
+    /ended without writing \S+b\.s\*, which is not there/,
+  );
+  project.write({ "b.sum": "half of it" });
+  expect(await project.fails(...words)).toContain("is from before and may be incomplete");
+  project.write({ "fit.sh": copy.replace("[ $1 = b ] || ", "") });
+  await project.succeeds(...words, "--accept-new-code");
+  project.takeCalls();
+  project.write({ "data/a/2": "more" });
+  rmSync(project.path("b.sum"));
+  expect(await project.fails(...words)).toContain(
+    "data/a changed: call 0; b.s* is missing: call 1",
+  );
+  await project.succeeds("resume", "out", "--update");
+  expect(project.takeCalls()).toEqual(["a", "b"]);
+});
+
+const load = `
+import { readFileSync } from "node:fs";
+import { createRequire } from "node:module";
+const load = createRequire(import.meta.url);
+const { factor } = load(["./settings", "json"].join("."));
+export const read = (name) => Float64Array.of(factor * Number(readFileSync(name, "utf8")));`;
+
+test("a function's run follows its project when that is copied or renamed", async () => {
+  const project = new Project({ "a.dat": "1", "load.mjs": load, "settings.json": '{"factor": 2}' });
+  const original = project.cwd;
+  await project.fails(
+    "map",
+    "./load.mjs#read",
+    "-i",
+    `a.dat,${project.path("b.dat")}`,
+    "-o",
+    "out",
+  );
+  project.cwd = join(project.root, "copy");
+  cpSync(original, project.cwd, { recursive: true });
+  project.write({ "b.dat": "5", "../study/b.dat": "9" });
+  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results are there already");
+  expect(await resultsOf(project, "read")).toEqual([2, 10]);
+  project.cwd = project.root;
+  renameSync(original, project.path("renamed"));
+  await project.succeeds("resume", "renamed/out");
+  project.cwd = project.path("renamed");
+  expect(await resultsOf(project, "read")).toEqual([2, 18]);
+  project.write({ "settings.json": '{"factor": 3}' });
+  expect(await project.fails("resume", "out")).toContain("settings.json changed");
+  project.write({ "load.mjs": load.replace("factor *", "-factor *") });
+  await project.succeeds("resume", "out", "--update");
+  expect(await resultsOf(project, "read")).toEqual([-3, -27]);
+  const again = ["map", "./load.mjs#read", "-i", `a.dat,${project.path("b.dat")}`, "-o", "out"];
+  expect(await project.succeeds(...again)).toContain("all 2 results are there already");
+});

@@ -1,0 +1,152 @@
+// The files that a call says it needs and makes: paths, folders and globs with places for inputs.
+// Checked where the call runs, since another host's NFS cache may not show a new file for a minute.
+import { existsSync, readdirSync, statSync } from "node:fs";
+import { createRequire } from "node:module";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import { AcmeError } from "@acme/protocol";
+import { ArgumentError } from "../errors.js";
+import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
+
+/** Paths with places for inputs, as in `"data/{subject}.nii"`; folders and globs too. */
+export interface DeclaredFilesOptions {
+  /**
+   * Files that each call reads. A map refuses to start while one is missing, and a call is outdated
+   * when one has changed.
+   */
+  readonly needs?: string | readonly string[] | undefined;
+  /**
+   * Files that each call writes. A call fails unless it has written them, and is outdated when one
+   * has been deleted.
+   */
+  readonly makes?: string | readonly string[] | undefined;
+}
+
+/** The same as templates; plain data, as it travels. */
+export interface DeclaredFiles {
+  readonly needs: readonly Template[];
+  readonly makes: readonly Template[];
+}
+
+/** One declaration, filled in for a call. */
+export interface FilePattern {
+  /** Absolute. */
+  readonly path: string;
+  /** Set if the declaration has wildcards; those in the inputs are escaped. */
+  readonly glob?: string;
+}
+
+/** A file that was declared with `needs` is missing, or one declared with `makes` was not written. */
+export class DeclaredFileError extends AcmeError {
+  readonly code = "DECLARED_FILE";
+  readonly declaration: "needs" | "makes";
+  readonly path: string;
+
+  constructor(declaration: "needs" | "makes", path: string, message: string) {
+    super(message);
+    this.declaration = declaration;
+    this.path = path;
+  }
+}
+
+/** @returns undefined if nothing is declared @throws ArgumentError */
+export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | undefined {
+  const [needs = [], makes = []] = (["needs", "makes"] as const).map((name) => {
+    const paths = [options[name] ?? []].flat();
+    if (paths.every((path) => typeof path === "string" && path !== ""))
+      return paths.map(readTemplate);
+    throw new ArgumentError(`${name} is a path or a list of paths, as in "data/{subject}.nii"`);
+  });
+  return needs.length + makes.length === 0 ? undefined : { needs, makes };
+}
+
+/** A call, as far as its files depend on it. */
+export interface CallPlace {
+  readonly inputs: readonly unknown[];
+  readonly facts: CallFacts;
+  /** Where relative paths begin. */
+  readonly folder: string;
+}
+
+const tinyglobby = () =>
+  createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
+
+/** @throws CommandInputError for a place that no input fills */
+export function fillPatterns(templates: readonly Template[], call: CallPlace): FilePattern[] {
+  const { inputs, facts, folder } = call;
+  return templates.flatMap((template): FilePattern[] => {
+    const paths = fillWords(template, inputs, facts).map((path) => resolve(folder, path));
+    const isGlob = template.some((part) => typeof part === "string" && /[*?[{]/.test(part));
+    if (!isGlob) return paths.map((path) => ({ path }));
+    const { escapePath } = tinyglobby();
+    const parts = template.map((part) =>
+      typeof part === "string" ? part : escapePath(fillWords([part], inputs, facts).join("")),
+    );
+    return [{ path: paths[0] as string, glob: resolve(escapePath(folder), parts.join("")) }];
+  });
+}
+
+/** The files that a pattern stands for, sorted; undefined if there is nothing, not even a folder. */
+export function filesOf({ path, glob }: FilePattern): string[] | undefined {
+  if (existsSync(path)) return filesIn(path).sort();
+  if (glob === undefined) return undefined;
+  const how = { absolute: true, onlyFiles: false, expandDirectories: false };
+  const found = tinyglobby().globSync(glob, how);
+  return found.length === 0 ? undefined : [...new Set(found.flatMap(filesIn))].sort();
+}
+
+function filesIn(path: string): string[] {
+  const found = statSync(path, { throwIfNoEntry: false });
+  if (!found?.isDirectory()) return found?.isFile() ? [path] : [];
+  return readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
+    const inner = join(path, entry.name);
+    // A link to a folder may lead in a circle.
+    const isLinkedFolder =
+      entry.isSymbolicLink() && statSync(inner, { throwIfNoEntry: false })?.isDirectory();
+    return isLinkedFolder ? [] : filesIn(inner);
+  });
+}
+
+/** Differs once one of the files has been written. */
+function stateOf(pattern: FilePattern): string | undefined {
+  const stats = filesOf(pattern)?.map((path) => statSync(path, { throwIfNoEntry: false }));
+  return stats?.map((one) => `${one?.ino} ${one?.size} ${one?.ctimeMs}`).join();
+}
+
+/**
+ * Checks the files that a call needs. Call the returned function when it has ended without an error.
+ *
+ * @throws DeclaredFileError, CommandInputError
+ */
+export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace): () => void {
+  const missing = fillPatterns(needs, call).find((pattern) => filesOf(pattern) === undefined);
+  if (missing !== undefined) {
+    const text = `the call needs ${missing.path}, which is not there on ${hostname()}`;
+    throw new DeclaredFileError("needs", missing.path, text);
+  }
+  const products = fillPatterns(makes, call);
+  const before = products.map(stateOf);
+  return () => checkProducts(products, before);
+}
+
+/**
+ * A product that the call has not touched may be half of what an interrupted attempt was writing.
+ *
+ * @param before - the state of each before the call, where it is known
+ * @throws DeclaredFileError
+ */
+export function checkProducts(
+  products: readonly FilePattern[],
+  before: readonly (string | undefined)[] = [],
+): void {
+  for (const [at, pattern] of products.entries()) {
+    const now = stateOf(pattern);
+    if (now !== undefined && (now === "" || now !== before[at])) continue;
+    const why =
+      now === undefined
+        ? `which is not there on ${hostname()}: look at the call's log, or correct the path`
+        : "which is from before and may be incomplete: move it away, or let the call overwrite it";
+    const text = `the call ended without writing ${pattern.path}, ${why}`;
+    throw new DeclaredFileError("makes", pattern.path, text);
+  }
+}

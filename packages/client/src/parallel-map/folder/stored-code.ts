@@ -1,0 +1,158 @@
+// The function of a run as its folder keeps it: packed for JavaScript, and as plain data for a command
+// or a Python function, so that these do not depend on the version that stored them.
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import {
+  boundArgument,
+  codeChanges,
+  codeHash,
+  decodeValue,
+  encodeValue,
+  formerCodeHash,
+  mapTexts,
+  packFunction,
+  type Snapshot,
+  withCurrentModules,
+} from "@acme/serialize";
+import { commandOf, commandSpec } from "../../command/command.js";
+import type { CommandSpec } from "../../command/program-result.js";
+import type { AnyFunction } from "../../graph/call-batch.js";
+import {
+  type PythonFacts,
+  python,
+  pythonFacts,
+  pythonFromText,
+} from "../../python/python-function.js";
+import { readFrames } from "../calls/result-files.js";
+import type { Move } from "../rerun/project-move.js";
+import { type KnownRun, refOf } from "./run-description.js";
+import { codePath } from "./run-paths.js";
+
+type Frames = readonly Uint8Array[];
+
+/** A function as a run knows it. */
+export interface Code {
+  /** Of what it does: its place in its file may change. */
+  readonly hash: string;
+  /** What records have that are older than hashes of imported modules. */
+  readonly formerHash?: string;
+  readonly frames: Frames;
+}
+
+const restored = new WeakMap<object, Code>();
+
+/** Whether a function came out of the records of a run. */
+export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
+
+/**
+ * @param snapshot - knows what it had captured when the run was asked for
+ * @throws FunctionShipError if it cannot leave the process
+ */
+export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
+  const known = restored.get(fn);
+  if (known !== undefined) return known;
+  const spec = commandSpec(fn);
+  if (spec !== undefined) return commandCode(spec);
+  const facts = pythonFacts(fn);
+  const packing =
+    facts === undefined
+      ? packFunction(fn, { snapshot })
+      : encodeValue({ target: facts.target, keywords: facts.keywords }, { refOf });
+  return codeOf((await packing).frames);
+}
+
+const codeOf = (frames: Frames): Code => ({
+  hash: codeHash(frames),
+  formerHash: formerCodeHash(frames),
+  frames,
+});
+
+/** Declaring files changes no result, so they are stored but not hashed. */
+async function commandCode(command: CommandSpec): Promise<Code> {
+  const { files: _, ...rest } = command;
+  const { frames } = await encodeValue({ command });
+  return { hash: createHash("sha256").update(JSON.stringify(rest)).digest("hex"), frames };
+}
+
+/** The function that a run was last computed with; its command, if it is one. */
+async function readCode(
+  { run, paths }: Pick<KnownRun, "run" | "paths">,
+  move: Move | undefined,
+): Promise<Code & { readonly command?: CommandSpec }> {
+  const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
+  const read = await readFrames(codePath(paths, stored));
+  const frames = move === undefined ? read : mapTexts(read, move);
+  // Earlier versions packed a command as a function of their own installation.
+  const bound = boundArgument(frames, "runCommand");
+  const command = bound ? ((await decodeValue(bound)) as CommandSpec) : await commandIn(frames);
+  return command === undefined ? codeOf(frames) : { ...(await commandCode(command)), command };
+}
+
+async function commandIn(frames: Frames): Promise<CommandSpec | undefined> {
+  try {
+    return ((await decodeValue(frames, { onlyData: true })) as { command?: CommandSpec }).command;
+  } catch {
+    // It is a function.
+    return undefined;
+  }
+}
+
+/**
+ * How a function differs from that of a run, as parts of a sentence; a move of its project is no
+ * difference.
+ */
+export async function codeDifferences(
+  code: Code,
+  known: KnownRun,
+  move: Move | undefined,
+): Promise<readonly string[]> {
+  const { sha256, stored = sha256 } = known.run.code.at(-1) ?? {};
+  if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
+  const unknown = ["its text, captures or imports differ"];
+  try {
+    if ((await readCode(known, undefined)).hash === code.hash) return [];
+    const before = await readCode(known, move);
+    if (before.hash === code.hash) return [];
+    if (before.command !== undefined) return ["the command or its options changed"];
+    const changes = codeChanges(before.frames, code.frames);
+    return changes.length === 0 ? unknown : changes;
+  } catch {
+    // Where the old version cannot be read, there is another one all the same.
+    return unknown;
+  }
+}
+
+/** How the function of a run is restored. */
+interface Restoring {
+  readonly move: Move | undefined;
+  /** Its files are taken as they are now, and need not be what they were. */
+  readonly reload: boolean;
+}
+
+/**
+ * The function of a run, which is known by what it was stored as from then on.
+ *
+ * @throws FunctionShipError if it cannot be loaded here; errors of the file system
+ */
+export async function restoreFunction(
+  known: KnownRun,
+  { move, reload }: Restoring,
+): Promise<AnyFunction> {
+  const { command, frames } = await readCode(known, move);
+  if (command !== undefined) return commandOf(command, known.run.function) as AnyFunction;
+  const code = codeOf(reload ? withCurrentModules(frames) : frames);
+  const stored = await decodeValue(code.frames);
+  if (typeof stored === "function") {
+    restored.set(stored, code);
+    return stored as AnyFunction;
+  }
+  const { target, keywords } = stored as PythonFacts;
+  if (target.type === "module") return python(`${target.module}:${target.name}`).with(keywords);
+  const { text, name, filename } = target.source;
+  const { pythonFile = "" } = known.run;
+  const path = move?.(pythonFile) ?? pythonFile;
+  if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
+  const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);
+  restored.set(fn, code);
+  return fn;
+}

@@ -1,0 +1,50 @@
+// One key per call, made from its arguments alone: equal arguments give equal keys, at any position
+// and whether a value is shared by all calls or listed for each.
+import { createHash } from "node:crypto";
+import { codeHash, encodeValue } from "@acme/serialize";
+import { isPlainObject } from "../../plain-object.js";
+import { refOf } from "../folder/run-description.js";
+import { callArguments, type Inputs } from "../inputs.js";
+
+/** A longer key is replaced by its hash, which has this length. */
+const keyChars = 44;
+
+const shortened = (text: string): string =>
+  text.length < keyChars ? text : createHash("sha256").update(text).digest("base64");
+
+/** @throws FunctionShipError for arguments that cannot leave the process */
+export async function callKeys(inputs: Inputs): Promise<string[]> {
+  const { snapshot, count } = inputs;
+  // What all calls share is encoded once.
+  const known = new Map<unknown, string>();
+  const keyOf = async (value: unknown): Promise<string> => {
+    if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
+    if (typeof value === "string" && value.length < keyChars) return JSON.stringify(value);
+    const key =
+      known.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
+    known.set(value, key);
+    return key;
+  };
+  const shared = new Map<unknown, string>();
+  const argumentKey = (value: unknown) =>
+    shared.get(value) ?? (isPlainObject(value) ? fieldsKey(value, keyOf) : keyOf(value));
+  for (const value of inputs.shared) shared.set(value, await argumentKey(value));
+  const keys: string[] = [];
+  for (let index = 0; index < count; index++) {
+    let text = "";
+    for (const argument of callArguments(inputs, index)) text += `${await argumentKey(argument)},`;
+    keys.push(shortened(text));
+  }
+  return keys;
+}
+
+type KeyOf = (value: unknown) => Promise<string>;
+
+/** Field by field, since some fields of a call's options are its own and others are shared. */
+async function fieldsKey(fields: Readonly<Record<string, unknown>>, keyOf: KeyOf): Promise<string> {
+  let text = "{";
+  for (const name of Object.keys(fields).sort()) {
+    text += `${JSON.stringify(name)}:${await keyOf(fields[name])},`;
+  }
+  return shortened(text);
+}

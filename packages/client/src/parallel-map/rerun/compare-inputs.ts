@@ -1,0 +1,83 @@
+// Compares the arguments of a map with those of the run in its folder, and says in words how they
+// differ. Keys are made only if the checksums of the two differ.
+import { ArgumentError } from "../../errors.js";
+import type { MapPlan } from "../compute-options.js";
+import { type EncodedInputs, type KnownRun, restoreInputs } from "../folder/run-description.js";
+import { type Inputs, makeInputs } from "../inputs.js";
+import { InputsChangedError } from "../map-errors.js";
+import { range } from "../markers.js";
+import { callKeys } from "./call-keys.js";
+import { type MatchedCalls, matchCalls } from "./match-calls.js";
+import { counted } from "./plan-text.js";
+import type { Move } from "./project-move.js";
+
+export interface InputsComparison extends MatchedCalls {
+  /** Parts of a sentence; none if the calls are the same, in the same order. */
+  readonly differences: readonly string[];
+  /** The stored inputs have to be replaced. */
+  readonly isRevised: boolean;
+}
+
+/** @throws ArgumentError, InputsChangedError where calls cannot be matched */
+export async function compareInputs(
+  { inputs, options }: MapPlan,
+  { facts }: EncodedInputs,
+  { known, move }: { readonly known: KnownRun; readonly move: Move | undefined },
+): Promise<InputsComparison> {
+  const { run, paths, calls } = known;
+  const { update, plan, redo } = options.resume ?? {};
+  if (inputs.isLazy && (update || plan || redo !== undefined)) {
+    throw new ArgumentError(
+      "inputs that can be read only once cannot be matched with those of a run before calls begin: " +
+        "to update it, plan it or redo calls, give them as a list, as in [...generator()]",
+    );
+  }
+  const isNew = run.code.length === 0;
+  const needsKeys = !inputs.isLazy && !facts.stored;
+  if (facts.sha256 === run.inputs.sha256) {
+    const keys = isNew && needsKeys ? await callKeys(inputs) : calls.keys;
+    const added = new Set(isNew && (plan || update) ? range(inputs.count) : []);
+    const same = { added, returned: new Map<number, number>(), dropped: [] };
+    return { ...calls, ...same, keys, firstChanged: undefined, differences: [], isRevised: false };
+  }
+  const counts = `${run.count ?? "any number of"} calls then, ${inputs.count} now`;
+  const isOtherCount = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
+  const before = run.inputs.stored ? await restoreInputs(known) : undefined;
+  const earlierKeys = before === undefined ? calls.keys : await callKeys(before);
+  if (earlierKeys === undefined || inputs.isLazy) {
+    const why = "calls cannot be matched where inputs are not stored or come from a generator";
+    throw new InputsChangedError(
+      paths.records,
+      `${isOtherCount ? counts : "their checksum differs"}; ${why}`,
+    );
+  }
+  const movedKeys = before && move && (await callKeys(await restoreInputs(known, { move })));
+  const keys = await callKeys(inputs);
+  const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
+  const matched = matchCalls(earlier, keys);
+  const differences = differencesOf(matched, isOtherCount ? counts : undefined);
+  if (differences.length > 0 && before && (await sharedKey(before)) !== (await sharedKey(inputs))) {
+    differences.unshift("what all calls get has changed");
+  }
+  const isRevised = differences.length > 0 || keys.some((key, at) => key !== earlierKeys[at]);
+  return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };
+}
+
+/** @param counts - if the number of calls has changed */
+function differencesOf(matched: MatchedCalls, counts: string | undefined): string[] {
+  const { added, returned, dropped, firstChanged } = matched;
+  const more = added.size + returned.size;
+  const texts = [
+    ...(more === 0 ? [] : [counted(more, "new input")]),
+    ...(dropped.length === 0 ? [] : [`${counted(dropped.length, "input")} removed`]),
+  ];
+  if (texts.length === 0) return firstChanged === undefined ? [] : ["their order has changed"];
+  return [`${texts.join(", ")} (${counts ?? `call ${firstChanged} has other arguments`})`];
+}
+
+/** The key of a single call that has only the shared values. */
+async function sharedKey(inputs: Inputs): Promise<string | undefined> {
+  const shared = inputs.shared.map((_, at) => ({ from: "shared", at }) as const);
+  const layout = { ownCount: 0, arguments: shared };
+  return (await callKeys(makeInputs({ ...inputs, count: 1, columns: [], layout })))[0];
+}

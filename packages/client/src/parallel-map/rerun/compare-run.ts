@@ -1,0 +1,243 @@
+// Compares a map with the run in its folder, call by call. The fingerprint of a call is its arguments,
+// the code, and the files that it depends on: a result is kept while all three are the same.
+// Reads the folder and changes nothing.
+import { createHash } from "node:crypto";
+import { stat } from "node:fs/promises";
+import { join, relative } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { type FilePattern, filesOf } from "../../command/declared-files.js";
+import { ArgumentError } from "../../errors.js";
+import { rerunLimits } from "../../limits.js";
+import type { WrittenResult } from "../calls/result-files.js";
+import type { MapPlan } from "../compute-options.js";
+import type { EncodedInputs, KnownRun } from "../folder/run-description.js";
+import { forEachFile } from "../folder/run-paths.js";
+import { type Code, codeDifferences } from "../folder/stored-code.js";
+import { CodeChangedError, InputsChangedError } from "../map-errors.js";
+import { callFilesOf, NeededFiles, shownPath } from "./call-files.js";
+import { codeFiles, isScript } from "./code-files.js";
+import { compareInputs, type InputsComparison } from "./compare-inputs.js";
+import { FileRecords, type HashFiles } from "./file-records.js";
+import { taskIdAt } from "./match-calls.js";
+import { firstOf, type RunPlan, reasonTexts, updateText } from "./plan-text.js";
+import { moveBetween } from "./project-move.js";
+
+/** A map, packed, and what its folder holds. */
+export interface RunAndMap {
+  readonly map: MapPlan & { readonly cwd: string };
+  readonly code: Code;
+  readonly inputs: EncodedInputs;
+  readonly known: KnownRun;
+  /** The results that are there, by the numbers of their calls; also of removed calls. */
+  readonly done: ReadonlyMap<number, WrittenResult>;
+  /** The process that last worked on the run has died. */
+  readonly hasCrashed: boolean;
+  readonly hashElsewhere: HashFiles;
+}
+
+export interface Comparison {
+  readonly plan: RunPlan;
+  readonly calls: InputsComparison;
+  /** The `code_hash` of results that are computed now. */
+  readonly version: string;
+  readonly files: FileRecords;
+  /** By position: what calls make that may be several files. */
+  readonly products: ReadonlyMap<number, readonly FilePattern[]>;
+  /** Numbers of the calls that will be made with another fingerprint than before, finished or not. */
+  readonly stale: readonly number[];
+  readonly notes: readonly string[];
+  /** Why the run cannot go on unless it is updated. */
+  readonly refusal: Error | undefined;
+}
+
+/** The files of one call that exist, or did. */
+interface Dependencies {
+  readonly paths: readonly string[];
+  readonly makes: readonly FilePattern[];
+}
+
+/** @throws DeclaredFileError, ArgumentError, InputsChangedError where no update could help */
+export async function compareRun(given: RunAndMap): Promise<Comparison> {
+  const { map, known, done } = given;
+  const move = moveBetween(known.run.place?.cwd, map.cwd);
+  const calls = await compareInputs(map, given.inputs, { known, move });
+  const files = await FileRecords.read(known.paths.files, map.cwd);
+  const ofCode = codeFiles(map.fn, given.code.frames, map.cwd);
+  // Twice, since all calls depend on them.
+  for (const path of [...ofCode, ...ofCode]) files.look(path, isScript(path) ? "script" : "named");
+  const dependencies = await lookAtCalls(given, calls, files);
+  await files.hashDoubtful(given.hashElsewhere);
+  if (given.hasCrashed) files.forgetWrittenUntil(await lastResultMs(given));
+
+  const edited = ofCode.filter((path) => files.hasChanged(path));
+  const changes = [
+    ...(await codeDifferences(given.code, known, move)),
+    ...edited.map((path) => `${shownPath(path, map.cwd)} changed`),
+  ];
+  const last = known.run.code.at(-1)?.sha256;
+  const version = changes.length === 0 && last ? last : versionOf(given, ofCode, files);
+  const code = { version, changes: version === last ? [] : changes };
+  const judged = judgeCalls(given, { calls, files, dependencies, code });
+  if (judged.plan.kept < map.inputs.count) for (const path of ofCode) files.markPending(path);
+
+  const gone = done.size === 0 ? [] : files.vanished.map((path) => shownPath(path, map.cwd));
+  const notes =
+    gone.length === 0 ? [] : [`gone since results were made from them: ${firstOf(gone, ", ")}`];
+  const products = [...dependencies].map(([at, { makes }]) => [at, makes] as const);
+  const refusal = refusalOf(given, { calls, changes: code.changes, byFiles: judged.byFiles });
+  return {
+    ...{ plan: judged.plan, stale: judged.stale, calls, version, files, notes, refusal },
+    products: new Map(products.filter(([, makes]) => makes.length > 0)),
+  };
+}
+
+/** By position, for the calls that have any. @throws DeclaredFileError if a needed file is missing */
+async function lookAtCalls(
+  { map, known }: RunAndMap,
+  calls: InputsComparison,
+  files: FileRecords,
+): Promise<Map<number, Dependencies>> {
+  const found = new Map<number, Dependencies>();
+  if (map.inputs.isLazy) return found;
+  const filesAt = callFilesOf(map, { seed: known.run.seed ?? 0, outputDir: known.paths.folder });
+  const needed = new NeededFiles();
+  // Calls often share a folder of many files.
+  const lists = new Map<string, readonly string[]>();
+  const pathsOf = (pattern: FilePattern, id: number): readonly string[] => {
+    const listed = needed.of(pattern, id);
+    for (const path of listed) files.look(path, "needed");
+    if (listed[0] === pattern.path) return listed;
+    files.lookAtList(
+      `${pattern.path}/`,
+      listed.map((path) => relative(pattern.path, path)),
+    );
+    return [...listed, `${pattern.path}/`];
+  };
+  for (let at = 0; at < map.inputs.count; at++) {
+    const id = taskIdAt(calls, at);
+    const { named, needs, makes } = filesAt(at, id);
+    const declared = needs.flatMap((pattern) => {
+      if (!lists.has(pattern.path)) lists.set(pattern.path, pathsOf(pattern, id));
+      return lists.get(pattern.path) ?? [];
+    });
+    const paths = [...declared, ...named.filter((path) => files.look(path, "named"))];
+    if (paths.length + makes.length > 0) found.set(at, { paths, makes });
+    // Looking at files blocks, and Ctrl-C has to get through.
+    if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
+  }
+  needed.refuseMissing(map.cwd);
+  return found;
+}
+
+/** By the file system's clock, which is the one that dates the other files too. */
+async function lastResultMs({ done, known }: RunAndMap): Promise<number> {
+  let latest = 0;
+  await forEachFile(done.values(), async ({ file }) => {
+    const found = await stat(join(known.paths.payload, file)).catch(() => undefined);
+    latest = Math.max(latest, found?.mtimeMs ?? 0);
+  });
+  return latest;
+}
+
+/** The hash of the function alone, as long as no other file belongs to the code. */
+function versionOf({ code, map }: RunAndMap, paths: readonly string[], files: FileRecords): string {
+  if (paths.length === 0) return code.hash;
+  const parts = paths.map((path) => `${shownPath(path, map.cwd)} ${files.versionOf(path)}`).sort();
+  return createHash("sha256")
+    .update([code.hash, ...parts].join("\n"))
+    .digest("hex");
+}
+
+interface Findings {
+  readonly calls: InputsComparison;
+  readonly files: FileRecords;
+  readonly dependencies: ReadonlyMap<number, Dependencies>;
+  readonly code: { readonly version: string; readonly changes: readonly string[] };
+}
+
+function judgeCalls({ map, code: packed, done }: RunAndMap, findings: Findings) {
+  const { calls, files, dependencies, code } = findings;
+  const { update, plan: isPlan, acceptNewCode, redo = [] } = map.options.resume ?? {};
+  const count = map.inputs.isLazy ? 0 : map.inputs.count;
+  const chosen = new Set(redo);
+  const [outdated, byFiles] = [new Map<string, number[]>(), new Map<string, number[]>()];
+  const stale: number[] = [];
+  const plan = { kept: 0, added: calls.added.size, unfinished: 0, removed: calls.dropped.length };
+  const replacesCode = (update || isPlan) && !acceptNewCode;
+  const newCode = code.changes.length === 0 ? undefined : firstOf(code.changes, "; ");
+  const codeReason = ({ codeHash = code.version }: WrittenResult) => {
+    const isCurrent = codeHash === code.version || (!newCode && codeHash === packed.formerHash);
+    return isCurrent ? undefined : (newCode ?? "made by an earlier version of the code");
+  };
+  for (let at = 0; at < count; at++) {
+    const id = taskIdAt(calls, at);
+    const [result, own] = [done.get(id), dependencies.get(at)];
+    const rules = { files, cwd: map.cwd, lastRevision: calls.returned.get(id) };
+    const ofFile = own && fileReason(result ? own : { ...own, makes: [] }, rules);
+    const ofCode = replacesCode ? (result ? codeReason(result) : newCode) : undefined;
+    const reason = ofFile ?? ofCode ?? (chosen.has(id) ? "asked for" : undefined);
+    chosen.delete(id);
+    if (reason !== undefined && !calls.added.has(id)) stale.push(id);
+    if (result && ofFile !== undefined) addTo(byFiles, ofFile, id);
+    if (result && reason !== undefined) addTo(outdated, reason, id);
+    else if (result) plan.kept += 1;
+    else if (!calls.added.has(id)) plan.unfinished += 1;
+    if (!result || reason !== undefined)
+      for (const path of own?.paths ?? []) files.markPending(path);
+  }
+  if (chosen.size > 0) {
+    throw new ArgumentError(`there is no call ${firstOf([...chosen], ", ")} to compute again`);
+  }
+  return { plan: { ...plan, outdated }, byFiles, stale };
+}
+
+function addTo(reasons: Map<string, number[]>, reason: string, id: number): void {
+  const ids = reasons.get(reason);
+  if (ids === undefined) reasons.set(reason, [id]);
+  else ids.push(id);
+}
+
+function fileReason(
+  { paths, makes }: Dependencies,
+  {
+    files,
+    cwd,
+    lastRevision,
+  }: { files: FileRecords; cwd: string; lastRevision?: number | undefined },
+): string | undefined {
+  const changed = paths.find((path) => files.hasChanged(path, lastRevision));
+  if (changed !== undefined) return `${shownPath(changed, cwd)} changed`;
+  for (const pattern of makes) {
+    const count = filesOf(pattern)?.length;
+    const path = shownPath(pattern.path, cwd);
+    if (count === undefined) return `${path} is missing`;
+    if (count < (files.products.get(pattern.path) ?? 0)) return `files of ${path} are missing`;
+  }
+  return undefined;
+}
+
+interface Differences {
+  readonly calls: InputsComparison;
+  readonly changes: readonly string[];
+  readonly byFiles: RunPlan["outdated"];
+}
+
+/** Another version of the code is harmless while there is no result. */
+function refusalOf({ map, known, done }: RunAndMap, found: Differences): Error | undefined {
+  const { resume, advice } = map.options;
+  const { records } = known.paths;
+  const changes = done.size === 0 || resume?.acceptNewCode ? [] : found.changes;
+  const others = [...found.calls.differences, ...reasonTexts(found.byFiles)];
+  if (others.length > 0) {
+    const what = firstOf([...changes, ...others], "; ");
+    return new InputsChangedError(
+      records,
+      what,
+      found.calls.firstChanged,
+      updateText(advice, false),
+    );
+  }
+  if (changes.length === 0) return undefined;
+  const version = { name: known.run.name, done: done.size, changes };
+  return new CodeChangedError(records, version, updateText(advice, true));
+}

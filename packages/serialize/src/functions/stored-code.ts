@@ -1,0 +1,101 @@
+// Edits packed values that were stored on disk, without loading them: for a project that has moved,
+// and for modules that have been edited since. Does not know who stores them.
+import { urlHere } from "../modules/installed-here.js";
+import { firstSeenHash } from "../modules/versions.js";
+import {
+  mark,
+  packGraph,
+  packPlain,
+  type ReferenceRecord,
+  tag,
+  unpackDocument,
+} from "../values/document.js";
+import { modulesIn } from "./write-functions.js";
+
+type Frames = readonly Uint8Array[];
+type Node = readonly unknown[];
+
+/**
+ * The same packed value with each text replaced, the URLs of its modules included.
+ *
+ * @throws FunctionShipError with code BAD_DOCUMENT
+ * @example
+ * ```ts
+ * const moved = mapTexts(frames, (text) => text.replace("/old/project/", "/new/project/"));
+ * ```
+ */
+export function mapTexts(frames: Frames, replace: (text: string) => string): Frames {
+  const visit = (node: unknown): unknown => {
+    if (typeof node === "string") return replace(node);
+    if (typeof node !== "object" || node === null || ArrayBuffer.isView(node)) return node;
+    if (!Array.isArray(node)) {
+      return Object.fromEntries(Object.entries(node).map(([name, field]) => [name, visit(field)]));
+    }
+    const items = node.map(visit);
+    // Modules are listed in the order of their URLs.
+    if (node[0] === mark && node[1] === tag.modules) (items[2] as Node[]).sort();
+    return items;
+  };
+  const document = unpackDocument(frames[0]);
+  const first = document.plain
+    ? packPlain(visit(document.value))
+    : packGraph({ ...document, root: visit(document.root), table: document.table.map(visit) });
+  return [first, ...frames.slice(1)];
+}
+
+/**
+ * The same packed function, asking for its modules as they are now.
+ *
+ * @throws FunctionShipError with code BAD_DOCUMENT
+ * @example
+ * ```ts
+ * const edited = await loadFunction(withCurrentModules(frames));
+ * ```
+ */
+export function withCurrentModules(frames: Frames): Frames {
+  const document = unpackDocument(frames[0]);
+  if (document.plain) return frames;
+  const nodeAt = (at: number) => document.table[at] as Node;
+  // The list of modules is the last entry.
+  const functions = document.functions.filter((at) => nodeAt(at)[1] !== tag.modules);
+  const left = document.functions.length - functions.length;
+  const table = document.table.slice(0, document.table.length - left);
+  for (const at of functions.filter((one) => nodeAt(one)[1] === tag.moduleRef)) {
+    const record = nodeAt(at)[2] as ReferenceRecord;
+    const url = urlHere(record.url);
+    table[at] = nodeAt(at).with(2, { ...record, url, sha256: firstSeenHash(url) ?? null });
+  }
+  const { sources, packages } = modulesIn({
+    functionEntries: () => functions.map((at) => table[at]),
+  });
+  if (sources.length + packages.length > 0) {
+    functions.push(table.push([mark, tag.modules, sources, packages]) - 1);
+  }
+  return [packGraph({ ...document, table, functions }), ...frames.slice(1)];
+}
+
+/**
+ * The first bound argument of a packed function, as a packed value. The function is not loaded, so
+ * its module may be gone or of another version.
+ *
+ * @param exported - the name under which the function that was bound is exported
+ * @returns undefined if the frames hold another function
+ * @throws FunctionShipError with code BAD_DOCUMENT
+ * @example
+ * ```ts
+ * const settings = await decodeValue(boundArgument(frames, "runWith") ?? []);
+ * ```
+ */
+export function boundArgument(frames: Frames, exported: string): Frames | undefined {
+  const document = unpackDocument(frames[0]);
+  if (document.plain) return undefined;
+  const entry = (node: unknown): Node => {
+    const list = Array.isArray(node) ? node : [];
+    return list[1] === tag.ref ? (document.table[list[2] as number] as Node) : list;
+  };
+  const [, kind, target, , ...bound] = entry(document.root);
+  const [, targetKind, record] = entry(target);
+  if (kind !== tag.bound || targetKind !== tag.moduleRef || bound.length !== 1) return undefined;
+  if ((record as ReferenceRecord).path.join() !== exported) return undefined;
+  return [packGraph({ ...document, root: bound[0], functions: [] }), ...frames.slice(1)];
+}
