@@ -159,6 +159,7 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   cleanup: [() => acme.cleanup, [5]],
   consolidate: [() => acme.consolidate, [], [5]],
   describeRun: [() => acme.describeRun, [], [5]],
+  workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],
   tidy: [() => acme.tidy, [], [5]],
   readTable: [() => acme.readTable, [], [5]],

@@ -10,6 +10,7 @@ import {
   utimesSync,
 } from "node:fs";
 import { join } from "node:path";
+import { ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
 import { readContainer } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
@@ -189,4 +190,36 @@ test("a function's run follows its project when that is copied or renamed", asyn
   expect(await resultsOf(project, "read")).toEqual([-3, -27]);
   const again = ["map", "./load.mjs#read", "-i", `a.dat,${project.path("b.dat")}`, "-o", "out"];
   expect(await project.succeeds(...again)).toContain("all 2 results are there already");
+});
+
+test("a script inside sh -c is code, and one that is edited during the run is reported", async () => {
+  const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
+  const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
+  expect(await project.succeeds(...words)).toContain("fit.sh changed while calls ran: results may");
+  expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+  await project.succeeds(...words, "--accept-new-code");
+  project.cwd = project.root;
+  expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");
+});
+
+test("a program that resumes from another directory reads the same files", async () => {
+  const project = new Project({ "a.dat": "1", "load.mjs": load, "settings.json": '{"factor": 2}' });
+  await project.fails("map", "./load.mjs#read", "-i", "a.dat,b.dat", "-o", "out");
+  project.write({ "b.dat": "5" });
+  await ParallelMap.resume(project.path("out"), { progress: false });
+  expect(await resultsOf(project, "read")).toEqual([2, 10]);
+});
+
+test("a file that all calls share makes all outdated, and a long list of words is no burden", async () => {
+  const project = new Project({ "mask.dat": "1" });
+  const words = Array.from({ length: 200_000 }, (_, i) => `word${i}`);
+  const options = { words, mask: project.path("mask.dat") };
+  const first = (x: number, _: unknown) => x;
+  const map = new ParallelMap(first, range(50), options);
+  const how = { outputDir: project.path("out"), debug: true };
+  await map.compute(how);
+  project.write({ "mask.dat": "2" });
+  await expect(map.compute(how)).rejects.toThrow(
+    "mask.dat changed: calls 0, 1, 2, 3, 4 and 45 more",
+  );
 });

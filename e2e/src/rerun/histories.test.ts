@@ -41,7 +41,10 @@ class History {
   factor = 1;
   next = 10;
 
-  constructor(readonly options: object) {
+  readonly options: object;
+
+  constructor(options: object) {
+    this.options = options;
     for (const [name, value] of this.values) this.project.write({ [name]: String(value) });
   }
 

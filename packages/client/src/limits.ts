@@ -245,6 +245,8 @@ export const rerunLimits = Object.freeze({
   /** A longer text is no path; lists and objects of an argument are searched for paths this deep. */
   pathChars: 4_096,
   argumentDepth: 4,
+  /** Entries in a row that name no file, after which a list or object is not searched further. */
+  entriesWithoutFile: 200,
   /** Files that are looked at or hashed in one turn of the event loop. */
   filesPerTurn: 100,
   /** How often a run looks whether calls write to files that they share. */

@@ -19,6 +19,7 @@ import {
 } from "./compute-options.js";
 import type { MapEnd, MapRules } from "./core/state.js";
 import { countEnded } from "./folder/describe-run.js";
+import { planRun } from "./folder/open-run.js";
 import { RunFolder } from "./folder/run-folder.js";
 import { fileNameOf } from "./folder/run-paths.js";
 import { isRestored } from "./folder/stored-code.js";
@@ -223,8 +224,7 @@ export class MapRun<R, O extends Output = "files">
     await checkLogfile(logfile);
     const hash = isHere ? hashHere : this.#hashOnCluster(stop);
     if (options.resume?.plan) {
-      for (const line of await RunFolder.plan(this.#plan, hash))
-        standardError.write(`acme: ${line}\n`);
+      for (const line of await planRun(this.#plan, hash)) standardError.write(`acme: ${line}\n`);
       return this.#report.end("complete");
     }
     if (leavesFiles(options.output ?? "files"))
@@ -378,8 +378,9 @@ export class MapRun<R, O extends Output = "files">
 
   #conclude(): void {
     this.#tellOfLinks();
-    const note = this.#folder?.files.note;
-    if (note !== undefined) this.#printer.say(forReader(note, this.#plan.options.advice));
+    for (const note of this.#folder?.files.notes ?? []) {
+      this.#printer.say(forReader(note, this.#plan.options.advice), "WARNING");
+    }
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.facts,

@@ -184,6 +184,7 @@ export async function restoreRun(dir: string, which: WhichMap): Promise<Restored
  * ```
  */
 export async function workingFolderOf(dir: string, which: WhichRun = {}): Promise<string> {
+  expectKind(["the folder of a run", dir], "text", 'workingFolderOf("results")');
   const { run, paths } = await findRun(dir, which);
   return workingFolder(run.place, paths.folder);
 }

@@ -2,13 +2,13 @@
 // has the map compared with the run, and refuses it or has the records brought in line with it.
 import { randomInt, randomUUID } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
-import { mkdir, readdir, rmdir, unlink } from "node:fs/promises";
+import { mkdir, readdir, rm, rmdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { mapLimits } from "../../limits.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { StorageRules } from "../calls/result-values.js";
-import type { MapPlan } from "../compute-options.js";
+import { type MapPlan, storageRules } from "../compute-options.js";
 import { InputsChangedError, OutputExistsError } from "../map-errors.js";
 import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
 import type { HashFiles } from "../rerun/file-records.js";
@@ -33,10 +33,18 @@ import {
   knownRun,
   type RunFile,
   readRunFile,
+  recordedName,
   storedRules,
 } from "./run-description.js";
 import { OwnerToken } from "./run-owner.js";
-import { type RunPaths, removeTemporaries, runPaths } from "./run-paths.js";
+import {
+  discardRunFolder,
+  fileNameOf,
+  givenFolder,
+  type RunPaths,
+  removeTemporaries,
+  runPaths,
+} from "./run-paths.js";
 import { promoteLeftOver, stagedResults } from "./staged-results.js";
 import { storedCodeOf } from "./stored-code.js";
 
@@ -106,7 +114,13 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
 }
 
 /** What {@link openRun} would do for an update, in words. Changes nothing, and owns nothing. */
-export async function planRun(map: MapOnDisk): Promise<readonly string[]> {
+export async function planRun(
+  asked: MapPlan,
+  hashElsewhere: HashFiles,
+): Promise<readonly string[]> {
+  // A map without a folder has nothing to compare with, like one whose folder is not there.
+  const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
+  const map = { ...(await mapOnDisk(asked, hashElsewhere)), folder };
   const packed = await pack(map);
   const { paths, isGuest } = await placeInFolder(map);
   const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
@@ -118,7 +132,6 @@ export async function planRun(map: MapOnDisk): Promise<readonly string[]> {
     checksSinceMs: lastWriteMs(paths),
   });
   const done = new Map([...found.done, ...(await stagedResults(known, journal))]);
-  const { hashElsewhere } = map;
   const given = { ...packed, map, known, done, hasCrashed: journal.isOpen, hashElsewhere };
   const { plan, notes } = await compareRun(given);
   return [...notes, planText(plan)];
@@ -160,8 +173,32 @@ function newRun({ fn, inputs, rules, name, options }: MapOnDisk, encoded: Encode
   };
 }
 
+export async function mapOnDisk(
+  plan: MapPlan,
+  hashElsewhere: HashFiles,
+): Promise<Omit<MapOnDisk, "folder">> {
+  const { fn, options, cwd = process.cwd() } = plan;
+  const { outputDir } = options;
+  const name =
+    outputDir === undefined ? fileNameOf(fn) : await recordedName(fn, givenFolder(outputDir));
+  return { ...plan, rules: storageRules(options), cwd, name, hashElsewhere };
+}
+
+/** Removes what there is of a run that could not begin, unless an earlier session did. */
+export async function discardRun(
+  { journal, owner, paths: of, isNew }: OpenRun,
+  how: { readonly withContainer: boolean },
+): Promise<void> {
+  await journal.close();
+  if (!isNew) return owner.release();
+  await rm(of.provenance, { force: true });
+  await rm(of.errors, { recursive: true, force: true });
+  await removeRecords(of);
+  await discardRunFolder(of, how);
+}
+
 /** Removes the records of a run that could not begin. Guests keep theirs, which are folders in this one. */
-export async function removeRecords({ records }: RunPaths): Promise<void> {
+async function removeRecords({ records }: RunPaths): Promise<void> {
   for (const entry of await readdir(records, { withFileTypes: true })) {
     if (entry.isFile()) await unlink(join(records, entry.name));
   }

@@ -1,7 +1,6 @@
 // The folder of one run while this process computes it: what became of each call goes into its
 // journal once, and the container, `failures.json` and `provenance.json` are made from that. How
 // calls are made is not known here.
-import { randomUUID } from "node:crypto";
 import { mkdir, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -17,7 +16,7 @@ import {
   type WrittenResult,
   writeFrames,
 } from "../calls/result-files.js";
-import { type MapPlan, storageRules } from "../compute-options.js";
+import type { MapPlan } from "../compute-options.js";
 import {
   argumentColumns,
   TakenArguments,
@@ -44,7 +43,7 @@ import { ErrorFiles } from "./error-files.js";
 import { callsIn, resultNames } from "./found-results.js";
 import type { CallFacts } from "./journal.js";
 import { tidyRunFolders } from "./maintenance.js";
-import { type MapOnDisk, type OpenRun, openRun, planRun, removeRecords } from "./open-run.js";
+import { discardRun, type MapOnDisk, mapOnDisk, type OpenRun, openRun } from "./open-run.js";
 import {
   earlierAttributes,
   provenanceAttributes,
@@ -53,7 +52,7 @@ import {
   sessionStart,
   writeProvenance,
 } from "./provenance.js";
-import { readTaken, recordedName, writeRunFile } from "./run-description.js";
+import { readTaken, writeRunFile } from "./run-description.js";
 import { FolderWatch } from "./run-owner.js";
 import * as paths from "./run-paths.js";
 import { removeTemporaries } from "./run-paths.js";
@@ -172,13 +171,6 @@ export class RunFolder {
       else await discardRun(run, { withContainer: false });
       throw error;
     }
-  }
-
-  /** What an update of the folder would do, as lines for the user; changes nothing. */
-  static async plan(plan: MapPlan, hashElsewhere: HashFiles): Promise<readonly string[]> {
-    // A map without a folder has nothing to compare with, like one whose folder is not there.
-    const folder = paths.givenFolder(plan.options.outputDir ?? `ACME_${randomUUID()}`);
-    return planRun({ ...(await mapOnDisk(plan, hashElsewhere)), folder });
   }
 
   /** What comparing the map with the folder has shown. */
@@ -487,30 +479,4 @@ export class RunFolder {
       ...{ codeHash: this.origin.codeHash, found: this.found, calls: journal.summary, ...end },
     });
   }
-}
-
-async function mapOnDisk(
-  plan: MapPlan,
-  hashElsewhere: HashFiles,
-): Promise<Omit<MapOnDisk, "folder">> {
-  const { fn, options, cwd = process.cwd() } = plan;
-  const { outputDir } = options;
-  const name =
-    outputDir === undefined
-      ? paths.fileNameOf(fn)
-      : await recordedName(fn, paths.givenFolder(outputDir));
-  return { ...plan, rules: storageRules(options), cwd, name, hashElsewhere };
-}
-
-/** Removes what there is of a run that could not begin, unless an earlier session did. */
-async function discardRun(
-  { journal, owner, paths: of, isNew }: OpenRun,
-  how: { readonly withContainer: boolean },
-): Promise<void> {
-  await journal.close();
-  if (!isNew) return owner.release();
-  await rm(of.provenance, { force: true });
-  await rm(of.errors, { recursive: true, force: true });
-  await removeRecords(of);
-  await paths.discardRunFolder(of, how);
 }

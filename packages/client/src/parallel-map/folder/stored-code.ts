@@ -113,7 +113,7 @@ export async function codeDifferences(
     if ((await readCode(known, undefined)).hash === code.hash) return [];
     const before = await readCode(known, move);
     if (before.hash === code.hash) return [];
-    if (before.command !== undefined) return ["the command or its options changed"];
+    if (before.command !== undefined) return ["the command, its options or its directory changed"];
     const changes = codeChanges(before.frames, code.frames);
     return changes.length === 0 ? unknown : changes;
   } catch {

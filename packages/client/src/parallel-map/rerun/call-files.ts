@@ -19,13 +19,16 @@ import { rerunLimits } from "../../limits.js";
 import { isPlainObject } from "../../plain-object.js";
 import { seed31Of, seedOf } from "../../seeds.js";
 import type { MapPlan } from "../compute-options.js";
-import { callArguments } from "../inputs.js";
+import { rowArguments } from "../inputs.js";
 import { pathsIn } from "./code-files.js";
 import { firstOf } from "./plan-text.js";
 
 export interface CallFiles {
-  /** Absolute paths that may be files; most texts are none. */
-  readonly named: readonly string[];
+  /** What may be or hold paths: its own arguments, or the words of its command line. */
+  readonly values: readonly unknown[];
+  /** Where relative ones begin. */
+  readonly folder: string;
+  readonly log: string | undefined;
   readonly needs: readonly FilePattern[];
   readonly makes: readonly FilePattern[];
 }
@@ -51,13 +54,14 @@ export function callFilesOf(
 ): (index: number, taskId: number) => CallFiles {
   const spec = commandSpec(fn);
   const declared = readDeclared(options);
-  const shared = new Map(inputs.shared.map((value) => [value, textsIn(value)]));
   return (index, taskId) => {
-    const args = callArguments(inputs, index);
-    const call = { inputs: args, facts: callFacts(run, taskId), folder: cwd };
+    const row = inputs.row(index);
+    if (spec === undefined && declared === undefined) {
+      return { values: row, folder: cwd, log: undefined, needs: [], makes: [] };
+    }
+    const call = { inputs: rowArguments(inputs, row), facts: callFacts(run, taskId), folder: cwd };
     const line = spec && commandLine(spec, call);
-    const texts = line?.texts ?? args.flatMap((value) => shared.get(value) ?? textsIn(value));
-    const folder = line?.folder ?? cwd;
+    const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
     const patterns = (kind: "needs" | "makes") => {
       try {
         const own = line && spec?.files ? fillPatterns(spec.files[kind], { ...call, folder }) : [];
@@ -67,13 +71,7 @@ export function callFilesOf(
         throw new ArgumentError(`${kind}, call ${taskId}: ${cause.message}`, { cause });
       }
     };
-    const makes = patterns("makes");
-    const isInput = (path: string) =>
-      path !== line?.log &&
-      !/^\/(?:proc|sys)\//.test(path) &&
-      !makes.some((one) => one.path === path);
-    const named = texts.map((text) => resolve(folder, text)).filter(isInput);
-    return { named, needs: patterns("needs"), makes };
+    return { values, folder, log, needs: patterns("needs"), makes: patterns("makes") };
   };
 }
 
@@ -86,24 +84,48 @@ function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
     const isOwn = (template: typeof program) =>
       [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
     const templates = [...args, ...env.map(([, value]) => value), stdin ?? []].filter(isOwn);
-    const words = templates.flatMap((template) => fillWords(template, inputs, facts));
-    const texts = pathsIn(isOwn(program) ? fillText(program, inputs, facts) : "", words);
-    return { folder, texts, log: log && resolve(folder, fillText(log, inputs, facts)) };
+    const values = templates.flatMap((template) => {
+      const words = fillWords(template, inputs, facts);
+      // A word that is one input is no script, whatever it contains.
+      return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
+    });
+    if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, facts), []));
+    return { folder, values, log: log ? resolve(folder, fillText(log, inputs, facts)) : undefined };
   } catch (error) {
     if (error instanceof CommandInputError) return undefined;
     throw error;
   }
 }
 
-/** The texts of an argument, also in its lists and fields. */
-function textsIn(value: unknown, depth = 0): string[] {
-  if (typeof value === "string") return value.length <= rerunLimits.pathChars ? [value] : [];
-  if (value instanceof URL) return value.protocol === "file:" ? [fileURLToPath(value)] : [];
-  if (depth === rerunLimits.argumentDepth) return [];
-  const entries = Array.isArray(value) ? value : isPlainObject(value) ? Object.values(value) : [];
-  // A list of numbers may be long, and has no paths.
-  if (Array.isArray(value) && typeof value[0] === "number") return [];
-  return entries.flatMap((entry) => textsIn(entry, depth + 1));
+/**
+ * The files that the texts of a value name, also those in its lists and fields. After a long run of entries
+ * without a file, a list is taken for data, such as a vocabulary, and left.
+ *
+ * @param isFile - gets absolute paths
+ */
+export function filesNamedBy(
+  value: unknown,
+  folder: string,
+  isFile: (path: string) => boolean,
+): string[] {
+  const found: string[] = [];
+  const search = (one: unknown, depth: number): void => {
+    const text = one instanceof URL && one.protocol === "file:" ? fileURLToPath(one) : one;
+    if (typeof text === "string") {
+      const path = text.length <= rerunLimits.pathChars ? resolve(folder, text) : "";
+      if (path !== "" && !/^\/(?:proc|sys)\//.test(path) && isFile(path)) found.push(path);
+    } else if (depth < rerunLimits.argumentDepth && (Array.isArray(one) || isPlainObject(one))) {
+      let misses = 0;
+      for (const entry of Array.isArray(one) ? one : Object.values(one)) {
+        const before = found.length;
+        search(entry, depth + 1);
+        misses = found.length > before ? 0 : misses + 1;
+        if (misses === rerunLimits.entriesWithoutFile) return;
+      }
+    }
+  };
+  search(value, 0);
+  return found;
 }
 
 /** Relative to the working directory, unless it lies elsewhere. */

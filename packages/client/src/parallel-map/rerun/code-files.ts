@@ -77,15 +77,15 @@ function loadedJson(frames: readonly Uint8Array[]): string[] {
   });
 }
 
-/** No call writes a script: if one changes while calls run, somebody has edited it. */
+/** No call writes a script or a program: if one changes while calls run, somebody has edited it. */
 export function isScript(path: string): boolean {
   if (/\.(?:r|rmd|py|sh|bash|m|jl|pl|rb|[cm]?[jt]s|awk|do|sas|stan|lua|tcl)$/i.test(path))
     return true;
   try {
-    const [file, start] = [openSync(path, "r"), Buffer.alloc(2)];
+    const [file, start] = [openSync(path, "r"), Buffer.alloc(4)];
     readSync(file, start);
     closeSync(file);
-    return start.toString() === "#!";
+    return start.toString().startsWith("#!") || start.toString() === "\x7fELF";
   } catch {
     return false;
   }

@@ -3,24 +3,23 @@
 // Reads the folder and changes nothing.
 import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
-import { join, relative } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { type FilePattern, filesOf } from "../../command/declared-files.js";
+import { join } from "node:path";
+import type { FilePattern } from "../../command/declared-files.js";
 import { ArgumentError } from "../../errors.js";
-import { rerunLimits } from "../../limits.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { MapPlan } from "../compute-options.js";
 import type { EncodedInputs, KnownRun } from "../folder/run-description.js";
 import { forEachFile } from "../folder/run-paths.js";
 import { type Code, codeDifferences } from "../folder/stored-code.js";
 import { CodeChangedError, InputsChangedError } from "../map-errors.js";
-import { callFilesOf, NeededFiles, shownPath } from "./call-files.js";
+import { shownPath } from "./call-files.js";
 import { codeFiles, isScript } from "./code-files.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
+import { Dependencies } from "./dependencies.js";
 import { FileRecords, type HashFiles } from "./file-records.js";
 import { taskIdAt } from "./match-calls.js";
 import { firstOf, type RunPlan, reasonTexts, updateText } from "./plan-text.js";
-import { moveBetween } from "./project-move.js";
+import { isSameProject, moveBetween, placeOf } from "./project-move.js";
 
 /** A map, packed, and what its folder holds. */
 export interface RunAndMap {
@@ -41,19 +40,13 @@ export interface Comparison {
   /** The `code_hash` of results that are computed now. */
   readonly version: string;
   readonly files: FileRecords;
-  /** By position: what calls make that may be several files. */
+  /** By position: what calls are declared to make. */
   readonly products: ReadonlyMap<number, readonly FilePattern[]>;
   /** Numbers of the calls that will be made with another fingerprint than before, finished or not. */
   readonly stale: readonly number[];
   readonly notes: readonly string[];
   /** Why the run cannot go on unless it is updated. */
   readonly refusal: Error | undefined;
-}
-
-/** The files of one call that exist, or did. */
-interface Dependencies {
-  readonly paths: readonly string[];
-  readonly makes: readonly FilePattern[];
 }
 
 /** @throws DeclaredFileError, ArgumentError, InputsChangedError where no update could help */
@@ -63,70 +56,39 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const calls = await compareInputs(map, given.inputs, { known, move });
   const files = await FileRecords.read(known.paths.files, map.cwd);
   const ofCode = codeFiles(map.fn, given.code.frames, map.cwd);
-  // Twice, since all calls depend on them.
-  for (const path of [...ofCode, ...ofCode]) files.look(path, isScript(path) ? "script" : "named");
-  const dependencies = await lookAtCalls(given, calls, files);
+  for (const path of ofCode)
+    files.look(path, isScript(path) ? "script" : "named", map.inputs.count);
+  const dependencies = new Dependencies(map, files, ofCode);
+  await dependencies.look(known, calls);
   await files.hashDoubtful(given.hashElsewhere);
   if (given.hasCrashed) files.forgetWrittenUntil(await lastResultMs(given));
 
+  const isMoved = isSameProject(known.run.place, placeOf(map.cwd, known.paths.folder));
   const edited = ofCode.filter((path) => files.hasChanged(path));
   const changes = [
-    ...(await codeDifferences(given.code, known, move)),
+    ...(await codeDifferences(given.code, known, isMoved ? move : undefined)),
     ...edited.map((path) => `${shownPath(path, map.cwd)} changed`),
   ];
   const last = known.run.code.at(-1)?.sha256;
   const version = changes.length === 0 && last ? last : versionOf(given, ofCode, files);
   const code = { version, changes: version === last ? [] : changes };
-  const judged = judgeCalls(given, { calls, files, dependencies, code });
-  if (judged.plan.kept < map.inputs.count) for (const path of ofCode) files.markPending(path);
+  const judged = judgeCalls(given, { calls, dependencies, code });
 
   const gone = done.size === 0 ? [] : files.vanished.map((path) => shownPath(path, map.cwd));
   const notes =
     gone.length === 0 ? [] : [`gone since results were made from them: ${firstOf(gone, ", ")}`];
-  const products = [...dependencies].map(([at, { makes }]) => [at, makes] as const);
+  const { products } = dependencies;
   const refusal = refusalOf(given, { calls, changes: code.changes, byFiles: judged.byFiles });
   return {
-    ...{ plan: judged.plan, stale: judged.stale, calls, version, files, notes, refusal },
-    products: new Map(products.filter(([, makes]) => makes.length > 0)),
+    plan: judged.plan,
+    stale: judged.stale,
+    calls,
+    version,
+    files,
+    products,
+    notes,
+    refusal,
   };
-}
-
-/** By position, for the calls that have any. @throws DeclaredFileError if a needed file is missing */
-async function lookAtCalls(
-  { map, known }: RunAndMap,
-  calls: InputsComparison,
-  files: FileRecords,
-): Promise<Map<number, Dependencies>> {
-  const found = new Map<number, Dependencies>();
-  if (map.inputs.isLazy) return found;
-  const filesAt = callFilesOf(map, { seed: known.run.seed ?? 0, outputDir: known.paths.folder });
-  const needed = new NeededFiles();
-  // Calls often share a folder of many files.
-  const lists = new Map<string, readonly string[]>();
-  const pathsOf = (pattern: FilePattern, id: number): readonly string[] => {
-    const listed = needed.of(pattern, id);
-    for (const path of listed) files.look(path, "needed");
-    if (listed[0] === pattern.path) return listed;
-    files.lookAtList(
-      `${pattern.path}/`,
-      listed.map((path) => relative(pattern.path, path)),
-    );
-    return [...listed, `${pattern.path}/`];
-  };
-  for (let at = 0; at < map.inputs.count; at++) {
-    const id = taskIdAt(calls, at);
-    const { named, needs, makes } = filesAt(at, id);
-    const declared = needs.flatMap((pattern) => {
-      if (!lists.has(pattern.path)) lists.set(pattern.path, pathsOf(pattern, id));
-      return lists.get(pattern.path) ?? [];
-    });
-    const paths = [...declared, ...named.filter((path) => files.look(path, "named"))];
-    if (paths.length + makes.length > 0) found.set(at, { paths, makes });
-    // Looking at files blocks, and Ctrl-C has to get through.
-    if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
-  }
-  needed.refuseMissing(map.cwd);
-  return found;
 }
 
 /** By the file system's clock, which is the one that dates the other files too. */
@@ -150,13 +112,12 @@ function versionOf({ code, map }: RunAndMap, paths: readonly string[], files: Fi
 
 interface Findings {
   readonly calls: InputsComparison;
-  readonly files: FileRecords;
-  readonly dependencies: ReadonlyMap<number, Dependencies>;
+  readonly dependencies: Dependencies;
   readonly code: { readonly version: string; readonly changes: readonly string[] };
 }
 
 function judgeCalls({ map, code: packed, done }: RunAndMap, findings: Findings) {
-  const { calls, files, dependencies, code } = findings;
+  const { calls, dependencies, code } = findings;
   const { update, plan: isPlan, acceptNewCode, redo = [] } = map.options.resume ?? {};
   const count = map.inputs.isLazy ? 0 : map.inputs.count;
   const chosen = new Set(redo);
@@ -171,9 +132,10 @@ function judgeCalls({ map, code: packed, done }: RunAndMap, findings: Findings) 
   };
   for (let at = 0; at < count; at++) {
     const id = taskIdAt(calls, at);
-    const [result, own] = [done.get(id), dependencies.get(at)];
-    const rules = { files, cwd: map.cwd, lastRevision: calls.returned.get(id) };
-    const ofFile = own && fileReason(result ? own : { ...own, makes: [] }, rules);
+    const result = done.get(id);
+    const ofFile =
+      dependencies.changedFile(at, calls.returned.get(id)) ??
+      (result && dependencies.missingProduct(at));
     const ofCode = replacesCode ? (result ? codeReason(result) : newCode) : undefined;
     const reason = ofFile ?? ofCode ?? (chosen.has(id) ? "asked for" : undefined);
     chosen.delete(id);
@@ -182,8 +144,7 @@ function judgeCalls({ map, code: packed, done }: RunAndMap, findings: Findings) 
     if (result && reason !== undefined) addTo(outdated, reason, id);
     else if (result) plan.kept += 1;
     else if (!calls.added.has(id)) plan.unfinished += 1;
-    if (!result || reason !== undefined)
-      for (const path of own?.paths ?? []) files.markPending(path);
+    if (!result || reason !== undefined) dependencies.markPending(at);
   }
   if (chosen.size > 0) {
     throw new ArgumentError(`there is no call ${firstOf([...chosen], ", ")} to compute again`);
@@ -195,25 +156,6 @@ function addTo(reasons: Map<string, number[]>, reason: string, id: number): void
   const ids = reasons.get(reason);
   if (ids === undefined) reasons.set(reason, [id]);
   else ids.push(id);
-}
-
-function fileReason(
-  { paths, makes }: Dependencies,
-  {
-    files,
-    cwd,
-    lastRevision,
-  }: { files: FileRecords; cwd: string; lastRevision?: number | undefined },
-): string | undefined {
-  const changed = paths.find((path) => files.hasChanged(path, lastRevision));
-  if (changed !== undefined) return `${shownPath(changed, cwd)} changed`;
-  for (const pattern of makes) {
-    const count = filesOf(pattern)?.length;
-    const path = shownPath(pattern.path, cwd);
-    if (count === undefined) return `${path} is missing`;
-    if (count < (files.products.get(pattern.path) ?? 0)) return `files of ${path} are missing`;
-  }
-  return undefined;
 }
 
 interface Differences {

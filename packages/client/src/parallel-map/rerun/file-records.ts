@@ -77,13 +77,19 @@ export class FileRecords {
     }
   }
 
-  /** Looks at a path, once. @returns whether it is a file, or was one */
-  look(path: string, role: FileRole): boolean {
+  /**
+   * Looks at a path, once.
+   *
+   * @param uses - by how many calls
+   * @returns whether it is a file, or was one
+   */
+  look(path: string, role: FileRole, uses: number): boolean {
     const known = this.#seen.get(path);
     const now = known === undefined ? stampOf(path) : known.now;
     if (now === undefined && !this.#recorded.has(path)) return false;
-    if (known === undefined) this.#seen.set(path, { role, now, isPending: false, uses: 1 });
-    else Object.assign(known, { role: role === "named" ? known.role : role, uses: known.uses + 1 });
+    if (known === undefined) this.#seen.set(path, { role, now, isPending: false, uses });
+    else
+      Object.assign(known, { role: role === "named" ? known.role : role, uses: known.uses + uses });
     return true;
   }
 
@@ -216,6 +222,17 @@ export class FileRecords {
     });
     for (const path of written) this.#forget(path);
     return written;
+  }
+
+  /** The scripts and needed files that are not what they were when the calls began. */
+  editedMeanwhile(): string[] {
+    return [...this.#seen].flatMap(([path, seen]) => {
+      const now = seen.role === "named" || !seen.now ? undefined : stampOf(path);
+      if (now === undefined || isUntouched(now, seen.now)) return [];
+      seen.now = now;
+      this.#hashHere(path, seen);
+      return this.hasChanged(path) ? path : [];
+    });
   }
 
   #forget(path: string): void {

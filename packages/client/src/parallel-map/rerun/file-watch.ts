@@ -32,6 +32,7 @@ export class FileWatch {
   readonly #run: Pick<OpenRun, "files" | "products" | "done">;
   readonly #cwd: string;
   readonly #written: string[] = [];
+  #edited: readonly string[] = [];
   /** Small files are hashed, and all are recorded, while the cluster starts. */
   readonly recorded: Promise<void>;
   /** Undefined: no call has been sent. */
@@ -72,6 +73,7 @@ export class FileWatch {
     if (this.#hashing === undefined) return;
     if (waits) await this.#hashing;
     for (const path of files.forgetWritten()) this.#written.push(path);
+    this.#edited = files.editedMeanwhile();
     const made = [...products].flatMap(([at, patterns]) => (done.has(at) ? patterns : []));
     for (const pattern of new Map(made.map((one) => [one.path, one])).values()) {
       const found = filesOf(pattern) ?? [];
@@ -82,12 +84,16 @@ export class FileWatch {
   }
 
   /** What the user should know at the end. */
-  get note(): string | undefined {
-    if (this.#written.length === 0) return undefined;
-    const paths = firstOf(
-      this.#written.map((path) => shownPath(path, this.#cwd)),
-      ", ",
-    );
-    return `changed while calls ran, and so taken for output: ${paths}. Declare it with needs if it is input`;
+  get notes(): string[] {
+    const say = (paths: readonly string[], meaning: string) => {
+      const shown = paths.map((path) => shownPath(path, this.#cwd));
+      return paths.length === 0
+        ? []
+        : [`${firstOf(shown, ", ")} changed while calls ran${meaning}`];
+    };
+    return [
+      ...say(this.#written, ", and so counts as output; if it is input, declare it with needs"),
+      ...say(this.#edited, ": results may be of both versions until the run is updated"),
+    ];
   }
 }

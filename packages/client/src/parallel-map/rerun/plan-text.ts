@@ -54,9 +54,9 @@ export function updateText(reader: ComputeMapOptions["advice"], isCode: boolean)
           "`resume: { acceptNewCode: true }`",
           "outputDir",
         ];
-  const keep = ` ${accept} to keep the old results and compute the rest with this version,`;
+  const first = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
   return (
-    `Give ${update} to compute what differs (${plan} shows what),${isCode ? keep : ""} or ` +
-    `another ${place} to compute all anew.`
+    `Give ${first}${update} to compute what differs (${plan} shows what), or another ${place} to ` +
+    "compute all anew."
   );
 }

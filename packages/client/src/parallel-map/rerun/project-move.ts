@@ -28,6 +28,16 @@ export function workingFolder(before: RunPlace | undefined, folder: string): str
   return !isThere || isCopy(beside, before.cwd, now.folder) ? beside : before.cwd;
 }
 
+/** False if the run has stayed where it was, and is only started from some other directory. */
+export function isSameProject(before: RunPlace | undefined, now: RunPlace): boolean {
+  if (before === undefined || before.cwd === now.cwd) return true;
+  return (
+    before.folder !== now.folder ||
+    !existsSync(before.cwd) ||
+    isCopy(now.cwd, before.cwd, now.folder)
+  );
+}
+
 /** Tells a copy of the project from a place to which only the results were moved. */
 function isCopy(candidate: string, original: string, folder: string): boolean {
   const [top] = relative(candidate, folder).split(sep);
