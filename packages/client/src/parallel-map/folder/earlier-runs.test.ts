@@ -3,12 +3,17 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inflateRawSync } from "node:zlib";
+import { codeHash, mapTexts, packFunction } from "@acme/serialize";
 import { beforeEach, expect, test } from "vitest";
+import { command } from "../../command/command.js";
+import { writeFrames } from "../calls/result-files.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { zipInputs } from "../inputs.js";
 import { describeRun, restoreRun, verify } from "./describe-run.js";
 import { RunFolder } from "./run-folder.js";
+import { codePath } from "./run-paths.js";
 
 /** By path, deflated; three functions in one folder, one with a call that failed. */
 const recorded = JSON.parse(
@@ -77,4 +82,26 @@ result = [shown(f["result_0"]), [f[f"comp_{i}/result_1"].asstr()[()] for i in ra
     [6],
     [9],
   ]);
+});
+
+test("a command that was packed as a function of another installation goes on", async () => {
+  const outputDir = temporaryFolder();
+  const echo = () => command("echo", ["{0}"]);
+  const inputs = zipInputs(echo(), [["a", "b"]]);
+  const first = await RunFolder.open({ fn: echo(), inputs, options: { outputDir } });
+  first.finished(0, await storeResult(first.job, 0, "a"));
+  await first.close("cancelled", 2);
+  const gone = (text: string) => text.replace(/^file:.*/, "file:///gone/part-1.js");
+  const frames = mapTexts((await packFunction(echo())).frames, gone);
+  const sha256 = codeHash(frames);
+  await writeFrames(codePath(first.paths, sha256), frames);
+  const { place: _, ...run } = JSON.parse(readFileSync(first.paths.run, "utf8"));
+  for (const restores of [true, false]) {
+    writeFileSync(first.paths.run, JSON.stringify({ ...run, code: [{ sha256, since: "" }] }));
+    const fn = restores ? (await restoreRun(outputDir, {})).fn : echo();
+    const next = await RunFolder.open({ fn, inputs, options: { outputDir } });
+    expect([next.found, next.origin.codeHash]).toEqual([1, sha256]);
+    expect(await (fn as (word: string) => unknown)("b")).toBe("b");
+    await next.close("cancelled", 2);
+  }
 });

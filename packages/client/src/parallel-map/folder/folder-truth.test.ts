@@ -7,7 +7,7 @@ import { runH5py } from "../fixtures/h5py.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { each, linspace, range } from "../markers.js";
 import { ParallelMap } from "../parallel-map.js";
-import { describeRun } from "./describe-run.js";
+import { describeRun, readSerialized } from "./describe-run.js";
 import { resumedOptions } from "./earlier-options.js";
 import { consolidate, tidy } from "./maintenance.js";
 
@@ -75,4 +75,33 @@ test("ranges that no memory holds are refused", () => {
     "range() would make 1000000000000 numbers, more than 100000000",
   );
   expect(() => linspace(0, 1, 1e12)).toThrow("more than 100000000");
+});
+
+test("outputs that HDF5 cannot hold survive tidy, a second start and an update", async (context) => {
+  const outputDir = temporaryFolder();
+  const both = (x: number) => [Float64Array.of(x, -x), { of: x }, `text ${x}`];
+  const options = { outputDir, resultShape: [2, null], debug: true, resume: { update: true } };
+  await new ParallelMap(both, [1, 2]).compute(options);
+  await tidy(outputDir);
+  await new ParallelMap(both, [1, 2]).compute(options);
+  await new ParallelMap(both, [3, 2, 1]).compute(options);
+  const apart = [0, 1, 2].map((id) => join(outputDir, `both_payload/both_${id}.result_1.msgpack`));
+  expect(await Promise.all(apart.map(readSerialized))).toEqual([{ of: 1 }, { of: 2 }, { of: 3 }]);
+  const code = `f = h5py.File(paths[0])
+result = [shown(f["result_0"]), [f[f"comp_{i}/result_2"].asstr()[()] for i in range(3)]]`;
+  expect(runH5py(context, code, join(outputDir, "both.h5"))).toEqual([
+    [3, 2, 1, -3, -2, -1],
+    ["text 3", "text 2", "text 1"],
+  ]);
+});
+
+test("stacked texts come back out of a tidied container", async (context) => {
+  const outputDir = temporaryFolder();
+  const options = { outputDir, resultShape: [null], debug: true, cleanupPayload: true };
+  const shout = (word: string) => word.toUpperCase();
+  await new ParallelMap(shout, ["a", "süß"]).compute(options);
+  const more = new ParallelMap(shout, ["süß", "much longer", "a"]);
+  await more.compute({ ...options, resume: { update: true } });
+  const code = 'result = shown(h5py.File(paths[0])["result_0"])';
+  expect(runH5py(context, code, join(outputDir, "shout.h5"))).toEqual(["SÜSS", "MUCH LONGER", "A"]);
 });

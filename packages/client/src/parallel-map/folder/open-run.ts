@@ -217,8 +217,9 @@ async function resultsOf(
   journal: Journal,
   how: Parameters<typeof findResults>[2],
 ): Promise<FoundResults & { readonly isInside: boolean }> {
-  const found = await findResults(known, journal, how);
   const inside = isInContainer(known.run) ? await resultsInside(known, journal.done) : undefined;
+  // Outputs that HDF5 cannot hold have stayed without the files of their calls, and are not left over.
+  const found = await findResults(known, journal, { ...how, removes: how.removes && !inside });
   // A file that does not say which code made it is of the session before, whose code that was.
   const codeHash = known.run.code.at(-1)?.sha256 ?? "";
   const all = [...(inside ?? []), ...found.done];
