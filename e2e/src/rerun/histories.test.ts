@@ -1,6 +1,6 @@
 // Whatever has happened to a project, the next update leaves what a fresh run would, and repeats no
 // finished call: seeded histories of edits, other inputs, `tidy`, and kills in the middle of an update.
-import { readFileSync, utimesSync } from "node:fs";
+import { readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { describeRun, tidy, updateContainer, verify } from "@acme/client";
 import { execa } from "execa";
@@ -130,3 +130,17 @@ test.each([
   },
   1_800_000,
 );
+
+test("a file edited while its input was removed is not taken for the output of a killed run", async () => {
+  const history = new History({});
+  const change = { touches: [], editsCode: false, killAt: undefined, tidies: false };
+  await history.update();
+  history.change({ ...change, inputs: ["c.dat"], edits: ["b.dat", "c.dat"] });
+  await history.update();
+  // What a kill just before the end leaves.
+  const journal = history.project.path("out/.acme/manifest.ndjson");
+  writeFileSync(journal, readFileSync(journal, "utf8").replace(/.*"ended".*\n$/, ""));
+  history.change({ ...change, inputs: ["b.dat", "c.dat"], edits: [] });
+  await history.update();
+  await history.expectFresh();
+});

@@ -57,6 +57,8 @@ export class Journal {
   sessions = 0;
   /** It was begun, and nobody has written that it ended. */
   isOpen = false;
+  /** When a call last ended whose result a session had computed. */
+  #lastResultMs = 0;
   /** What this session added. */
   readonly #added = { computed: 0, failed: 0, ms: 0, hosts: new Set(), jobs: new Set() };
   #handle: FileHandle | undefined;
@@ -77,6 +79,11 @@ export class Journal {
       if (entry !== undefined) journal.#take(entry);
     }
     return journal;
+  }
+
+  /** When the last session had its last result, if it has not ended in good order. */
+  get crashedAfterMs(): number | undefined {
+    return this.isOpen ? this.#lastResultMs : undefined;
   }
 
   /** Makes it possible to add entries. The last line may be torn. */
@@ -153,6 +160,7 @@ export class Journal {
       };
       this.done.set(i, { file, bytes, crc32, codeHash, ...arrays });
       if (entry.host !== undefined) this.hosts.set(i, entry.host);
+      if (!entry.adopted) this.#lastResultMs = entry.t;
       this.failed.delete(i);
       this.outdated.delete(i);
     }

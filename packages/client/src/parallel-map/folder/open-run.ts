@@ -97,7 +97,11 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
     if (before !== undefined) journal = await Journal.read(paths.journal);
     await journal.append(paths.journal);
     await promoteLeftOver(known, journal);
-    const opened = await goOn(map, { ...packed, known, hasCrashed: journal.isOpen }, journal);
+    const opened = await goOn(
+      map,
+      { ...packed, known, crashedAfterMs: journal.crashedAfterMs },
+      journal,
+    );
     return {
       ...opened,
       owner,
@@ -132,7 +136,14 @@ export async function planRun(
     checksSinceMs: lastWriteMs(paths),
   });
   const done = new Map([...found.done, ...(await stagedResults(known, journal))]);
-  const given = { ...packed, map, known, done, hasCrashed: journal.isOpen, hashElsewhere };
+  const given = {
+    ...packed,
+    map,
+    known,
+    done,
+    crashedAfterMs: journal.crashedAfterMs,
+    hashElsewhere,
+  };
   const { plan, notes } = await compareRun(given);
   return [...notes, planText(plan)];
 }
@@ -231,7 +242,7 @@ async function resultsOf(
 
 async function goOn(
   map: MapOnDisk,
-  given: Pick<RunAndMap, "code" | "inputs" | "known" | "hasCrashed">,
+  given: Pick<RunAndMap, "code" | "inputs" | "known" | "crashedAfterMs">,
   journal: Journal,
 ): Promise<Omit<OpenRun, "owner" | "journal" | "session" | "isNew">> {
   const { known } = given;

@@ -2,14 +2,11 @@
 // the code, and the files that it depends on: a result is kept while all three are the same.
 // Reads the folder and changes nothing.
 import { createHash } from "node:crypto";
-import { stat } from "node:fs/promises";
-import { join } from "node:path";
 import type { FilePattern } from "../../command/declared-files.js";
 import { ArgumentError } from "../../errors.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { MapPlan } from "../compute-options.js";
 import type { EncodedInputs, KnownRun } from "../folder/run-description.js";
-import { forEachFile } from "../folder/run-paths.js";
 import { type Code, codeDifferences } from "../folder/stored-code.js";
 import { CodeChangedError, InputsChangedError } from "../map-errors.js";
 import { shownPath } from "./call-files.js";
@@ -29,8 +26,8 @@ export interface RunAndMap {
   readonly known: KnownRun;
   /** The results that are there, by the numbers of their calls; also of removed calls. */
   readonly done: ReadonlyMap<number, WrittenResult>;
-  /** The process that last worked on the run has died. */
-  readonly hasCrashed: boolean;
+  /** If the process that last worked on the run has died: when it had its last result. */
+  readonly crashedAfterMs: number | undefined;
   readonly hashElsewhere: HashFiles;
 }
 
@@ -61,7 +58,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const dependencies = new Dependencies(map, files, ofCode);
   await dependencies.look(known, calls);
   await files.hashDoubtful(given.hashElsewhere);
-  if (given.hasCrashed) files.forgetWrittenUntil(await lastResultMs(given));
+  if (given.crashedAfterMs !== undefined) files.forgetWrittenUntil(given.crashedAfterMs);
 
   const isMoved = isSameProject(known.run.place, placeOf(map.cwd, known.paths.folder));
   const edited = ofCode.filter((path) => files.hasChanged(path));
@@ -89,16 +86,6 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     notes,
     refusal,
   };
-}
-
-/** By the file system's clock, which is the one that dates the other files too. */
-async function lastResultMs({ done, known }: RunAndMap): Promise<number> {
-  let latest = 0;
-  await forEachFile(done.values(), async ({ file }) => {
-    const found = await stat(join(known.paths.payload, file)).catch(() => undefined);
-    latest = Math.max(latest, found?.mtimeMs ?? 0);
-  });
-  return latest;
 }
 
 /** The hash of the function alone, as long as no other file belongs to the code. */

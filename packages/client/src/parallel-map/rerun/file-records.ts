@@ -17,6 +17,8 @@ export type HashFiles = (paths: readonly string[]) => Promise<readonly (FileStam
 interface Recorded extends FileStamp {
   /** The revision of the inputs with which its content last changed; default 0. */
   readonly since?: number | undefined;
+  /** Only removed calls name it, so no call of the last start can have written it. */
+  readonly isUnused?: true | undefined;
 }
 
 /** As it is stored. Paths are absolute, as seen from `cwd`. */
@@ -157,6 +159,7 @@ export class FileRecords {
   forgetWrittenUntil(lastResultMs: number): void {
     for (const [path, { role, now }] of this.#seen) {
       if (role !== "named" || now === undefined || !this.hasChanged(path)) continue;
+      if (this.#recorded.get(path)?.isUnused) continue;
       if (statSync(path).ctimeMs <= lastResultMs) this.#forget(path);
     }
   }
@@ -168,12 +171,18 @@ export class FileRecords {
    * @param options - `keepsOthers`: files that only removed calls name stay recorded
    */
   accept(revision: number, { keepsOthers }: { readonly keepsOthers: boolean }): void {
-    const next = new Map(keepsOthers ? this.#recorded : []);
+    const next = new Map<string, Recorded>();
+    for (const [path, before] of keepsOthers ? this.#recorded : []) {
+      if (this.#seen.has(path)) continue;
+      next.set(path, { ...before, isUnused: true });
+      this.#isChanged ||= !before.isUnused;
+    }
     for (const [path, seen] of this.#seen) {
       const before = this.#recorded.get(path);
       const isChanged = this.hasChanged(path);
       if (before !== undefined && !isChanged && (!seen.now || isUntouched(before, seen.now))) {
-        next.set(path, before);
+        next.set(path, before.isUnused ? { ...before, isUnused: undefined } : before);
+        this.#isChanged ||= before.isUnused === true;
       } else if (before !== undefined || this.#isFirst || seen.isPending || seen.role !== "named") {
         if (seen.now) next.set(path, { ...seen.now, since: isChanged ? revision : before?.since });
         this.#isChanged = true;
