@@ -120,7 +120,10 @@ test("a program cleans up when its worker is killed", async () => {
   const folder = temporaryFolder();
   const quiet = script(`cd "$0"; [ -e begun ] && exit; trap 'sleep 1; touch clean; exit' TERM
 echo $PPID > begun; sleep 60 & wait`);
-  const future = site.client.submit(quiet, [folder]);
+  // A cluster of its own: results of earlier tests would be lost with the worker and computed again.
+  await using cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });
+  await using client = await Client.connect(cluster);
+  const future = client.submit(quiet, [folder]);
   const [worker = 0] = await begun(folder);
   await sleep(100);
   process.kill(worker, "SIGKILL");
