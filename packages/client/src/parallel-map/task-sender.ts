@@ -214,7 +214,8 @@ export class TaskSender implements CallSender {
   #warnOnce(indexes: readonly number[], { warning }: CallsReport): void {
     if (warning === undefined || this.#warnings.has(warning.text)) return;
     if (this.#warnings.add(warning.text).size > mapLimits.programWarnings) return;
-    const message = `call ${indexes[warning.at]}, and perhaps others: ${warning.text}`;
+    const taskId = this.#task.idOf(indexes[warning.at] as number);
+    const message = `call ${taskId}, and perhaps others: ${warning.text}`;
     this.#session.warnOnce("program", message);
   }
 
