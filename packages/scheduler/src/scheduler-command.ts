@@ -20,7 +20,6 @@ import { CommanderError } from "commander";
 import { command, type Flags, httpLines, jobOf, optionsOf } from "./cli-flags.js";
 import { clusterOf, type SchedulersCluster } from "./cluster-of.js";
 import { configuredCertificates } from "./configured-settings.js";
-import { setUpEngine } from "./engine-settings.js";
 import {
   type Belongings,
   type EndingSignal,
@@ -63,7 +62,6 @@ async function main(): Promise<void> {
   const options = {
     ...optionsOf(flags, warn, configured(flags)),
     validate: process.env.ACME_VALIDATE === "1" || undefined,
-    warmsUp: true,
     restarts: flags.restart,
     ...life.former?.place,
   };
@@ -83,7 +81,6 @@ async function main(): Promise<void> {
   const succeeds = life.former !== undefined || cluster.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
-  setUpEngine();
   // Before anybody can find it: who has read its file may end it at once.
   endOnSignals(scheduler);
   await tellWatcher(scheduler, cluster);

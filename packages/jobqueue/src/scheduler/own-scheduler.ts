@@ -32,8 +32,6 @@ export async function schedulerInProcess(
     httpAddress: "127.0.0.1:0",
     httpToken: token,
     logLevel,
-    // Jobs take seconds to start.
-    warmsUp: true,
   });
   const { id, address, addresses, httpPort, httpHost, ended } = scheduler;
   const source = { id, address, addresses, httpPort, httpHost, folder };

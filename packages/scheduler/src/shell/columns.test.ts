@@ -3,8 +3,7 @@
 import { connect, Stream } from "@acme/comm";
 import { acmeProtocol, outlineGraph } from "@acme/protocol";
 import { expect, it, onTestFinished } from "vitest";
-import { FakeClient } from "../warm-up/fake-client.js";
-import { registration, startFakeWorker } from "../warm-up/fake-worker.js";
+import { registration, startFakeWorker } from "../fixtures/fake-worker.js";
 import { startScheduler } from "./scheduler-server.js";
 
 it.each([
@@ -50,8 +49,10 @@ it.each([
     onBatch: (batch) => void told.push(...batch.map((one) => one.get("op"))),
   });
   stream.send([{ op: "worker-status-change", status: "running", stimulus_id: "w" }]);
-  const client = await FakeClient.connect(scheduler.address);
-  // This worker never answers.
-  client.compute({ graph: outlineGraph(["f-0"]), wanted: ["f-0"] }).catch(() => {});
+  const client = await connect(scheduler.address);
+  client.send({ op: "register-client", reply: false, client: "c", acme: acmeProtocol });
+  await client.read();
+  const graph = outlineGraph(["f-0"]);
+  new Stream(client, { onBatch() {} }).send([{ op: "update-graph", graph, sequence: 0, keys: [] }]);
   await expect.poll(() => told).toEqual(["task-template", op]);
 });

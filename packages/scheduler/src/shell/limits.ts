@@ -77,15 +77,6 @@ export const shellLimits = Object.freeze({
   /** One that took long to make is shown for longer, so that it takes no more than this share of the time. */
   answerShare: 0.005,
   statusAgeMaxMs: 1_000,
-  /**
-   * A thread that was busy for less than this share of the time rests. V8 has to find twice that
-   * little is allocated before it gives memory back.
-   */
-  restLookMs: 5_000,
-  restShare: 0.02,
-  restCollections: 3,
-  /** Of a larger heap only what is young is collected then: all of it would stall who comes. */
-  restHeapBytes: 64 * 2 ** 20,
   /** Longest pause between two looks at whether anything happened. */
   idleLookMaxMs: 60_000,
 });

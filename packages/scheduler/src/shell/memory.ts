@@ -1,10 +1,8 @@
 // The memory of a scheduler's process: that of large frames is used again, and that of the heap is given
 // back while there is nothing to do, and has a limit. What it is used for is not known here.
 
-import { performance } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
 import { machineMemoryBytes } from "@acme/comm";
-import { garbageCollector } from "@acme/comm/garbage-collector";
 import { shellLimits } from "./limits.js";
 
 type Block = SharedArrayBuffer;
@@ -99,46 +97,6 @@ export class FrameMemory {
 function untouched(byteLength: number): ArrayBuffer {
   const Resizable = ArrayBuffer as new (length: number, options: object) => ArrayBuffer;
   return new Resizable(byteLength, { maxByteLength: byteLength });
-}
-
-// Gives memory back while a scheduler has nothing to do. V8 makes a heap smaller only when it collects
-// garbage, for which rest gives no reason: what warming up or the last graph has left would stay.
-
-interface RestingHeapOptions {
-  /** The share of the time that this thread was busy since it was last asked for. */
-  readonly busyShare?: () => number;
-  readonly collect?: (type: "minor" | "major") => void;
-  readonly heapBytes?: () => number;
-}
-
-/**
- * Watches this thread for as long as it runs.
- *
- * @returns the timer, which keeps no process alive
- */
-export function shrinkAtRest({
-  busyShare = loopShare(),
-  collect = (type) => (type === "major" ? garbageCollector()() : garbageCollector()({ type })),
-  heapBytes = () => getHeapStatistics().used_heap_size,
-}: RestingHeapOptions = {}): NodeJS.Timeout {
-  const { restLookMs, restShare, restCollections, restHeapBytes } = shellLimits;
-  let rested = 0;
-  const look = () => {
-    rested = busyShare() < restShare ? rested + 1 : 0;
-    if (rested === 0 || rested > restCollections) return;
-    collect(heapBytes() <= restHeapBytes ? "major" : "minor");
-  };
-  return setInterval(look, restLookMs).unref();
-}
-
-function loopShare(): () => number {
-  let last = performance.eventLoopUtilization();
-  return () => {
-    const now = performance.eventLoopUtilization();
-    const { utilization } = performance.eventLoopUtilization(now, last);
-    last = now;
-    return utilization;
-  };
 }
 
 // How large the heap of a scheduler's thread may grow: a share of what this process may use, since

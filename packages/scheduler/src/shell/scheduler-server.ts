@@ -74,10 +74,7 @@ export interface SchedulerServerOptions {
    * command. Default: `python3`, and only while no Python worker is connected. null: none.
    */
   python?: string | null | undefined;
-  /**
-   * Runs small graphs by itself until the first real one comes, so that this one finds its way
-   * compiled. Default: false.
-   */
+  /** @deprecated Has no effect. */
   warmsUp?: boolean | undefined;
 }
 
@@ -89,8 +86,6 @@ interface SchedulerParts {
   readonly pickles?: PythonPickles | undefined;
   /** Takes the lines of its log in place of standard error. */
   readonly onLog?: ((record: LogRecord) => void) | undefined;
-  /** What `warmsUp` stands for; asks whether it is over. */
-  readonly warmUp?: ((isOver: () => boolean) => Promise<unknown>) | undefined;
 }
 
 /** Where a scheduler listens, with the ports that it was given. */
@@ -148,7 +143,6 @@ export async function startScheduler(
   const server = new RunningScheduler(options, parts);
   try {
     await server.start();
-    if (options.warmsUp) server.warmUp(parts.warmUp);
   } catch (error) {
     // Whatever was opened before would keep the process alive.
     await server.close("the scheduler could not start");
@@ -295,12 +289,6 @@ class RunningScheduler implements SchedulerServer {
     this.#watchIdleness();
     this.#loop.wake();
     this.#logger.info({ addresses: this.addresses, id: this.id }, "scheduler listens");
-  }
-
-  warmUp(run: SchedulerParts["warmUp"]): void {
-    const { counters } = this.#state;
-    const isOver = () => this.#closing !== undefined || counters.transitions > 0;
-    run?.(isOver).catch((err) => this.#logger.warn({ err }, "the scheduler could not warm up"));
   }
 
   close(reason = "the scheduler was closed", { mayReturn = false } = {}): Promise<void> {

@@ -4,8 +4,6 @@ import { parentPort, workerData } from "node:worker_threads";
 import type { LogRecord } from "@acme/comm";
 import { schedulerPickles } from "@acme/python";
 import { pythonGraphs } from "../python/python-graphs.js";
-import { warmUp } from "../warm-up/warm-up.js";
-import { shrinkAtRest } from "./memory.js";
 import {
   type SchedulerServer,
   type SchedulerServerOptions,
@@ -32,11 +30,9 @@ async function main({ tellsLog, ...options }: SchedulerThreadData): Promise<void
     const server = await startScheduler(options, {
       pythonSide: (parts) => pythonGraphs(parts, options.python),
       pickles: schedulerPickles,
-      warmUp,
       onLog: tellsLog ? (record) => tell({ type: "log", record }) : undefined,
     });
     const { id, address, addresses, httpPort, httpHost, httpToken, place } = server;
-    shrinkAtRest();
     parentPort?.on("message", ({ reason, mayReturn }: ToSchedulerThread) => {
       void server.close(reason, { mayReturn });
     });
