@@ -122,10 +122,10 @@ process.env.ACME_HOME = home;
 process.on("exit", () => rmSync(home, { recursive: true, force: true }));
 
 // Unit tests run from source with no build; end-to-end tests use what users get: the built
-// packages, loaded by node itself. Which of these projects run together, test.mjs says.
+// packages, loaded by node itself. Which of these projects run together, scripts/test.mjs says.
 export default defineConfig({
   test: {
-    globalSetup: "./bundle.mjs",
+    globalSetup: "./scripts/bundle.mjs",
     sequence: { sequencer: LongestFirst },
     reporters: report ? ["default", ["json", { outputFile: report }]] : ["default"],
     projects: [

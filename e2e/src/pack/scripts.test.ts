@@ -8,10 +8,10 @@ import { repositoryRoot } from "../tidy/repository.js";
 
 /** Runs a copy of package.mjs in a folder that is all there is on the PATH. */
 function pack(folder: TestFolder, flags: readonly string[] = []) {
-  cpSync(join(repositoryRoot, "package.mjs"), folder.file("package.mjs"));
+  cpSync(join(repositoryRoot, "scripts/package.mjs"), folder.file("scripts/package.mjs"));
   const env = { PATH: folder.file(""), comspec: folder.file("shell") };
   const options = { env, extendEnv: false, reject: false } as const;
-  return execa(process.execPath, [...flags, folder.file("package.mjs")], options);
+  return execa(process.execPath, [...flags, folder.file("scripts/package.mjs")], options);
 }
 
 it("names the program that cannot be started", async () => {

@@ -113,7 +113,7 @@ async function runTests(name: string, { debian: release, tests }: OutsideSystem)
   const path = `${reports}${name}.json`;
   rmSync(path, { force: true });
   const files = tests.map((file) => join("e2e/src/systems", file));
-  const command = ["node", "test.mjs", "--project", "systems", ...files];
+  const command = ["node", "scripts/test.mjs", "--project", "systems", ...files];
   // Nothing is left out there: what a test needs is among the packages. A root has no network.
   const offline = release === undefined ? {} : { NODE_EXTRA_CA_CERTS: undefined };
   const env = { CI: "true", ACME_TEST_REPORT: path, ...offline };

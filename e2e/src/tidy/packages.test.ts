@@ -34,7 +34,7 @@ function judge({ folder, shortName, manifest }: Package): string[] {
       conditions.join() === "require,types,default",
       `exports["${subpath}"] must hold require, types, default, in this order`,
     );
-    // Bundlers and sandboxes leave such a package where it is: bundle.mjs.
+    // Bundlers and sandboxes leave such a package where it is: scripts/bundle.mjs.
     const loader = outside === undefined ? built : "./dist/bundle/outside.cjs";
     const forCommonJs = { types: types.replace(/\.ts$/, ".cts"), default: loader };
     demand(

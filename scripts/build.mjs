@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 import { bundlePackages } from "./bundle.mjs";
 
 // Not the one in node_modules/.bin, which is a shell script.
-const tsc = fileURLToPath(new URL("./node_modules/typescript/bin/tsc", import.meta.url));
-const packages = fileURLToPath(new URL("./packages", import.meta.url));
+const tsc = fileURLToPath(new URL("../node_modules/typescript/bin/tsc", import.meta.url));
+const packages = fileURLToPath(new URL("../packages", import.meta.url));
 
 const words = [tsc, "-b", ...process.argv.slice(2)];
 const { status, signal, error } = spawnSync(process.execPath, words, { stdio: "inherit" });

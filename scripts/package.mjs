@@ -3,9 +3,9 @@
 // pack that (`prepare`, `prepack`); an installation of the workspace itself is none of its business.
 import { spawnSync } from "node:child_process";
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
-const root = import.meta.dirname;
+const root = dirname(import.meta.dirname);
 const dist = join(root, "dist");
 const tarballs = join(dist, "tarballs");
 
@@ -17,7 +17,7 @@ function makePackage() {
   mkdirSync(tarballs, { recursive: true });
   const pnpm = ["npx", "-y", "pnpm@10"];
   run([...pnpm, "install", "--frozen-lockfile"], root);
-  run([process.execPath, "build.mjs", "packages/acme"], root);
+  run([process.execPath, "scripts/build.mjs", "packages/acme"], root);
   run([...pnpm, "-r", "pack", "--pack-destination", tarballs], root);
   writeFileSync(join(dist, "package.json"), '{ "private": true }\n');
   const packages = readdirSync(tarballs).map((name) => join(tarballs, name));

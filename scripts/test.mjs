@@ -3,9 +3,10 @@
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
-const vitest = join(import.meta.dirname, "node_modules/vitest/vitest.mjs");
+const root = dirname(import.meta.dirname);
+const vitest = join(root, "node_modules/vitest/vitest.mjs");
 const given = process.argv.slice(2);
 
 /** Every node process would read these when it starts, for a tenth of a second; only npm needs them. */
@@ -17,7 +18,7 @@ delete environment.PYTHONDONTWRITEBYTECODE;
 /** Resolves with the exit code, and with what was printed if that is kept back. */
 function run(args, { env = {}, keepsOutput = false } = {}) {
   const child = spawn(process.execPath, [vitest, "run", ...args], {
-    cwd: import.meta.dirname,
+    cwd: root,
     env: { ...environment, ...env },
     stdio: keepsOutput ? ["ignore", "pipe", "pipe"] : "inherit",
   });
@@ -45,15 +46,13 @@ const sets = {
 
 /** Above those that the farm chooses by itself, and the same for the same folder. */
 function farmId() {
-  const [byte] = createHash("sha256")
-    .update(import.meta.dirname)
-    .digest();
+  const [byte] = createHash("sha256").update(root).digest();
   return 220 + (byte % 34);
 }
 
 async function runSet({ alone = [], onThisMachine, onSlurm }) {
   // Where it cannot, the tests that need them say so.
-  const { error } = spawnSync(join(import.meta.dirname, ".ci/tools"), { stdio: "inherit" });
+  const { error } = spawnSync(join(root, ".ci/tools"), { stdio: "inherit" });
   if (error)
     console.error(`The programs that some tests need were not installed: ${error.message}`);
   const report = process.env.ACME_TEST_REPORT;

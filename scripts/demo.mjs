@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 
-const example = join(import.meta.dirname, "examples/connectome");
+const example = join(import.meta.dirname, "../examples/connectome");
 const started = performance.now();
 
 console.log("Building acme, for some seconds ...");

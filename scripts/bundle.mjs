@@ -18,7 +18,7 @@ import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build, version } from "esbuild";
 
-const packages = fileURLToPath(new URL("./packages", import.meta.url));
+const packages = fileURLToPath(new URL("../packages", import.meta.url));
 
 /** Started rather than imported, each alone in its thread or process. */
 const programs = {
