@@ -5,9 +5,9 @@ import { expect, it } from "vitest";
 import { play } from "../scenarios/run.js";
 import { ClientState } from "./engine/model.js";
 import { Turn } from "./engine/turn.js";
-import { getMetadata, setMetadata } from "./features/metadata.js";
+import { getMetadata, setMetadata } from "./features/coordination/metadata.js";
+import { logEvent, subscribe } from "./features/coordination/topics.js";
 import { newState } from "./features/table.js";
-import { logEvent, subscribe } from "./features/topics.js";
 import { coreLimits } from "./limits.js";
 import { newOutbox } from "./outbox.js";
 

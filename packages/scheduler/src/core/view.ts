@@ -14,9 +14,9 @@ import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engin
 import { isRunning, named } from "./engine/open-workers.js";
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
-import { isUsersTask } from "./features/outcomes.js";
-import { runsIn, type StreamQuery } from "./features/run-records.js";
-import { keysIn } from "./features/status.js";
+import { isUsersTask } from "./features/observe/outcomes.js";
+import { runsIn, type StreamQuery } from "./features/observe/run-records.js";
+import { keysIn } from "./features/observe/status.js";
 import type { SchedulerState } from "./features/table.js";
 import { coreLimits } from "./limits.js";
 
@@ -236,19 +236,12 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
 export function counters(state: SchedulerState): Readonly<SchedulerState["counters"]> {
   return state.counters;
 }
-export {
-  adaptiveTarget,
-  type CloseOptions,
-  pickledKey,
-  type TargetOptions,
-  workersToClose,
-} from "./features/adaptive.js";
-export { keyNamed, taskDetails, workerDetails } from "./features/details.js";
-export { dump, explain } from "./features/explain.js";
-export { graphView } from "./features/graph-view.js";
-export { historyOf } from "./features/history.js";
-export { getMetadata } from "./features/metadata.js";
-export { longestCalls } from "./features/running.js";
+export { getMetadata } from "./features/coordination/metadata.js";
+export { keyNamed, taskDetails, workerDetails } from "./features/observe/details.js";
+export { dump, explain } from "./features/observe/explain.js";
+export { graphView } from "./features/observe/graph-view.js";
+export { historyOf } from "./features/observe/history.js";
+export { longestCalls } from "./features/observe/running.js";
 export {
   allWorkers,
   identity,
@@ -258,7 +251,7 @@ export {
   type WorkerSights,
   workerIdentity,
   workerSights,
-} from "./features/status.js";
+} from "./features/observe/status.js";
 export {
   type BarQuery,
   keyOfBar,
@@ -266,4 +259,11 @@ export {
   type TimelineView,
   timelineOf,
   timelineSince,
-} from "./features/timeline-view.js";
+} from "./features/observe/timeline-view.js";
+export {
+  adaptiveTarget,
+  type CloseOptions,
+  pickledKey,
+  type TargetOptions,
+  workersToClose,
+} from "./features/workers/adaptive.js";

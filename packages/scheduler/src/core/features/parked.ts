@@ -6,7 +6,7 @@ import { call, refuse, type TurnWith } from "../engine/turn.js";
 import type { RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import type { Call } from "../outbox.js";
-import type { Renewal } from "./overtaking.js";
+import type { Renewal } from "./python/overtaking.js";
 
 export interface ParkedRetire {
   kind: "retire";

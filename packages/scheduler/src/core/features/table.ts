@@ -18,8 +18,6 @@ import { unregister } from "../engine/workers.js";
 import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
 import type { SchedulerOptions } from "../limits.js";
 import type { CallAnswer } from "../outbox.js";
-import { Activities, noteActivity } from "./activities.js";
-import { expireRemaining, noteRemaining, type Remaining } from "./adaptive.js";
 import {
   acquireLease,
   acquireLocks,
@@ -37,8 +35,7 @@ import {
   releaseLocks,
   setFlag,
   waitForFlag,
-} from "./coordination.js";
-import { copyAnswered, rebalance, replicate } from "./copies.js";
+} from "./coordination/coordination.js";
 import {
   changeDatasets,
   endFlush,
@@ -46,63 +43,8 @@ import {
   forgetMarks,
   getDatasets,
   listDatasets,
-} from "./datasets.js";
-import { FailureRecord, recordFailure } from "./failures.js";
-import { endHistory, Histories, sample } from "./history.js";
-import {
-  beginSampling,
-  endSampling,
-  type MemoryManager,
-  manageMemory,
-  noteMemory,
-  Samplings,
-  sampleMemory,
-  tendReplicas,
-} from "./memory.js";
-import { forgetMetadata, type MetadataLevel, setMetadata } from "./metadata.js";
-import { countTask, Outcomes } from "./outcomes.js";
-import { answerRenewed, type Overtaking, renew, retry, tendOvertaking } from "./overtaking.js";
-import type { Parked } from "./parked.js";
-import { registerPlugin, unregisterPlugin } from "./plugins.js";
-import { tellWatchers, unwatch, Watches, watch } from "./progress.js";
-import { abandonUnfolding, materialized, receivePythonGraph } from "./python-graphs.js";
-import {
-  endQuestion,
-  helperAnswered,
-  joinQuestions,
-  leaveQuestions,
-  Questions,
-  questionFailed,
-  questionLacks,
-  tendQuestions,
-  validateQuestions,
-} from "./python-work.js";
-import {
-  finishRestarts,
-  nannyAnswered,
-  restart,
-  restartTimedOut,
-  restartWorkers,
-} from "./restart.js";
-import { retireWorkers, workerRetired } from "./retire.js";
-import {
-  Collected,
-  collect,
-  expectTasks,
-  recordRun,
-  startCollecting,
-  stopCollecting,
-  TaskStream,
-} from "./run-records.js";
-import {
-  announceData,
-  beginScatter,
-  freeArrivals,
-  isScattering,
-  placeData,
-  scatter,
-  transferred,
-} from "./scatter.js";
+} from "./coordination/datasets.js";
+import { forgetMetadata, type MetadataLevel, setMetadata } from "./coordination/metadata.js";
 import {
   closeQueue,
   confirmItem,
@@ -120,8 +62,84 @@ import {
   giveAwaited,
   giveValue,
   queueSize,
-} from "./shared-values.js";
-import { getOrCreateShuffle, getShuffle, Shuffles, shufflePlanned } from "./shuffle-layout.js";
+} from "./coordination/shared-values.js";
+import {
+  logAsked,
+  logEvent,
+  subscribe,
+  TopicEvents,
+  unsubscribe,
+  unsubscribeAll,
+} from "./coordination/topics.js";
+import { copyAnswered, rebalance, replicate } from "./data/copies.js";
+import {
+  beginSampling,
+  endSampling,
+  type MemoryManager,
+  manageMemory,
+  noteMemory,
+  Samplings,
+  sampleMemory,
+  tendReplicas,
+} from "./data/memory.js";
+import {
+  announceData,
+  beginScatter,
+  freeArrivals,
+  isScattering,
+  placeData,
+  scatter,
+  transferred,
+} from "./data/scatter.js";
+import { Activities, noteActivity } from "./observe/activities.js";
+import { FailureRecord, recordFailure } from "./observe/failures.js";
+import { endHistory, Histories, sample } from "./observe/history.js";
+import { countTask, Outcomes } from "./observe/outcomes.js";
+import { tellWatchers, unwatch, Watches, watch } from "./observe/progress.js";
+import {
+  Collected,
+  collect,
+  expectTasks,
+  recordRun,
+  startCollecting,
+  stopCollecting,
+  TaskStream,
+} from "./observe/run-records.js";
+import {
+  endLanes,
+  makeRoom,
+  noteRunning,
+  noteSubmitter,
+  recordBars,
+  Timeline,
+} from "./observe/timeline.js";
+import type { Parked } from "./parked.js";
+import {
+  answerRenewed,
+  type Overtaking,
+  renew,
+  retry,
+  tendOvertaking,
+} from "./python/overtaking.js";
+import { registerPlugin, unregisterPlugin } from "./python/plugins.js";
+import { abandonUnfolding, materialized, receivePythonGraph } from "./python/python-graphs.js";
+import {
+  endQuestion,
+  helperAnswered,
+  joinQuestions,
+  leaveQuestions,
+  Questions,
+  questionFailed,
+  questionLacks,
+  tendQuestions,
+  validateQuestions,
+} from "./python/python-work.js";
+import {
+  getOrCreateShuffle,
+  getShuffle,
+  Shuffles,
+  shufflePlanned,
+} from "./python/shuffle-layout.js";
 import {
   barrierMoved,
   endShufflesOf,
@@ -131,23 +149,7 @@ import {
   reachBarrier,
   restrictTask,
   tendBarrier,
-} from "./shuffle-runs.js";
-import {
-  endLanes,
-  makeRoom,
-  noteRunning,
-  noteSubmitter,
-  recordBars,
-  Timeline,
-} from "./timeline.js";
-import {
-  logAsked,
-  logEvent,
-  subscribe,
-  TopicEvents,
-  unsubscribe,
-  unsubscribeAll,
-} from "./topics.js";
+} from "./python/shuffle-runs.js";
 import {
   type Asked,
   askedOf,
@@ -156,6 +158,15 @@ import {
   validateExtensions,
   type Waiting,
 } from "./waiting.js";
+import { expireRemaining, noteRemaining, type Remaining } from "./workers/adaptive.js";
+import {
+  finishRestarts,
+  nannyAnswered,
+  restart,
+  restartTimedOut,
+  restartWorkers,
+} from "./workers/restart.js";
+import { retireWorkers, workerRetired } from "./workers/retire.js";
 
 /** The state of the engine, and what each feature remembers. */
 export class SchedulerState extends EngineState {

@@ -1,0 +1,366 @@
+// How clients wait for each other: events (a flag by name), semaphores (so many leases by name; a lock is
+// one of one lease), and locks of several names, which are taken and left together. Corresponds to
+// dask's EventExtension, SemaphoreExtension and MultiLockExtension.
+import { assert, type WireKey } from "@acme/protocol";
+import { hasPredecessor } from "../../engine/recovery.js";
+import { log, refuse, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import {
+  type Asked,
+  type Extensions,
+  type Flag,
+  hasRoomForName,
+  type LockHolder,
+  type Name,
+  nameOf,
+  next,
+  park,
+  type Semaphore,
+  shown,
+  takenLeases,
+  unpark,
+  type Waiting,
+} from "../waiting.js";
+
+type Turn = TurnWith<{ extensions: Extensions }>;
+
+export function setFlag(turn: Turn, asked: Asked<"event_set">): void {
+  const flag = flagNamed(turn, asked);
+  if (flag === null) return;
+  flag.isSet = true;
+  reply(turn, asked.requestId, null);
+  for (let one = next(turn, flag.waiters); one; one = next(turn, flag.waiters)) {
+    reply(turn, one.requestId, true);
+  }
+}
+
+function flagNamed(turn: Turn, asked: Asked<"event_set"> | Asked<"event_wait">): Flag | null {
+  const { flags } = turn.state.extensions;
+  const name = nameOf(asked.request.name);
+  const known = flags.get(name);
+  if (known !== undefined) return known;
+  if (!hasRoomForName(turn, asked)) return null;
+  const made: Flag = { isSet: false, waiters: new Set() };
+  flags.set(name, made);
+  return made;
+}
+
+export function clearFlag(turn: Turn, { requestId, request }: Asked<"event_clear">): void {
+  const { flags } = turn.state.extensions;
+  const name = nameOf(request.name);
+  const flag = flags.get(name);
+  if (flag !== undefined) {
+    flag.isSet = false;
+    if (flag.waiters.size === 0) flags.delete(name);
+  }
+  reply(turn, requestId, null);
+}
+
+export function flagIsSet(turn: Turn, { requestId, request }: Asked<"event_is_set">): void {
+  const flag = turn.state.extensions.flags.get(nameOf(request.name));
+  reply(turn, requestId, flag?.isSet === true);
+}
+
+export function waitForFlag(turn: Turn, asked: Asked<"event_wait">): void {
+  const flag = flagNamed(turn, asked);
+  if (flag === null) return;
+  if (flag.isSet) reply(turn, asked.requestId, true);
+  else if (!park(turn, asked, flag.waiters)) endWait(turn, asked, false);
+}
+
+/** Nobody waits for it any more, or its time is up. */
+export function endWait(turn: Turn, asked: Asked<"event_wait">, isLate: boolean): void {
+  const { flags } = turn.state.extensions;
+  const name = nameOf(asked.request.name);
+  const flag = flags.get(name);
+  if (flag !== undefined) {
+    unpark(turn, asked.requestId, flag.waiters);
+    if (flag.waiters.size === 0 && !flag.isSet) flags.delete(name);
+  }
+  if (isLate) reply(turn, asked.requestId, false);
+}
+
+const semaphoreNamed = (turn: Turn, name: WireKey): Semaphore | undefined =>
+  turn.state.extensions.semaphores.get(nameOf(name));
+
+export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">): void {
+  const { name, max_leases, lease_timeout } = asked.request;
+  const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, asked);
+  if (semaphore === undefined) return;
+  if (semaphore.maxLeases === null) {
+    semaphore.maxLeases = max_leases;
+    semaphore.leaseTimeoutMs = lease_timeout === undefined ? null : lease_timeout * 1000;
+    if (hasPredecessor(turn)) reserveLeases(turn, semaphore);
+  } else if (semaphore.maxLeases !== max_leases) {
+    const text = `Inconsistent max leases: ${max_leases}, expected: ${semaphore.maxLeases}`;
+    refuse(turn, asked.requestId, text, "ValueError");
+    return;
+  }
+  reply(turn, asked.requestId, null);
+}
+
+/** @returns undefined if the request was refused */
+function addSemaphore(turn: Turn, name: WireKey, asked: Waiting): Semaphore | undefined {
+  if (!hasRoomForName(turn, asked)) return undefined;
+  const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
+  const made = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
+  turn.state.extensions.semaphores.set(nameOf(name), made);
+  return made;
+}
+
+/** Whoever holds one of an earlier scheduler confirms it in time; until then nobody else may have it. */
+function reserveLeases(turn: Turn, semaphore: Semaphore): void {
+  if (semaphore.leaseTimeoutMs === null) return;
+  if (!isExpired(turn, semaphore, turn.state.settings.startedMs)) {
+    semaphore.reserved = Math.max(0, mostLeases(semaphore) - semaphore.leases.size);
+  }
+  if (takenLeases(semaphore) > 0) turn.state.extensions.leased.add(semaphore);
+}
+
+const mostLeases = ({ maxLeases }: Semaphore): number =>
+  Math.min(maxLeases ?? 0, coreLimits.leases);
+
+/** @returns whether there was one */
+function takeReserved(semaphore: Semaphore): boolean {
+  if (semaphore.reserved === 0) return false;
+  semaphore.reserved -= 1;
+  return true;
+}
+
+const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: number): boolean =>
+  seenMs < nowMs - (leaseTimeoutMs ?? 0);
+
+export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): void {
+  const { name, lease_id } = asked.request;
+  const { forgottenLeaseMs } = turn.state.extensions;
+  let semaphore = semaphoreNamed(turn, name);
+  if (semaphore === undefined && forgottenLeaseMs !== undefined) {
+    // Whoever has registered it does not do that again.
+    semaphore = addSemaphore(turn, name, asked);
+    if (semaphore === undefined) return;
+    semaphore.maxLeases = 1;
+    semaphore.leaseTimeoutMs = forgottenLeaseMs;
+  }
+  if (semaphore === undefined || semaphore.maxLeases === null) refuseUnknown(turn, asked);
+  else if (semaphore.leases.has(lease_id) || hasRoom(semaphore)) grant(turn, semaphore, asked);
+  else park(turn, asked, semaphore.waiters);
+}
+
+/** Whoever waits comes first. */
+const hasRoom = (semaphore: Semaphore): boolean =>
+  semaphore.waiters.size === 0 && hasLease(semaphore);
+
+const hasLease = (semaphore: Semaphore): boolean => takenLeases(semaphore) < mostLeases(semaphore);
+
+function grant(turn: Turn, semaphore: Semaphore, asked: Asked<"semaphore_acquire">): void {
+  confirm(turn, semaphore, asked.request.lease_id);
+  reply(turn, asked.requestId, true);
+}
+
+function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
+  semaphore.leases.set(leaseId, turn.nowMs);
+  if (semaphore.leaseTimeoutMs === null) return;
+  const { extensions } = turn.state;
+  if (extensions.leased.size === 0) {
+    extensions.nextLeaseCheckMs = turn.nowMs + coreLimits.leaseCheckMs;
+  }
+  extensions.leased.add(semaphore);
+}
+
+function refuseUnknown(turn: Turn, asked: Asked<"semaphore_acquire">): void {
+  const name = shown(nameOf(asked.request.name));
+  refuse(turn, asked.requestId, `Semaphore or Lock \`${name}\` not known.`, "RuntimeError");
+}
+
+export function releaseLease(turn: Turn, { requestId, request }: Asked<"semaphore_release">): void {
+  const semaphore = semaphoreNamed(turn, request.name);
+  const { lease_id } = request;
+  if (semaphore !== undefined && (semaphore.leases.has(lease_id) || takeReserved(semaphore))) {
+    giveUp(turn, semaphore, lease_id);
+  } else {
+    const name = shown(nameOf(request.name));
+    const text = `a lease of ${name} was released that is not known: it may have expired before`;
+    log(turn, { level: "warn", event: "unknown-lease", text });
+  }
+  reply(turn, requestId, null);
+}
+
+function giveUp(turn: Turn, semaphore: Semaphore, leaseId: string): void {
+  semaphore.leases.delete(leaseId);
+  passOn(turn, semaphore);
+}
+
+/** Free leases go to those who wait. */
+function passOn(turn: Turn, semaphore: Semaphore): void {
+  if (takenLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
+  while (hasLease(semaphore)) {
+    const waiter = next(turn, semaphore.waiters);
+    if (waiter === undefined) return;
+    grant(turn, semaphore, waiter as Asked<"semaphore_acquire">);
+  }
+}
+
+/**
+ * A lease that expired meanwhile is there again, beside those that were given since. One of an earlier
+ * scheduler counts though nobody has registered the name here: its holder does not do that again.
+ */
+export function refreshLeases(turn: Turn, asked: Asked<"semaphore_refresh_leases">): void {
+  const { name, lease_ids } = asked.request;
+  let semaphore = semaphoreNamed(turn, name);
+  if (semaphore === undefined && lease_ids.length > 0 && hasPredecessor(turn)) {
+    semaphore = addSemaphore(turn, name, asked);
+    if (semaphore === undefined) return;
+  }
+  if (semaphore !== undefined) for (const id of lease_ids) refresh(turn, semaphore, name, id);
+  reply(turn, asked.requestId, null);
+}
+
+function refresh(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
+  const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
+  if (!isKnown && takenLeases(semaphore) >= coreLimits.leases) return;
+  confirm(turn, semaphore, id);
+  if (isKnown || semaphore.maxLeases === null) return;
+  const lease = `a lease of ${shown(nameOf(name))}`;
+  const text = `${lease} is in use after it expired: there may be too many now`;
+  log(turn, { level: "warn", event: "overbooked", text });
+}
+
+export function closeSemaphore(turn: Turn, { requestId, request }: Asked<"semaphore_close">): void {
+  const { extensions } = turn.state;
+  const semaphore = semaphoreNamed(turn, request.name);
+  if (semaphore !== undefined) {
+    extensions.semaphores.delete(nameOf(request.name));
+    extensions.leased.delete(semaphore);
+    const { waiters } = semaphore;
+    for (let one = next(turn, waiters); one !== undefined; one = next(turn, waiters)) {
+      refuseUnknown(turn, one as Asked<"semaphore_acquire">);
+    }
+  }
+  reply(turn, requestId, null);
+}
+
+export function leaseCount(turn: Turn, { requestId, request }: Asked<"semaphore_value">): void {
+  const semaphore = semaphoreNamed(turn, request.name);
+  reply(turn, requestId, semaphore === undefined ? 0 : takenLeases(semaphore));
+}
+
+/** Nobody waits for it any more, or its time is up. */
+export function endAcquire(turn: Turn, asked: Asked<"semaphore_acquire">, isLate: boolean): void {
+  const semaphore = semaphoreNamed(turn, asked.request.name);
+  if (semaphore !== undefined) unpark(turn, asked.requestId, semaphore.waiters);
+  if (isLate) reply(turn, asked.requestId, false);
+}
+
+/** Gives up leases that nobody has confirmed in time. */
+export function expireLeases(turn: Turn): void {
+  const { extensions } = turn.state;
+  if (extensions.leased.size === 0) return;
+  if (turn.nowMs >= extensions.nextLeaseCheckMs) {
+    extensions.nextLeaseCheckMs = turn.nowMs + coreLimits.leaseCheckMs;
+    for (const semaphore of [...extensions.leased]) {
+      if (isExpired(turn, semaphore, turn.state.settings.startedMs)) semaphore.reserved = 0;
+      for (const [id, seenMs] of semaphore.leases) {
+        if (isExpired(turn, semaphore, seenMs)) semaphore.leases.delete(id);
+      }
+      passOn(turn, semaphore);
+    }
+  }
+  if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);
+}
+
+export function acquireLocks(turn: Turn, asked: Asked<"multi_lock_acquire">): void {
+  const { extensions } = turn.state;
+  const { id, locks, num_locks } = asked.request;
+  const names = new Set(locks.map((lock) => nameOf(lock)));
+  const needed = num_locks ?? names.size;
+  const wrong = whyNot(extensions.lockHolders.has(id), needed, names.size);
+  if (wrong !== null) {
+    refuse(turn, asked.requestId, wrong, "AssertionError");
+    return;
+  }
+  if (!hasRoomForName(turn, asked)) return;
+  const holder: LockHolder = { locks: new Set(), left: needed, requestId: null };
+  extensions.lockHolders.set(id, holder);
+  if (standInLine(turn, id, holder, names)) {
+    reply(turn, asked.requestId, true);
+    return;
+  }
+  if (park(turn, asked, new Set())) holder.requestId = asked.requestId;
+  else leaveLines(turn, id);
+}
+
+function whyNot(isKnown: boolean, needed: number, offered: number): string | null {
+  if (isKnown) return "this MultiLock is held or asked for already";
+  return needed > 0 && needed <= offered ? null : `${needed} locks are wanted of ${offered}`;
+}
+
+/** Shortest line first; those that are not needed any more are left alone. */
+function standInLine(turn: Turn, id: string, holder: LockHolder, names: Set<Name>): boolean {
+  const { locks } = turn.state.extensions;
+  const lengthOf = (name: Name): number => locks.get(name)?.length ?? 0;
+  for (const name of [...names].sort((a, b) => lengthOf(a) - lengthOf(b))) {
+    const line = locks.get(name) ?? [];
+    locks.set(name, line);
+    line.push(id);
+    holder.locks.add(name);
+    if (line.length > 1) continue;
+    holder.left -= 1;
+    if (holder.left === 0) return true;
+  }
+  return false;
+}
+
+export function releaseLocks(
+  turn: Turn,
+  { requestId, request }: Asked<"multi_lock_release">,
+): void {
+  const { lockHolders, waiting } = turn.state.extensions;
+  const holder = lockHolders.get(request.id);
+  if (holder === undefined) {
+    refuse(turn, requestId, `no MultiLock holds locks as ${request.id}`, "KeyError");
+    return;
+  }
+  if (holder.requestId !== null) {
+    // Given back before it had them all: whoever waits for them gets none.
+    waiting.delete(holder.requestId);
+    reply(turn, holder.requestId, false);
+  }
+  leaveLines(turn, request.id);
+  reply(turn, requestId, null);
+}
+
+function leaveLines(turn: Turn, id: string): void {
+  const { locks, lockHolders } = turn.state.extensions;
+  const holder = lockHolders.get(id);
+  lockHolders.delete(id);
+  for (const name of holder?.locks ?? []) {
+    const line = locks.get(name) ?? [];
+    const place = line.indexOf(id);
+    line.splice(place, 1);
+    if (line.length === 0) locks.delete(name);
+    else if (place === 0) moveUp(turn, line[0] as string);
+  }
+}
+
+function moveUp(turn: Turn, id: string): void {
+  const { lockHolders, waiting } = turn.state.extensions;
+  const holder = lockHolders.get(id);
+  assert(holder !== undefined, `${id} stands in line for a lock and is not known`);
+  // Whoever needs only some may become first in further lines.
+  holder.left = Math.max(0, holder.left - 1);
+  if (holder.left > 0 || holder.requestId === null) return;
+  waiting.delete(holder.requestId);
+  reply(turn, holder.requestId, true);
+  holder.requestId = null;
+}
+
+/** Nobody waits for it any more, or its time is up. */
+export function endAcquireLocks(
+  turn: Turn,
+  asked: Asked<"multi_lock_acquire">,
+  isLate: boolean,
+): void {
+  turn.state.extensions.waiting.delete(asked.requestId);
+  leaveLines(turn, asked.request.id);
+  if (isLate) reply(turn, asked.requestId, false);
+}

@@ -1,0 +1,145 @@
+// A tree of values that clients share, by paths of keys. Values are stored as they came, so that
+// Python gets back what it gave. Reading is left to the view. Corresponds to set_metadata of dask's
+// scheduler.py.
+import { isAcmeError, taskKey, type WireKey } from "@acme/protocol";
+import type { Task } from "../../engine/model.js";
+import type { TurnWith } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import { bytesIn } from "../waiting.js";
+
+/**
+ * A dictionary by the names of its keys: what Python holds equal (1, 1.0 and True) has one name. The
+ * key itself is the one that came first, as in Python.
+ */
+export type MetadataLevel = Map<string, MetadataEntry>;
+
+interface MetadataEntry {
+  readonly key: unknown;
+  /** A level, or a value that is no dictionary. */
+  value: unknown;
+}
+
+/** What this adds to the state. */
+export interface Metadata {
+  metadata: MetadataLevel;
+  /** What all of it takes. */
+  metadataBytes: number;
+}
+
+/** What an entry takes beside its key and value. */
+const entryBytes = 64;
+
+/** Returns what is wrong with the path or the value, or null. */
+export function setMetadata(
+  state: Metadata,
+  path: readonly WireKey[],
+  value: unknown,
+): string | null {
+  const last = path.at(-1);
+  if (last === undefined) return "set_metadata needs at least one key";
+  if (path.length > coreLimits.metadataDepth) {
+    return `set_metadata takes at most ${coreLimits.metadataDepth} keys`;
+  }
+  let levels: unknown;
+  try {
+    levels = levelsOf(value);
+  } catch (error) {
+    if (!isAcmeError(error)) throw error;
+    return `set_metadata takes no such dictionary: ${error.message}`;
+  }
+  const added = addedBytes(state, path, levels);
+  const { metadataBytes } = coreLimits;
+  if (added > 0 && state.metadataBytes + added > metadataBytes) {
+    return (
+      `the scheduler holds ${state.metadataBytes} bytes of metadata and takes at most ` +
+      `${metadataBytes}: scatter large data, and set its key here`
+    );
+  }
+  state.metadataBytes += added;
+  let level = state.metadata;
+  for (const key of path.slice(0, -1)) {
+    const entry = entryFor(level, key);
+    if (!(entry.value instanceof Map)) entry.value = new Map();
+    level = entry.value as MetadataLevel;
+  }
+  entryFor(level, last).value = levels;
+  return null;
+}
+
+function entryFor(level: MetadataLevel, key: unknown): MetadataEntry {
+  const name = nameOf(key);
+  let entry = level.get(name);
+  if (entry === undefined) {
+    entry = { key, value: null };
+    level.set(name, entry);
+  }
+  return entry;
+}
+
+/** A dictionary given whole is a level like those that paths make. */
+function levelsOf(value: unknown): unknown {
+  if (!(value instanceof Map)) return value;
+  const level: MetadataLevel = new Map();
+  for (const [key, item] of value) entryFor(level, key).value = levelsOf(item);
+  return level;
+}
+
+/** Like the canonical form of a task's key, which has no place for None. */
+function nameOf(key: unknown): string {
+  if (key === null) return "\0-";
+  if (!Array.isArray(key)) return taskKey(key);
+  return `\0[${key.map(nameOf).map((name) => `${name.length}:${name}`)}]`;
+}
+
+/** The value under a path of keys as it was given; undefined if there is none. */
+export function getMetadata(state: Metadata, path: readonly WireKey[]): unknown {
+  return onWire(valueAt(state, path));
+}
+
+function onWire(value: unknown): unknown {
+  if (!(value instanceof Map)) return value;
+  const level = value as MetadataLevel;
+  return new Map(Array.from(level.values(), ({ key, value }) => [key, onWire(value)]));
+}
+
+/** What is kept under the name of a task goes with it. */
+export function forgetMetadata({ state }: TurnWith<Metadata>, task: Task): void {
+  if (state.metadata.size === 0 || task.state !== "forgotten") return;
+  const name = nameOf(task.wire);
+  const entry = state.metadata.get(name);
+  if (entry === undefined) return;
+  state.metadata.delete(name);
+  state.metadataBytes -= entryBytes + bytesIn(entry.key) + bytesOf(entry.value);
+}
+
+/** By how much setting this path grows what is stored. */
+function addedBytes(state: Metadata, path: readonly WireKey[], value: unknown): number {
+  let bytes = bytesOf(value);
+  let level: unknown = state.metadata;
+  for (const [at, key] of path.entries()) {
+    const entry = level instanceof Map ? (level as MetadataLevel).get(nameOf(key)) : undefined;
+    if (entry === undefined) bytes += entryBytes + bytesIn(key);
+    else if (at === path.length - 1 || !(entry.value instanceof Map)) bytes -= bytesOf(entry.value);
+    level = entry?.value;
+  }
+  return bytes;
+}
+
+function bytesOf(value: unknown): number {
+  if (!(value instanceof Map)) return bytesIn(value);
+  let bytes = 0;
+  for (const entry of (value as MetadataLevel).values()) {
+    bytes += entryBytes + bytesIn(entry.key) + bytesOf(entry.value);
+  }
+  return bytes;
+}
+
+function valueAt(state: Metadata, path: readonly WireKey[]): unknown {
+  let value: unknown = state.metadata;
+  for (const key of path) {
+    if (value instanceof Map) value = (value as MetadataLevel).get(nameOf(key))?.value;
+    // A list is a tuple in Python, which takes places.
+    else value = Array.isArray(value) && typeof key === "number" ? value.at(key) : undefined;
+  }
+  return value;
+}

@@ -1,0 +1,125 @@
+// Events by topic: workers and clients log them, the scheduler tells of what it did, clients subscribe.
+// Bounded per topic. Corresponds to dask's EventBroker. The messages themselves are forwarded unopened.
+import { Pickled, Serialized, WholeFloat } from "@acme/protocol";
+import type { ClientState } from "../../engine/model.js";
+import { log, refuse, reply, type TurnWith, toClient } from "../../engine/turn.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+
+type Turn = TurnWith<{ topics: TopicEvents }>;
+
+export class TopicEvents {
+  events: Map<string, [number, unknown][]> = new Map();
+  subscribers: Map<string, Set<ClientState>> = new Map();
+  /** Events in all topics, and the values in them. */
+  kept = 0;
+  values = 0;
+}
+
+export function logEvent(turn: Turn, topics: string | readonly string[], msg: unknown): void {
+  const store = turn.state.topics;
+  const event: [number, unknown] = [turn.nowMs / 1000, msg];
+  const size = sizeOf(event);
+  for (const topic of typeof topics === "string" ? [topics] : topics) {
+    let kept = store.events.get(topic);
+    if (kept === undefined) {
+      if (store.events.size >= coreLimits.topics) dropOldest(store);
+      kept = [];
+    } else store.events.delete(topic);
+    // At the end: those that are forgotten are the ones of which nothing was heard for longest.
+    store.events.set(topic, kept);
+    if (size < coreLimits.eventValues) keep(store, kept, event, size);
+    const message = { op: "event" as const, topic, event };
+    for (const client of store.subscribers.get(topic) ?? []) toClient(turn, client, message);
+  }
+}
+
+function keep(
+  store: TopicEvents,
+  kept: [number, unknown][],
+  event: [number, unknown],
+  size: number,
+): void {
+  kept.push(event);
+  store.kept += 1;
+  store.values += size;
+  if (kept.length > 2 * coreLimits.eventsPerTopic) {
+    forget(store, kept.splice(0, kept.length - coreLimits.eventsPerTopic));
+  }
+  const isFull = () => store.kept > coreLimits.events || store.values > coreLimits.allEventValues;
+  while (isFull() && store.events.size > 1) dropOldest(store);
+  if (isFull()) forget(store, kept.splice(0, Math.ceil(kept.length / 2)));
+}
+
+function dropOldest(store: TopicEvents): void {
+  const oldest = store.events.keys().next().value as string;
+  forget(store, store.events.get(oldest) ?? []);
+  store.events.delete(oldest);
+}
+
+function forget(store: TopicEvents, events: readonly [number, unknown][]): void {
+  store.kept -= events.length;
+  for (const event of events) store.values -= sizeOf(event);
+}
+
+/** Why an event is too large to be remembered; null: it is not. */
+function tooLarge(msg: unknown): string | null {
+  const { eventValues } = coreLimits;
+  if (valuesIn(msg, eventValues) < eventValues) return null;
+  return `an event holds at most ${eventValues} values or as many KiB: log less, or scatter the data`;
+}
+
+const sizeOf = ([, msg]: readonly [number, unknown]): number =>
+  valuesIn(msg, coreLimits.eventValues);
+
+/** How many values there are in one; counting ends at a limit. */
+function valuesIn(value: unknown, limit: number): number {
+  if (typeof value === "string") return 1 + Math.floor(value.length / 1024);
+  if (value instanceof Uint8Array) return 1 + Math.floor(value.byteLength / 1024);
+  if (typeof value !== "object" || value === null || value instanceof WholeFloat) return 1;
+  if (value instanceof Serialized || value instanceof Pickled) {
+    return 1 + Math.floor(value.nbytes / 1024);
+  }
+  let count = 1;
+  for (const one of value instanceof Map ? value.entries() : (value as Iterable<unknown>)) {
+    if (count >= limit) break;
+    count += valuesIn(one, limit - count);
+  }
+  return count;
+}
+
+export function subscribe(turn: Turn, client: ClientState, topic: string): void {
+  const subscribers = turn.state.topics.subscribers;
+  const known = subscribers.get(topic);
+  if (known !== undefined) known.add(client);
+  else if (subscribers.size < coreLimits.topics) subscribers.set(topic, new Set([client]));
+  else {
+    const text = `client ${client.id} may not subscribe: there are ${subscribers.size} topics`;
+    log(turn, { level: "warn", event: "too-many-topics", text, client: client.id });
+  }
+}
+
+export function unsubscribe(turn: Turn, client: ClientState, topic: string): void {
+  const subscribers = turn.state.topics.subscribers;
+  const known = subscribers.get(topic);
+  if (known === undefined) return;
+  known.delete(client);
+  if (known.size === 0) subscribers.delete(topic);
+}
+
+/** A client that is gone listens no more. */
+export function unsubscribeAll(turn: Turn, client: ClientState): void {
+  for (const topic of [...turn.state.topics.subscribers.keys()]) unsubscribe(turn, client, topic);
+}
+
+type LogEvent = Extract<CoreRequest, { op: "log_event" }>;
+
+export function logAsked(turn: Turn, requestId: RequestId, { topic, msg }: LogEvent): void {
+  const problem = tooLarge(msg);
+  if (problem !== null) {
+    refuse(turn, requestId, problem, "ValueError");
+    return;
+  }
+  turn.state.features.logEvent(turn, topic, msg);
+  reply(turn, requestId, null);
+}

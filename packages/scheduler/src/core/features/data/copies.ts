@@ -1,0 +1,457 @@
+// Values that are copied between workers by rpc, and dropped where they are too many. replicate makes
+// copies until so many workers hold each value: a tree, in which every copy is a source of the next ones.
+// rebalance moves values so that workers hold about the same, those as far from the mean as any first. When
+// all calls of a step are answered, the job takes its next one. dask's own algorithms and thresholds.
+import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
+import {
+  addTo,
+  each,
+  has,
+  heapPop,
+  heapPush,
+  PriorityHeap,
+  sizeOf,
+} from "../../engine/collections.js";
+import type { Task, WorkerState } from "../../engine/model.js";
+import { isRunning, named } from "../../engine/open-workers.js";
+import { addReplica, isOriginal, removeReplica } from "../../engine/replicas.js";
+import { type EngineState, randomBelow } from "../../engine/state.js";
+import { runTransitions } from "../../engine/transitions.js";
+import { announce, refuse, reply, stimulate, type TurnWith } from "../../engine/turn.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import type { CallAnswer } from "../../outbox.js";
+import {
+  type CopyCall,
+  callFor,
+  type Move,
+  mayPark,
+  type ParkedCopies,
+  type Parking,
+  type RebalanceJob,
+  type ReplicateJob,
+} from "../parked.js";
+import { lastingBytes } from "./memory.js";
+
+type Turn = TurnWith<Parking>;
+
+const timeoutMs = coreLimits.copyTimeoutMs;
+
+/** Parks a job; its first step is the caller's. */
+function parkCopies(turn: Turn, requestId: number, job: ParkedCopies["job"]): ParkedCopies | null {
+  if (!mayPark(turn, requestId)) return null;
+  const deadlineMs = turn.nowMs + coreLimits.timeoutMaxMs;
+  const parked: ParkedCopies = { kind: "copies", requestId, deadlineMs, calls: new Map(), job };
+  turn.state.parked.set(requestId, parked);
+  return parked;
+}
+
+/** Asks a worker to fetch values from whoever holds them. */
+function callForCopies(
+  turn: Turn,
+  parked: ParkedCopies,
+  to: WorkerState,
+  tasks: readonly Task[],
+): void {
+  const who_has = new Map<WireKey, string[]>();
+  for (const task of tasks) {
+    who_has.set(
+      task.wire,
+      Array.from(each(task.whoHas), (one) => one.address),
+    );
+  }
+  const request = { op: "gather", who_has };
+  const callId = callFor(turn, parked, { address: to.address, request, timeoutMs });
+  const keys = tasks.map(({ key }) => key);
+  parked.calls.set(callId, { type: "copy", worker: to.address, keys });
+}
+
+/** Has a worker drop copies. They are forgotten here first, so that nobody counts on them. */
+function callToDrop(
+  turn: Turn,
+  parked: ParkedCopies,
+  from: WorkerState,
+  tasks: readonly Task[],
+): void {
+  const spare = tasks.filter((task) => sizeOf(task.whoHas) > 1 && has(task.whoHas, from));
+  if (spare.length === 0) return;
+  for (const task of spare) removeReplica(turn, task, from);
+  const keys = spare.map(({ key }) => key);
+  const stimulus_id = stimulate(turn, "delete-data");
+  const request = { op: "free_keys", keys: keys.map(wireKey), stimulus_id };
+  const callId = callFor(turn, parked, { address: from.address, request, timeoutMs });
+  parked.calls.set(callId, { type: "drop", worker: from.address, keys });
+}
+
+/** Takes a worker's answer in; returns the keys that it could not fetch. */
+function copied(turn: Turn, what: CopyCall, answer: CallAnswer): Set<string> {
+  if (what.type === "drop") return new Set();
+  const failed = failedOf(what, answer);
+  const worker = turn.state.workers.get(what.worker);
+  if (worker === undefined) return new Set(what.keys);
+  for (const key of what.keys) {
+    const task = turn.state.tasks.get(key);
+    if (!failed.has(key) && task?.state === "memory") addReplica(turn, task, worker);
+  }
+  return failed;
+}
+
+function failedOf(what: CopyCall, answer: CallAnswer): Set<string> {
+  const all = new Set<string>(what.keys);
+  if (!("reply" in answer)) return all;
+  const status = fieldOf(answer.reply, "status");
+  if (status === "OK") return new Set();
+  const keys = fieldOf(answer.reply, "keys");
+  if (status !== "partial-fail" || !(Array.isArray(keys) || keys instanceof Set)) return all;
+  const failed = new Set<string>();
+  for (const key of keys as Iterable<unknown>) {
+    const one = keyOf(key);
+    if (one === null) return all;
+    failed.add(one);
+  }
+  return failed;
+}
+
+/** A worker may name anything; what is no key cannot be one that it was asked for. */
+function keyOf(value: unknown): string | null {
+  try {
+    return taskKey(value as WireKey);
+  } catch {
+    return null;
+  }
+}
+
+function fieldOf(reply: unknown, name: string): unknown {
+  if (reply instanceof Map) return reply.get(name);
+  return typeof reply === "object" && reply !== null
+    ? (reply as Record<string, unknown>)[name]
+    : undefined;
+}
+
+interface HeldTasks {
+  tasks: Task[];
+  /** Keys that nobody holds. */
+  missing: WireKey[];
+}
+
+function heldTasks(state: EngineState, keys: readonly WireKey[]): HeldTasks {
+  const tasks = new Set<Task>();
+  const missing: WireKey[] = [];
+  for (const key of keys) {
+    const task = state.tasks.get(taskKey(key));
+    if (task === undefined || task.whoHas === null) missing.push(key);
+    else tasks.add(task);
+  }
+  return { tasks: [...tasks], missing };
+}
+
+type Replicate = Extract<CoreRequest, { op: "replicate" }>;
+
+export function replicate(turn: Turn, requestId: RequestId, request: Replicate): void {
+  const { state } = turn;
+  stimulate(turn, "replicate");
+  const all =
+    request.workers === undefined ? state.workers.values() : named(state, request.workers);
+  const workers = [...all].filter(isRunning);
+  const copies = Math.min(request.n ?? workers.length, workers.length);
+  const branching = request.branching_factor ?? 2;
+  if (copies <= 0 || branching <= 0) {
+    const wrong = branching <= 0 ? "branching_factor must be positive" : noDelete;
+    refuse(turn, requestId, wrong, "ValueError");
+    return;
+  }
+  const { tasks, missing } = heldTasks(state, request.keys);
+  if (missing.length > 0) {
+    reply(turn, requestId, { status: "partial-fail", keys: missing });
+    return;
+  }
+  const job: ReplicateJob = {
+    type: "replicate",
+    keys: new Set(tasks.map(({ key }) => key)),
+    workers: workers.map(({ address }) => address),
+    copies,
+    branching,
+    roundsLeft: coreLimits.replicateRounds,
+    untranslatable: new Set(),
+  };
+  const parked = parkCopies(turn, requestId, job);
+  if (parked === null) return;
+  if (request.delete !== false) dropSurplus(turn, parked, job, tasks);
+  if (parked.calls.size === 0) nextRound(turn, parked, job);
+}
+
+const noDelete = "Can not use replicate to delete data";
+
+function dropSurplus(
+  turn: Turn,
+  parked: ParkedCopies,
+  job: ReplicateJob,
+  tasks: readonly Task[],
+): void {
+  const dropping = new Map<WorkerState, Task[]>();
+  for (const task of tasks) {
+    const holders = eligible(turn.state, job, task).filter((one) => has(task.whoHas, one));
+    const isTranslation = (one: WorkerState) => !isOriginal(task, one);
+    const surplus = holders.length - job.copies;
+    for (const worker of sample(turn.state, holders, surplus, isTranslation)) {
+      addTo(dropping, worker, task);
+    }
+  }
+  for (const [worker, surplus] of dropping) callToDrop(turn, parked, worker, surplus);
+}
+
+/** Asks for what is missing still; answers when nothing is. */
+function nextRound(turn: Turn, parked: ParkedCopies, job: ReplicateJob): void {
+  const { state } = turn;
+  const asks = new Map<WorkerState, Task[]>();
+  for (const key of job.keys) {
+    const task = state.tasks.get(key);
+    if (task === undefined || task.whoHas === null) {
+      job.keys.delete(key);
+      continue;
+    }
+    const workers = eligible(state, job, task);
+    const without = workers.filter((one) => !has(task.whoHas, one));
+    const held = workers.length - without.length;
+    const absent = Math.min(job.copies, workers.length) - held;
+    if (absent <= 0) job.keys.delete(key);
+    const sources = sizeOf(task.whoHas) * job.branching;
+    const count = Math.min(absent, sources);
+    const langs = langsOf(task);
+    const isOwn = (one: WorkerState) => langs.has(one.lang) && isOriginal(task, one);
+    for (const to of sample(state, without, count, isOwn)) addTo(asks, to, task);
+  }
+  if (asks.size > 0 && job.roundsLeft > 0) {
+    job.roundsLeft -= 1;
+    for (const [worker, tasks] of asks) callForCopies(turn, parked, worker, tasks);
+    return;
+  }
+  state.parked.delete(parked.requestId);
+  announce(turn, ["all"], "replicate", { workers: job.workers, "branching-factor": job.branching });
+  if (asks.size === 0) reply(turn, parked.requestId, null);
+  else refuse(turn, parked.requestId, tooOften(job.keys), "RuntimeError");
+}
+
+const tooOften = (keys: ReadonlySet<TaskKey>): string =>
+  `${keys.size} values could not be copied as often as wanted: their holders or the workers that ` +
+  "were to take them did not answer. See their logs, and try again.";
+
+/** A copy did not arrive: a worker of another language may have no form for the value. */
+function notCopied(turn: Turn, job: ReplicateJob, key: TaskKey, address: string): void {
+  const task = turn.state.tasks.get(key);
+  const worker = turn.state.workers.get(address as WorkerAddress);
+  if (task === undefined || worker === undefined) return;
+  if (!langsOf(task).has(worker.lang)) job.untranslatable.add(key);
+}
+
+const langsOf = (task: Task): Set<string> =>
+  new Set(Array.from(each(task.whoHas), ({ lang }) => lang));
+
+/** Workers that may hold the value. */
+function eligible(state: EngineState, job: ReplicateJob, task: Task): WorkerState[] {
+  const langs = langsOf(task);
+  const isAny = !job.untranslatable.has(task.key);
+  return job.workers.flatMap((address) => {
+    const worker = state.workers.get(address);
+    if (worker === undefined || !isRunning(worker)) return [];
+    return isAny || langs.has(worker.lang) ? [worker] : [];
+  });
+}
+
+/** So many of them, by chance, but the better ones first. */
+function sample<T>(
+  state: EngineState,
+  items: readonly T[],
+  count: number,
+  isBetter: (item: T) => boolean,
+): T[] {
+  const chosen: T[] = [];
+  for (const left of [items.filter(isBetter), items.filter((item) => !isBetter(item))]) {
+    while (chosen.length < count && left.length > 0) {
+      chosen.push(...left.splice(randomBelow(state, left.length), 1));
+    }
+  }
+  return chosen;
+}
+
+/** A worker answered a call of a job that copies. */
+export function copyAnswered(
+  turn: Turn,
+  parked: ParkedCopies,
+  callId: number,
+  answer: CallAnswer,
+): void {
+  const what = parked.calls.get(callId);
+  if (what === undefined) return;
+  parked.calls.delete(callId);
+  const failed = copied(turn, what, answer);
+  const { job } = parked;
+  for (const key of failed) {
+    if (job.type === "rebalance") job.failed.add(key);
+    else notCopied(turn, job, key as TaskKey, what.worker);
+  }
+  runTransitions(turn);
+  if (parked.calls.size > 0) return;
+  if (job.type === "rebalance") nextOfRebalance(turn, parked, job);
+  else nextRound(turn, parked, job);
+}
+
+type Rebalance = Extract<CoreRequest, { op: "rebalance" }>;
+
+const ok = { status: "OK" } as const;
+
+export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance): void {
+  const { state } = turn;
+  stimulate(turn, "rebalance");
+  let only: Set<Task> | null = null;
+  if (request.keys !== undefined) {
+    const { tasks, missing } = heldTasks(state, request.keys);
+    if (missing.length > 0) {
+      reply(turn, requestId, { status: "partial-fail", keys: missing });
+      return;
+    }
+    only = new Set(tasks);
+  }
+  const moves = only?.size === 0 ? [] : planned(state, request.workers, only);
+  if (moves.length === 0) {
+    reply(turn, requestId, ok);
+    return;
+  }
+  const job: RebalanceJob = {
+    type: "rebalance",
+    moves,
+    failed: new Set(),
+    isNamed: request.keys !== undefined,
+    isDropping: false,
+  };
+  const parked = parkCopies(turn, requestId, job);
+  if (parked === null) return;
+  const perRecipient = new Map<WorkerState, Task[]>();
+  for (const { task, to } of moves) addTo(perRecipient, to, task);
+  for (const [to, tasks] of perRecipient) callForCopies(turn, parked, to, tasks);
+}
+
+/** Values of Python and ours lie on workers of their own. */
+function planned(
+  state: EngineState,
+  workers: readonly string[] | undefined,
+  only: ReadonlySet<Task> | null,
+): Move[] {
+  const all = workers === undefined ? [...state.workers.values()] : named(state, workers);
+  const kinds = [all.filter(({ acme }) => acme > 0), all.filter(({ acme }) => acme === 0)];
+  return kinds.flatMap((kind) => (kind.length === 0 ? [] : planMoves(kind, only)));
+}
+
+/** All of its calls are answered: what has arrived is dropped where it was, then it is done. */
+function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): void {
+  const { state } = turn;
+  if (!job.isDropping) {
+    job.isDropping = true;
+    const perSender = new Map<WorkerState, Task[]>();
+    for (const { task, from, to } of job.moves) {
+      const hasArrived = !job.failed.has(task.key) && to.hasWhat.has(task);
+      if (hasArrived) addTo(perSender, from, task);
+    }
+    for (const [from, tasks] of perSender) callToDrop(turn, parked, from, tasks);
+    if (parked.calls.size > 0) return;
+  }
+  state.parked.delete(parked.requestId);
+  announce(turn, ["all"], "rebalance", { moved_keys: job.moves.length });
+  const keys = Array.from(job.failed, (key) => wireKey(key as TaskKey));
+  const isToldOf = job.isNamed && keys.length > 0;
+  reply(turn, parked.requestId, isToldOf ? { status: "partial-fail", keys } : ok);
+}
+
+interface Side {
+  worker: WorkerState;
+  /** Bytes to the mean. */
+  leftBytes: number;
+  /** Bytes until it is near enough. */
+  leastBytes: number;
+}
+
+interface Sender extends Side {
+  tasks: Iterator<Task>;
+}
+
+/**
+ * @param only - the tasks that may move; null: any
+ * @param workers - all that send or receive, not empty
+ */
+function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | null): Move[] {
+  const { senders, recipients } = sidesOf(workers);
+  const moves: Move[] = [];
+  // The farthest from the mean is on top.
+  while (senders.items.length > 0 && recipients.items.length > 0) {
+    const sender = heapPop(senders);
+    const move = nextMove(sender, recipients, only);
+    if (move === null) continue;
+    moves.push(move);
+    const bytes = movedBytes(move.task);
+    sender.leftBytes -= bytes;
+    sender.leastBytes -= bytes;
+    if (sender.leastBytes > 0) heapPush(senders, -sender.leftBytes, sender);
+  }
+  return moves;
+}
+
+/** The next of a sender's values that anybody can take; null: none of the rest. */
+function nextMove(
+  sender: Sender,
+  recipients: PriorityHeap<Side>,
+  only: ReadonlySet<Task> | null,
+): Move | null {
+  for (let next = sender.tasks.next(); !next.done; next = sender.tasks.next()) {
+    const task = next.value;
+    // Moved, it would make the sender one that receives.
+    if (only?.has(task) === false || movedBytes(task) > sender.leftBytes) continue;
+    const to = takeRecipient(recipients, task);
+    if (to !== null) return { task, from: sender.worker, to };
+  }
+  return null;
+}
+
+function takeRecipient(recipients: PriorityHeap<Side>, task: Task): WorkerState | null {
+  const bytes = movedBytes(task);
+  const skipped: Side[] = [];
+  let found: Side | null = null;
+  while (found === null && recipients.items.length > 0) {
+    if (bytes > (recipients.items[0] as Side).leftBytes) break;
+    const side = heapPop(recipients);
+    if (side.worker.hasWhat.has(task)) skipped.push(side);
+    else found = side;
+  }
+  for (const side of skipped) heapPush(recipients, -side.leftBytes, side);
+  if (found === null) return null;
+  found.leftBytes -= bytes;
+  found.leastBytes -= bytes;
+  if (found.leastBytes > 0) heapPush(recipients, -found.leftBytes, found);
+  return found.worker;
+}
+
+function sidesOf(workers: readonly WorkerState[]) {
+  const senders = new PriorityHeap<Sender>();
+  const recipients = new PriorityHeap<Side>();
+  const memory = new Map(workers.map((worker) => [worker, lastingBytes(worker)]));
+  let totalBytes = 0;
+  for (const bytes of memory.values()) totalBytes += bytes;
+  const mean = Math.floor(totalBytes / workers.length);
+  const { rebalanceHalfGap, rebalanceSenderMin, rebalanceRecipientMax } = coreLimits;
+  for (const [worker, bytes] of memory) {
+    const limit = worker.memoryLimitBytes ?? 0;
+    const halfGap = Math.floor(rebalanceHalfGap * limit);
+    const most = limit === 0 ? Number.POSITIVE_INFINITY : rebalanceRecipientMax * limit;
+    const isFull = bytes >= mean + halfGap && bytes >= rebalanceSenderMin * limit;
+    if (worker.hasWhat.size > 0 && isFull) {
+      const tasks = worker.hasWhat.values();
+      const leftBytes = bytes - mean;
+      heapPush(senders, -leftBytes, { worker, leftBytes, leastBytes: leftBytes - halfGap, tasks });
+    } else if (bytes < mean - halfGap && bytes < most) {
+      const leftBytes = mean - bytes;
+      heapPush(recipients, -leftBytes, { worker, leftBytes, leastBytes: leftBytes - halfGap });
+    }
+  }
+  return { senders, recipients };
+}
+
+const movedBytes = (task: Task): number => Math.max(0, task.nbytes);

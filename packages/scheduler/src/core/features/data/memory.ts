@@ -1,0 +1,286 @@
+// How much memory workers hold, as dask reckons it: what they manage, and of the rest the least of the last
+// half minute; samples of it for clients; and copies that nobody needs any more, which are dropped on a
+// clock. Corresponds to MemoryState, MemorySamplerExtension and the policy ReduceReplicas of dask.
+import { type ClientId, clientId } from "@acme/protocol";
+import { addTo, each, sizeOf } from "../../engine/collections.js";
+import {
+  flag,
+  isSet,
+  type Task,
+  type UnmanagedMemory,
+  type WorkerState,
+} from "../../engine/model.js";
+import { isRunning } from "../../engine/open-workers.js";
+import { isOriginal, removeReplica } from "../../engine/replicas.js";
+import type { EngineState } from "../../engine/state.js";
+import { isActive } from "../../engine/task-states.js";
+import { refuse, reply, stimulate, type TurnWith, toWorker, wakeBy } from "../../engine/turn.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+
+type Turn = TurnWith<{ samplings: Samplings; memoryManager: MemoryManager }>;
+
+/** What a peer says of itself may be anything. */
+function bytesIn(map: unknown, name: string): number {
+  const value = map instanceof Map ? (map.get(name) as unknown) : 0;
+  return typeof value === "number" && value > 0 && Number.isFinite(value) ? value : 0;
+}
+
+const spilledFromMemory = (worker: WorkerState): number =>
+  bytesIn(worker.metrics.get("spilled_bytes"), "memory");
+
+/** Remembers what the metrics of a heartbeat say. */
+export function noteMemory({ nowMs }: Turn, worker: WorkerState): void {
+  const process = bytesIn(worker.metrics, "memory");
+  const bytes = Math.max(0, process - worker.heldBytes + spilledFromMemory(worker));
+  const history = worker.unmanaged;
+  history.push({ atMs: nowMs, bytes });
+  const oldestMs = nowMs - coreLimits.recentMemoryMs;
+  let old = 0;
+  while (old < history.length - 1 && (history[old] as UnmanagedMemory).atMs < oldestMs) old += 1;
+  old = Math.max(old, history.length - coreLimits.memoryReadings);
+  if (old > 0) history.splice(0, old);
+}
+
+/** dask's `optimistic` measure. */
+export const lastingBytes = (worker: WorkerState): number => processMemory(worker).optimistic;
+
+/** Bytes under dask's names, of no worker. */
+const noMemory = Object.freeze({
+  process: 0,
+  managed: 0,
+  spilled: 0,
+  unmanaged: 0,
+  unmanaged_old: 0,
+  unmanaged_recent: 0,
+  optimistic: 0,
+  managed_total: 0,
+});
+
+/** Bytes under dask's names. */
+export function processMemory(worker: WorkerState): {
+  -readonly [K in keyof typeof noMemory]: number;
+} {
+  const process = bytesIn(worker.metrics, "memory");
+  const managed = Math.min(process, Math.max(0, worker.heldBytes - spilledFromMemory(worker)));
+  let least = worker.unmanaged.length === 0 ? 0 : Number.POSITIVE_INFINITY;
+  for (const { bytes } of worker.unmanaged) least = Math.min(least, bytes);
+  const unmanaged_old = Math.min(least, process - managed);
+  const spilled = bytesIn(worker.metrics.get("spilled_bytes"), "disk");
+  return {
+    process,
+    managed,
+    spilled,
+    unmanaged: process - managed,
+    unmanaged_old,
+    unmanaged_recent: process - managed - unmanaged_old,
+    optimistic: managed + unmanaged_old,
+    managed_total: managed + spilled,
+  };
+}
+
+/** Memory of all workers. */
+function memoryOfAll({ workers }: EngineState): ReturnType<typeof processMemory> {
+  const total = { ...noMemory };
+  for (const worker of workers.values()) {
+    for (const [name, bytes] of Object.entries(processMemory(worker))) {
+      total[name as keyof typeof total] += bytes;
+    }
+  }
+  return total;
+}
+
+type Start = Extract<CoreRequest, { op: "memory_sampler_start" }>;
+type Stop = Extract<CoreRequest, { op: "memory_sampler_stop" }>;
+
+interface Sampling {
+  readonly client: ClientId;
+  readonly measure: Start["measure"];
+  readonly everyMs: number;
+  nextMs: number;
+  /** [seconds since the epoch, bytes] */
+  readonly samples: [number, number][];
+}
+
+export class Samplings {
+  /** By the name by which they are ended. */
+  open: Map<string, Sampling> = new Map();
+  begun = 0;
+  nextMs = Number.POSITIVE_INFINITY;
+}
+
+export function beginSampling(turn: Turn, requestId: RequestId, request: Start): void {
+  const { samplings } = turn.state;
+  if (samplings.open.size >= coreLimits.memorySamplings) {
+    const why = "too many samplings of memory go on already";
+    refuse(turn, requestId, why, "RuntimeError");
+    return;
+  }
+  const { measure, interval } = request;
+  const { memorySampleMinMs, timeoutMaxMs } = coreLimits;
+  samplings.begun += 1;
+  const name = `memory-sampling-${samplings.begun}`;
+  samplings.open.set(name, {
+    client: clientId(request.client),
+    measure,
+    // What a peer says may be no number at all.
+    everyMs: Math.min(Math.max(interval * 1_000 || 0, memorySampleMinMs), timeoutMaxMs),
+    nextMs: turn.nowMs,
+    samples: [],
+  });
+  samplings.nextMs = turn.nowMs;
+  reply(turn, requestId, name);
+}
+
+export function endSampling(turn: Turn, requestId: RequestId, { key: name }: Stop): void {
+  const { open } = turn.state.samplings;
+  const sampling = open.get(name);
+  if (sampling === undefined) {
+    refuse(turn, requestId, name, "KeyError");
+    return;
+  }
+  open.delete(name);
+  reply(turn, requestId, sampling.samples);
+}
+
+/** Takes the samples that are due. */
+export function sampleMemory(turn: Turn): void {
+  const { samplings, clients } = turn.state;
+  const { open } = samplings;
+  if (open.size === 0) return;
+  if (samplings.nextMs <= turn.nowMs) {
+    samplings.nextMs = Number.POSITIVE_INFINITY;
+    const memory = memoryOfAll(turn.state);
+    for (const [name, sampling] of open) {
+      const { client, measure, everyMs, samples } = sampling;
+      if (!clients.has(client) || samples.length >= coreLimits.memorySamples) {
+        open.delete(name);
+        continue;
+      }
+      if (sampling.nextMs <= turn.nowMs) {
+        samples.push([turn.nowMs / 1_000, memory[measure]]);
+        sampling.nextMs = turn.nowMs + everyMs;
+      }
+      samplings.nextMs = Math.min(samplings.nextMs, sampling.nextMs);
+    }
+  }
+  wakeBy(turn, samplings.nextMs);
+}
+
+/** Drops copies that nobody needs. */
+export interface MemoryManager {
+  isRunning: boolean;
+  nextMs: number;
+}
+
+type Manage = Extract<CoreRequest, { op: "amm_handler" }>;
+
+/** What client.amm says and asks. */
+export function manageMemory(turn: Turn, requestId: RequestId, { method }: Manage): void {
+  const { memoryManager } = turn.state;
+  if (method === "run_once") reduceReplicas(turn);
+  else if (method !== "running") memoryManager.isRunning = method === "start";
+  reply(turn, requestId, method === "running" ? memoryManager.isRunning : null);
+}
+
+/** Looks now and then, as long as there are copies. */
+export function tendReplicas(turn: Turn): void {
+  const { memoryManager, replicated } = turn.state;
+  if (!memoryManager.isRunning || replicated.size === 0) {
+    memoryManager.nextMs = Number.POSITIVE_INFINITY;
+    return;
+  }
+  if (memoryManager.nextMs > turn.nowMs + coreLimits.memoryManagerMs) {
+    memoryManager.nextMs = turn.nowMs + coreLimits.memoryManagerMs;
+  }
+  if (turn.nowMs >= memoryManager.nextMs) {
+    reduceReplicas(turn);
+    memoryManager.nextMs = turn.nowMs + coreLimits.memoryManagerMs;
+  }
+  wakeBy(turn, memoryManager.nextMs);
+}
+
+function reduceReplicas(turn: Turn): void {
+  const memory = new Map<WorkerState, number>();
+  const dropping = new Map<WorkerState, Task[]>();
+  for (const task of [...turn.state.replicated]) {
+    let surplus = sizeOf(task.whoHas) - Math.max(1, copiesInUse(task));
+    for (; surplus > 0; surplus--) {
+      const worker = chooseDropper(task, memory);
+      if (worker === null) break;
+      memory.set(worker, Math.max(0, memoryOf(memory, worker) - Math.max(0, task.nbytes)));
+      removeReplica(turn, task, worker);
+      addTo(dropping, worker, task);
+    }
+  }
+  if (dropping.size === 0) return;
+  const stimulus_id = stimulate(turn, "active_memory_manager");
+  for (const [worker, tasks] of dropping) {
+    toWorker(turn, worker, {
+      op: "remove-replicas",
+      keys: tasks.map((task) => task.wire),
+      stimulus_id,
+    });
+  }
+}
+
+/** One for each dependent that has no worker yet, and for each worker that runs some. */
+function copiesInUse(task: Task): number {
+  if (task.waiters <= 1 || task.waiters >= coreLimits.waitersCounted) return task.waiters;
+  const users = new Set<object>();
+  for (const dependent of each(task.dependents)) {
+    if (isActive(dependent.state)) users.add(dependent.processing?.worker ?? dependent);
+  }
+  return users.size;
+}
+
+/** Who may drop its copy: translations and leaving workers first, then the one with the fullest memory. */
+function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
+  if (sizeOf(task.whoHas) < 2 || isSet(task, flag.actor)) return null;
+  const busy = new Set<WorkerState>();
+  for (const dependent of each(task.dependents)) {
+    if (dependent.processing !== null) busy.add(dependent.processing.worker);
+  }
+  let originals = 0;
+  for (const holder of each(task.whoHas)) if (isOriginal(task, holder)) originals += 1;
+  let best: WorkerState | null = null;
+  let candidates = 0;
+  let busyHolders = 0;
+  let runningBusy = 0;
+  for (const holder of each(task.whoHas)) {
+    if (busy.has(holder)) {
+      busyHolders += 1;
+      if (isRunning(holder)) runningBusy += 1;
+      continue;
+    }
+    candidates += 1;
+    if (originals === 1 && isOriginal(task, holder)) continue;
+    if (best === null || isBetter(task, holder, best, memory)) best = holder;
+  }
+  // The others leave or are paused: this is the copy that stays.
+  const isOnlyGoodOne = candidates === 1 && busyHolders > 0 && runningBusy === 0;
+  return best !== null && isOnlyGoodOne && isRunning(best) ? null : best;
+}
+
+function isBetter(
+  task: Task,
+  one: WorkerState,
+  other: WorkerState,
+  memory: Map<WorkerState, number>,
+): boolean {
+  if (isOriginal(task, one) !== isOriginal(task, other)) return isOriginal(task, other);
+  return isFuller(one, other, memory);
+}
+
+function isFuller(one: WorkerState, other: WorkerState, memory: Map<WorkerState, number>): boolean {
+  if (isRunning(one) !== isRunning(other)) return isRunning(other);
+  return memoryOf(memory, one) > memoryOf(memory, other);
+}
+
+function memoryOf(memory: Map<WorkerState, number>, worker: WorkerState): number {
+  const known = memory.get(worker);
+  if (known !== undefined) return known;
+  const bytes = lastingBytes(worker);
+  memory.set(worker, bytes);
+  return bytes;
+}

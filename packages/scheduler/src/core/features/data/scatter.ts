@@ -1,0 +1,281 @@
+// Data that no task made: scattered through the scheduler, or announced by a client that put it on
+// workers itself. The core picks the workers; the bytes stay in the shell. What has arrived and is not
+// used is freed.
+import {
+  type ClientId,
+  type TaskKey,
+  taskKey,
+  type WireKey,
+  type WorkerAddress,
+  wireKey,
+} from "@acme/protocol";
+import { addTo, each, has } from "../../engine/collections.js";
+import { bornInMemory } from "../../engine/create-task.js";
+import { desire, report } from "../../engine/desires.js";
+import type { ClientState, WorkerState } from "../../engine/model.js";
+import { isRunning, named } from "../../engine/open-workers.js";
+import { addReplica, setBytes } from "../../engine/replicas.js";
+import type { EngineState } from "../../engine/state.js";
+import { announce, freeKey, refuse, stimulate, type TurnWith, wakeBy } from "../../engine/turn.js";
+import type { CoreRequest, RequestId, SchedulerEvent } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import { mayPark, type ParkedScatter, type Parking } from "../parked.js";
+import {
+  answerRenewed,
+  endRenewal,
+  freedBy,
+  type Overtaking,
+  renew,
+} from "../python/overtaking.js";
+
+/** What scatters add to the state. */
+export interface Scattering {
+  transfers: Map<number, RequestId>;
+  nextTransfer: number;
+  /** Whose turn it is to get a value. */
+  scatterNext: number;
+}
+
+type Turn = TurnWith<Parking & Scattering & Overtaking>;
+type Requested = Extract<SchedulerEvent, { type: "scatter-requested" }>;
+type Transferred = Extract<SchedulerEvent, { type: "transferred" }>;
+
+const { scatterTimeoutMs, timeoutMaxMs } = coreLimits;
+
+export function scatter(turn: Turn, event: Requested): void {
+  if (!mayPark(turn, event.requestId)) return;
+  const client = turn.state.clients.get(event.client);
+  const parked: ParkedScatter = {
+    kind: "scatter",
+    requestId: event.requestId,
+    deadlineMs: turn.nowMs + Math.min(event.timeoutMs ?? scatterTimeoutMs, timeoutMaxMs),
+    client: event.client,
+    renewal: renew(turn, client, event.sizes.keys()),
+    beginsMs: freedBy(turn, client, event.sizes.keys()),
+    sizes: event.sizes,
+    workers: event.workers ?? null,
+    broadcast: event.broadcast ?? false,
+    transfers: new Map(),
+    arrived: new Map(),
+    failed: [],
+  };
+  turn.state.parked.set(event.requestId, parked);
+  beginScatter(turn, parked);
+}
+
+/** Sends the values off, once it may; without an eligible worker it is tried again when one comes. */
+export function beginScatter(turn: Turn, parked: ParkedScatter): void {
+  if (parked.transfers.size > 0) return;
+  if (parked.beginsMs > turn.nowMs) {
+    wakeBy(turn, parked.beginsMs);
+    return;
+  }
+  parked.beginsMs = 0;
+  const workers = eligible(turn.state, parked);
+  if (workers.length === 0) return;
+  const missing = [...parked.sizes.keys()].filter((key) => !parked.arrived.has(key));
+  const perWorker = new Map<WorkerState, TaskKey[]>();
+  for (const key of missing) {
+    for (const worker of takeTurns(turn.state, workers, parked.broadcast)) {
+      addTo(perWorker, worker, key);
+    }
+  }
+  for (const [worker, keys] of perWorker) transfer(turn, parked, worker, keys);
+  if (parked.transfers.size === 0) finish(turn, parked);
+}
+
+/** Who gets the next value. */
+function takeTurns(
+  state: Scattering,
+  workers: readonly WorkerState[],
+  broadcast: boolean | number,
+): WorkerState[] {
+  const copies = copiesOf(broadcast, workers.length);
+  const first = state.scatterNext;
+  state.scatterNext += copies;
+  return Array.from({ length: copies }, (_, copy) => {
+    return workers[(first + copy) % workers.length] as WorkerState;
+  });
+}
+
+function copiesOf(broadcast: boolean | number, workers: number): number {
+  if (broadcast === true) return workers;
+  return Math.max(1, Math.min(workers, broadcast === false ? 1 : broadcast));
+}
+
+// Values of our clients only our workers can read, pickles only Python's.
+function eligible(
+  state: EngineState,
+  { client, workers, failed }: Pick<ParkedScatter, "client" | "workers" | "failed">,
+): WorkerState[] {
+  const isOurs = (state.clients.get(client)?.acme ?? 0) > 0;
+  const from = workers === null ? [...state.workers.values()] : named(state, workers);
+  return from.filter(
+    (worker) => isRunning(worker) && worker.acme > 0 === isOurs && !failed.includes(worker.address),
+  );
+}
+
+function transfer(turn: Turn, parked: ParkedScatter, to: WorkerState, keys: TaskKey[]): void {
+  turn.state.nextTransfer += 1;
+  const transferId = turn.state.nextTransfer;
+  const { requestId } = parked;
+  parked.transfers.set(transferId, { worker: to.address, keys });
+  turn.state.transfers.set(transferId, requestId);
+  turn.out.transfers.push({ transferId, worker: to.address, keys, requestId });
+}
+
+export function transferred(turn: Turn, event: Transferred): void {
+  const state = turn.state;
+  const requestId = state.transfers.get(event.transferId);
+  state.transfers.delete(event.transferId);
+  const parked = requestId === undefined ? undefined : state.parked.get(requestId);
+  if (parked === undefined || parked.kind !== "scatter") return;
+  const sent = parked.transfers.get(event.transferId);
+  parked.transfers.delete(event.transferId);
+  if (sent === undefined) return;
+  if (event.ok) for (const key of sent.keys) noteArrival(parked, key, sent.worker);
+  else parked.failed.push(sent.worker);
+  if (parked.transfers.size > 0) return;
+  if (parked.arrived.size < parked.sizes.size) beginScatter(turn, parked);
+  else finish(turn, parked);
+}
+
+function finish(turn: Turn, parked: ParkedScatter): void {
+  const state = turn.state;
+  state.parked.delete(parked.requestId);
+  stimulate(turn, "scatter");
+  const client = state.clients.get(parked.client);
+  if (client === undefined) {
+    abandon(turn, parked);
+    return;
+  }
+  if (parked.sizes.size === 0 && client.acme === 0) {
+    refuse(turn, parked.requestId, nothingToUnpack, "ValueError");
+    return;
+  }
+  for (const [key, bytes] of parked.sizes) {
+    const alive = (parked.arrived.get(key) ?? []).flatMap((one) => state.workers.get(one) ?? []);
+    if (alive.length === 0) {
+      freeArrivals(turn, parked);
+      refuse(turn, parked.requestId, lost(key));
+      return;
+    }
+    keepData(turn, client, key, { holders: alive, bytes });
+    state.counters.bytesScattered += bytes;
+  }
+  const count = parked.sizes.size;
+  announce(turn, ["all", client.id], "scatter", { client: client.id, count });
+  answerRenewed(turn, parked.requestId, [...parked.sizes.keys()].map(wireKey), parked.renewal);
+}
+
+// What Python says of it on dask's scheduler: a program that is right there is right here.
+const nothingToUnpack = "not enough values to unpack (expected 2, got 0)";
+
+const lost = (key: TaskKey): string =>
+  `scattered data ${String(wireKey(key))} was lost with its worker: scatter it again`;
+
+/** Nobody is left who wants the data: the workers drop it. */
+function abandon(turn: Turn, parked: ParkedScatter): void {
+  for (const [key, addresses] of parked.arrived) {
+    for (const address of addresses) {
+      const worker = turn.state.workers.get(address);
+      const isKept = worker !== undefined && has(turn.state.tasks.get(key)?.whoHas ?? null, worker);
+      if (worker !== undefined && !isKept) freeKey(turn, worker, key);
+    }
+  }
+  refuse(turn, parked.requestId, `client ${parked.client} is gone: nobody wants the data`);
+}
+
+interface Placement {
+  holders: readonly WorkerState[];
+  bytes: number;
+}
+
+function keepData(turn: Turn, client: ClientState | null, key: TaskKey, at: Placement): void {
+  const state = turn.state;
+  const known = state.tasks.get(key);
+  if (known !== undefined && known.state !== "memory") {
+    // A task of that name is being computed: its own result is the one that counts.
+    for (const worker of at.holders) freeKey(turn, worker, key);
+    if (client !== null) desire(client, known);
+    return;
+  }
+  const task = known ?? bornInMemory(turn, key);
+  setBytes(task, at.bytes);
+  for (const worker of at.holders) addReplica(turn, task, worker);
+  if (client === null) return;
+  desire(client, task);
+  for (const one of each(task.whoWants)) report(turn, one, task);
+}
+
+type PlaceData = Extract<CoreRequest, { op: "place_data" }>;
+
+/** A client will put the data on workers itself: says on which, and counts on it. */
+export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAddress[]> {
+  const who_has = new Map<WireKey, WorkerAddress[]>();
+  const client = turn.state.clients.get(request.client as ClientId);
+  if (client === undefined) return who_has;
+  const workers = eligible(turn.state, {
+    client: client.id,
+    workers: request.workers ?? null,
+    failed: (request.except ?? []) as WorkerAddress[],
+  }).filter(isOnNetwork);
+  if (workers.length === 0) return who_has;
+  for (const key of request.nbytes.keys()) {
+    const holders = takeTurns(turn.state, workers, request.broadcast ?? false);
+    who_has.set(
+      key,
+      holders.map(({ address }) => address),
+    );
+  }
+  announceData(turn, client, { who_has, nbytes: request.nbytes });
+  return who_has;
+}
+
+/** Within one process bytes would be shared with the client, who may write to them. */
+const isOnNetwork = ({ address }: WorkerState): boolean => !address.startsWith("inproc:");
+
+interface Announcement {
+  who_has: ReadonlyMap<WireKey, readonly string[]>;
+  nbytes: ReadonlyMap<WireKey, number>;
+}
+
+/** dask's update_data: the data lies on workers already. What nobody holds is ignored. */
+export function announceData(turn: Turn, client: ClientState | null, data: Announcement): void {
+  stimulate(turn, "update-data");
+  const sizes = new Map<TaskKey, number>();
+  for (const [wire, bytes] of data.nbytes) sizes.set(taskKey(wire), bytes);
+  for (const [wire, addresses] of data.who_has) {
+    const key = taskKey(wire);
+    const holders = addresses.flatMap((one) => turn.state.workers.get(one as never) ?? []);
+    if (holders.length > 0) keepData(turn, client, key, { holders, bytes: sizes.get(key) ?? -1 });
+  }
+}
+
+function noteArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddress): void {
+  const holders = parked.arrived.get(key);
+  if (holders === undefined) parked.arrived.set(key, [worker]);
+  else if (!holders.includes(worker)) holders.push(worker);
+}
+
+/** True, and noted, if the key a worker announces belongs to a scatter that is under way. */
+export function isScattering({ state }: Turn, key: TaskKey, worker: WorkerState): boolean {
+  for (const parked of state.parked.values()) {
+    if (parked.kind !== "scatter" || !parked.sizes.has(key)) continue;
+    noteArrival(parked, key, worker.address);
+    return true;
+  }
+  return false;
+}
+
+/** A scatter ends without success: the copies made so far belong to nobody. */
+export function freeArrivals(turn: Turn, parked: ParkedScatter): void {
+  if (parked.renewal !== undefined) endRenewal(parked.renewal);
+  for (const [key, holders] of parked.arrived) {
+    for (const address of holders) {
+      const worker = turn.state.workers.get(address);
+      const isKnown = turn.state.tasks.get(key) !== undefined;
+      if (worker !== undefined && !isKnown) freeKey(turn, worker, key);
+    }
+  }
+}

@@ -1,0 +1,156 @@
+// One task or one worker in full, for people who ask about it: what became of it, why it is as it is, and
+// what it has to do with others. Reads only; whatever may be long is cut, or made in steps by who asks.
+import { keySplit, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+import type {
+  Failure,
+  Notice,
+  RelatedTasks,
+  TaskDetails,
+  WorkerDetails,
+} from "@acme/protocol/dashboard";
+import { each, sizeOf } from "../../engine/collections.js";
+import type { Task, WorkerState } from "../../engine/model.js";
+import { isRunning, validWorkers } from "../../engine/open-workers.js";
+import { hasRoom } from "../../engine/resources.js";
+import { type EngineState, storyOf } from "../../engine/state.js";
+import { coreLimits } from "../../limits.js";
+import { shown } from "../waiting.js";
+import { explain } from "./explain.js";
+import type { FailureRecord } from "./failures.js";
+import type { Histories } from "./history.js";
+import { numberIn, workerStatus } from "./status.js";
+
+type State = EngineState & { readonly failures: FailureRecord; readonly histories: Histories };
+
+/** The key that somebody reads on a page: text, or a tuple as Python writes it. */
+export function keyNamed(state: EngineState, text: string): TaskKey {
+  const key = taskKey(text);
+  if (state.tasks.get(key) !== undefined || !text.startsWith("(")) return key;
+  const json = text.replace(/'([^']*)'|[()]|,(?=\))/g, (part, inner) => {
+    if (inner !== undefined) return JSON.stringify(inner);
+    return part === "(" ? "[" : part === ")" ? "]" : "";
+  });
+  try {
+    return taskKey(JSON.parse(json) as WireKey);
+  } catch {
+    return key;
+  }
+}
+
+export function taskDetails(state: State, key: TaskKey): TaskDetails {
+  const task = state.tasks.get(key);
+  const name = shown(key);
+  const failure = state.failures.latest.findLast((one) => one.key === name) ?? null;
+  const story = storyOf(state.story, new Set([key])).slice(-coreLimits.detailLines);
+  return {
+    key: name,
+    function: task?.group.prefix.name ?? keySplit(key),
+    state: task?.state ?? "forgotten",
+    why: task === undefined ? whyForgotten(failure, story.length > 0) : explain(state, key),
+    workers: task === undefined ? [] : placesOf(task),
+    resultBytes: task === undefined || task.nbytes < 0 ? null : task.nbytes,
+    dependencies: related(task?.dependencies ?? null),
+    dependents: related(task?.dependents ?? null),
+    story: story.map(({ atMs, from, to, stimulusId }): Notice => {
+      const level = to === "erred" ? "error" : "info";
+      return { atMs, level, text: `${from} → ${to} (${stimulusId})` };
+    }),
+    failure,
+  };
+}
+
+function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
+  if (failure !== null) return `It failed, and nobody wants its result any more: ${failure.error}`;
+  if (wasKnown) return "Nobody wants its result any more. Who submits it again has it run again.";
+  return (
+    "The scheduler does not know this key: it was never submitted, or nobody has wanted its result " +
+    "for a long time."
+  );
+}
+
+function placesOf(task: Task): string[] {
+  if (task.processing !== null) return [task.processing.worker.address];
+  if (task.state === "erred") return task.rare?.erredOn ?? [];
+  return Array.from(each(task.whoHas), ({ address }) => address).slice(0, coreLimits.detailLines);
+}
+
+function related(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {
+  const some: { key: string; state: string }[] = [];
+  for (const task of tasks instanceof Set ? tasks : each(tasks as Task["dependencies"])) {
+    if (some.length >= coreLimits.detailTasks) break;
+    some.push({ key: shown(task.key), state: task.state });
+  }
+  return {
+    count: tasks instanceof Set ? tasks.size : sizeOf(tasks as Task["dependencies"]),
+    tasks: some,
+  };
+}
+
+/** All but its log, which only the worker has. */
+export function* workerDetails(
+  state: State,
+  worker: WorkerState,
+): Generator<undefined, Omit<WorkerDetails, "log">> {
+  const holds = yield* heldBy(worker);
+  return {
+    worker: workerStatus(worker),
+    idle: whyIdle(state, worker),
+    executing: related(worker.processing),
+    holds,
+    history: state.histories.workers.get(worker)?.since(0) ?? { atMs: [], columns: {} },
+  };
+}
+
+/** There may be a million results: whoever asks may pause between some. */
+function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds"]> {
+  const sums = new Map<string, { function: string; count: number; bytes: number }>();
+  let seen = 0;
+  for (const task of worker.hasWhat) {
+    const { name } = task.group.prefix;
+    let sum = sums.get(name);
+    if (sum === undefined) {
+      sum = { function: name, count: 0, bytes: 0 };
+      sums.set(name, sum);
+    }
+    sum.count += 1;
+    sum.bytes += Math.max(0, task.nbytes);
+    if (++seen % coreLimits.lookedAtOnce === 0) yield;
+  }
+  return [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, coreLimits.detailTasks);
+}
+
+/** Null: it is not. */
+function whyIdle(state: EngineState, worker: WorkerState): string | null {
+  const busy = worker.processing.size - worker.longRunning;
+  if (busy > 0) return whyIdleThough(worker, busy);
+  if (worker.leaving) return "It is leaving: it gets no more tasks.";
+  if (!isRunning(worker)) {
+    const why = worker.pauseReason === null ? "" : ` It says: ${worker.pauseReason}`;
+    return `Its status is ${worker.status}, so it gets no tasks.${why}`;
+  }
+  if (worker.reservedFor !== null) {
+    return `It is kept free for ${shown(worker.reservedFor.key)}, which must run alone.`;
+  }
+  const { queued, waiting, "no-worker": homeless } = state.counters.states;
+  if (queued + homeless > 0) {
+    const forIt = [...state.queued].filter(
+      (one) => validWorkers(state, one).has(worker) && hasRoom(worker, one),
+    );
+    if (forIt.length > 0) return "It has just become free; the next tasks are on their way.";
+    return `${queued + homeless} task(s) wait for a worker, and none of them may run on this one.`;
+  }
+  if (worker.processing.size > 0) return "Its tasks wait for tasks of their own.";
+  if (waiting > 0)
+    return `All ${waiting} open task(s) wait for results of tasks that run elsewhere.`;
+  return state.clients.size === 0
+    ? "No program is connected that could give it tasks."
+    : "There is nothing left to do: no program has submitted more tasks.";
+}
+
+/** It has been given tasks, and runs none of them. */
+function whyIdleThough({ metrics }: WorkerState, tasks: number): string | null {
+  const fetches = numberIn(metrics.get("transfer"), "incoming_count") ?? 0;
+  const executing = numberIn(metrics.get("task_counts"), "executing");
+  if (executing !== 0 || fetches === 0) return null;
+  return `It fetches what its ${tasks} task(s) need from other workers.`;
+}

@@ -1,0 +1,274 @@
+// The state in words that people can read: why a task is not running, or all of it for a file, with names
+// and fields as dask's cluster dumps have them. What may be long is made as it is written, so that each task
+// is as it was then. Reads only, and no program may depend on these words.
+import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
+import { each, sizeOf } from "../../engine/collections.js";
+import { flag, isSet, type Task, type WorkerState } from "../../engine/model.js";
+import { fits, isNamed, isRunning, validWorkers } from "../../engine/open-workers.js";
+import { expectedWorkers, wanted } from "../../engine/restrictions.js";
+import { type EngineState, storyOf } from "../../engine/state.js";
+import { coreLimits } from "../../limits.js";
+import type { TopicEvents } from "../coordination/topics.js";
+import { processMemory } from "../data/memory.js";
+import { shown } from "../waiting.js";
+import { identity, keysIn, type Whereabouts, workerIdentity } from "./status.js";
+
+/** A sentence or two about a key, for people. */
+export function explain(state: EngineState, key: TaskKey): string {
+  const task = state.tasks.get(key);
+  if (task === undefined) {
+    return "The scheduler does not know this key: it was never submitted, or nobody wants it now.";
+  }
+  switch (task.state) {
+    case "released":
+      return explainReleased(task);
+    case "waiting":
+      return explainWaiting(state, task);
+    case "queued":
+      return explainQueued(state, task);
+    case "no-worker":
+      return explainNoWorker(state, task);
+    case "processing":
+      return explainProcessing(state, task);
+    case "memory":
+      return `It is done; its result is on ${addresses(task)}.`;
+    case "erred":
+      return explainErred(task);
+    case "forgotten":
+      return "It is forgotten.";
+  }
+}
+
+const addresses = (task: Task): string =>
+  Array.from(each(task.whoHas), (worker) => worker.address).join(", ");
+
+function explainReleased(task: Task): string {
+  const dependents = sizeOf(task.dependents);
+  return `Nobody needs its result at the moment; ${dependents} task(s) could ask for it again.`;
+}
+
+function explainWaiting(state: EngineState, task: Task): string {
+  const missing: string[] = [];
+  let unserved: Task | undefined;
+  for (const dependency of each(task.dependencies)) {
+    if (dependency.whoHas !== null) continue;
+    if (isUnserved(state, dependency)) unserved ??= dependency;
+    if (missing.length < 5) missing.push(`${shown(dependency.key)} (${dependency.state})`);
+  }
+  const more = task.waitingOn - missing.length;
+  const others = more > 0 ? ` and ${more} more` : "";
+  const next = unserved === undefined ? "Ask about those." : explainNoWorker(state, unserved);
+  return `It waits for ${task.waitingOn} input(s): ${missing.join(", ")}${others}. ${next}`;
+}
+
+/** There are workers, and none that may run it. */
+function isUnserved(state: EngineState, task: Task): boolean {
+  if (task.state !== "queued" && task.state !== "no-worker") return false;
+  return state.workers.size > 0 && validWorkers(state, task.constraint).size === 0;
+}
+
+function explainQueued(state: EngineState, task: Task): string {
+  const valid = validWorkers(state, task.constraint);
+  if (isSet(task, flag.alone)) {
+    return (
+      "A worker died while it ran, so it gets a worker to itself; it waits for one of " +
+      `${valid.size} to become empty.`
+    );
+  }
+  if (state.workers.size === 0) return explainNobody(state);
+  if (valid.size === 0) return explainNoWorker(state, task);
+  const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
+  const taken = needs === "" ? "" : ` or have no ${needs} free`;
+  return (
+    `All ${valid.size} workers that may run it are busy${taken}; ${task.constraint.queue.size} task(s) ` +
+    "are queued like it."
+  );
+}
+
+function explainNobody(state: EngineState): string {
+  const { coming = 0, why = "" } = expectedWorkers(state) ?? {};
+  const others = coming === 0 ? "" : `; ${coming} may still come`;
+  return `No worker is connected${others}.${why === "" ? "" : ` Who starts them says: ${why}`}`;
+}
+
+function explainNoWorker(state: EngineState, task: Task): string {
+  if (state.workers.size === 0) return explainNobody(state);
+  const { spec } = task.constraint;
+  let stopped = 0;
+  let why = "";
+  let misfit = 0;
+  for (const worker of state.workers.values()) {
+    if (fits(spec, worker) && isNamed(spec, worker)) {
+      if (isRunning(worker)) continue;
+      stopped += 1;
+      if (why === "" && worker.pauseReason !== null) {
+        why = ` ${worker.address} says: ${worker.pauseReason}`;
+      }
+    } else if (isNamed(spec, worker)) misfit += 1;
+  }
+  if (stopped > 0) {
+    return `${stopped} worker(s) may run it, but they are paused, starting or leaving.${why}`;
+  }
+  const named = spec.workers !== undefined && misfit === 0;
+  if (named) return `None of the workers it is restricted to is here: ${spec.workers?.join(", ")}.`;
+  return `None of ${state.workers.size} workers fits: it needs ${wanted(task.constraint)}.`;
+}
+
+function explainProcessing(state: EngineState, task: Task): string {
+  const processing = task.processing;
+  if (processing === null) return "It is being placed.";
+  const seconds = ((state.nowMs - processing.sentAtMs) / 1000).toFixed(1);
+  const { worker } = processing;
+  let before = 0;
+  for (const other of worker.processing) {
+    if (other === task) break;
+    if (other.processing?.longRunning !== true) before += 1;
+  }
+  const where = `It was sent to ${worker.address} ${seconds} s ago`;
+  if (processing.longRunning) return `${where} and has left its slot (long-running).`;
+  if (processing.steal !== null)
+    return `${where} and is being moved to ${processing.steal.thief.address}.`;
+  if (processing.isolated)
+    return `${where} and runs alone, since a worker died while it ran before.`;
+  if (processing.stalled) return `${where}; an input took far too long, so others went first.`;
+  if (before < worker.nthreads) return `${where} and should be running.`;
+  return `${where}; ${before} task(s) are before it on ${worker.nthreads} slot(s).`;
+}
+
+function explainErred(task: Task): string {
+  const blame = task.rare?.blame ?? task;
+  const text = blame.rare?.exceptionText ?? "";
+  if (blame === task) return `It failed: ${text}`;
+  return `It cannot run because ${shown(blame.key)} failed: ${text}`;
+}
+
+type State = EngineState & { topics: TopicEvents };
+
+/** Files that people read have text alone for names: a key of another kind becomes text. */
+function named(value: unknown, depth = 0): unknown {
+  if (!(value instanceof Map) || depth > coreLimits.dumpDepth) return value;
+  return new Map(
+    Array.from(value as Map<unknown, unknown>, ([key, one]) => [
+      typeof key === "string" ? key : show(key as WireKey),
+      named(one, depth + 1),
+    ]),
+  );
+}
+
+/** @param exclude - parts that are left out, such as `"tasks"` or a field such as `"run_spec"` */
+export function dump(
+  state: State,
+  where: Whereabouts,
+  exclude: readonly string[] = [],
+): Record<string, unknown> {
+  const left = new Set(exclude);
+  const parts: Record<string, () => unknown> = {
+    transition_log: () => transitions(state),
+    transition_counter: () => state.counters.transitions,
+    tasks: () =>
+      LongValue.map(state.tasks.values(), (task) => [show(task.wire), taskFields(task, left)]),
+    task_groups: () => byName(state.groups.values(), (group) => [group.name, groupFields(group)]),
+    workers: () => byName(state.workers.values(), (one) => [one.address, workerFields(one, left)]),
+    clients: () => byName(state.clients.values(), (one) => [one.id, clientFields(one)]),
+    memory: () => memoryFields([...state.workers.values()]),
+    events: () => named(new Map(state.topics.events)),
+    extensions: () => ({}),
+  };
+  const { workers: _, ...about } = identity(state, where, 0);
+  const found: Record<string, unknown> = { ...about, status: "running" };
+  for (const [name, make] of Object.entries(parts)) if (!left.has(name)) found[name] = make();
+  return found;
+}
+
+function byName<T>(items: Iterable<T>, entry: (item: T) => [string, unknown]) {
+  return new Map(Array.from(items, entry));
+}
+
+/** dask writes keys as text where a dictionary has them. */
+function show(key: WireKey): string {
+  if (typeof key === "string") return key;
+  if (key instanceof Uint8Array) return Array.from(key).join(" ");
+  return Array.isArray(key) ? `(${key.map((one) => quoted(one)).join(", ")})` : String(key);
+}
+
+const quoted = (key: WireKey): string => (typeof key === "string" ? `'${key}'` : show(key));
+
+function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unknown> {
+  const { processing, rare, constraint } = task;
+  const { workers = null, resources = null } = constraint.spec;
+  const fields: Record<string, unknown> = {
+    key: task.wire,
+    state: task.state,
+    prefix: task.group.prefix.name,
+    group: task.group.name,
+    priority: [-task.userPriority, task.order],
+    dependencies: keysOf(task.dependencies),
+    dependents: keysOf(task.dependents),
+    who_has: Array.from(each(task.whoHas), (one) => one.address),
+    who_wants: Array.from(each(task.whoWants), (one) => one.id),
+    processing_on: processing?.worker.address ?? null,
+    nbytes: task.nbytes,
+    run_id: task.runId,
+    retries: task.retries,
+    suspicious: rare?.deaths ?? 0,
+    actor: isSet(task, flag.actor),
+    worker_restrictions: workers,
+    resource_restrictions: resources,
+    exception_text: rare?.exceptionText ?? "",
+    traceback_text: rare?.tracebackText ?? "",
+    erred_on: rare?.erredOn ?? [],
+    annotations: rare?.annotations ?? null,
+    metadata: rare?.metadata ?? null,
+  };
+  for (const name of left) delete fields[name];
+  return fields;
+}
+
+const keysOf = (tasks: Task["dependencies"]): WireKey[] =>
+  Array.from(each(tasks), (one) => one.wire);
+
+function groupFields(group: Task["group"]): Record<string, unknown> {
+  const dependencies = Array.from(group.dependencies, (one) => one.name);
+  return { name: group.name, prefix: group.prefix.name, tasks: group.size, dependencies };
+}
+
+function workerFields(worker: WorkerState, left: ReadonlySet<string>): Map<string, unknown> {
+  const fields = workerIdentity(worker);
+  fields.set("address", worker.address);
+  fields.set("has_what", keysIn(worker.hasWhat));
+  fields.set("processing", keysIn(worker.processing));
+  fields.set("long_running", worker.longRunning);
+  fields.set("occupancy", worker.occupancyUs / 1e6);
+  fields.set("nbytes", worker.heldBytes);
+  fields.set("memory", processMemory(worker));
+  for (const name of left) fields.delete(name);
+  return named(fields) as Map<string, unknown>;
+}
+
+type Client = EngineState["clients"] extends Map<unknown, infer C> ? C : never;
+
+const clientFields = (client: Client) => ({
+  client_key: client.id,
+  wants_what: keysIn(client.wants),
+});
+
+function memoryFields(workers: readonly WorkerState[]): Record<string, number> {
+  const total: Record<string, number> = {};
+  for (const worker of workers) {
+    for (const [name, bytes] of Object.entries(processMemory(worker))) {
+      total[name] = (total[name] ?? 0) + bytes;
+    }
+  }
+  return total;
+}
+
+function transitions(state: State): LongValue {
+  return LongValue.list(storyOf(state.story, null), ({ key, from, to, stimulusId, atMs }) => [
+    show(wireKey(key)),
+    from,
+    to,
+    {},
+    stimulusId,
+    atMs / 1000,
+  ]);
+}

@@ -1,0 +1,77 @@
+// How tasks depend on each other, for a drawing: task by task while there are few, else function by function.
+// Made in steps, since there may be a million tasks; of a function with many of them only some are looked at.
+import { isInternalKey } from "@acme/protocol";
+import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
+import { each } from "../../engine/collections.js";
+import type { Task, TaskPrefix } from "../../engine/model.js";
+import { byName, type EngineState } from "../../engine/state.js";
+import { coreLimits } from "../../limits.js";
+import { shown } from "../waiting.js";
+
+/** Whoever asks may pause wherever it yields. */
+export function graphView(state: EngineState): Generator<undefined, GraphView> {
+  return state.tasks.size <= coreLimits.graphTasks ? taskGraph(state) : functionGraph(state);
+}
+
+/** Few enough to be made at once. */
+function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
+  const users = [...tasks.values()].filter(({ key }) => !isInternalKey(key));
+  const places = new Map(users.map((task, place) => [task, place]));
+  const edges: [number, number, number][] = [];
+  const nodes = Array.from(places, ([task, place]): GraphNode => {
+    for (const dependency of each(task.dependencies)) {
+      const from = places.get(dependency);
+      if (from !== undefined) edges.push([from, place, 1]);
+    }
+    const { name } = task.group.prefix;
+    return { name: shown(task.key), function: name, states: { [task.state]: 1 } };
+  });
+  return { of: "tasks", nodes, edges, looked: nodes.length, total: nodes.length };
+}
+
+function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
+  const live = [...state.prefixes.values()].filter(
+    ({ size, name }) => size > 0 && !isInternalKey(name),
+  );
+  const largest = live.sort((a, b) => b.size - a.size).slice(0, coreLimits.graphTasks);
+  const places = new Map(largest.map((prefix, place) => [prefix, place]));
+  const most = Math.ceil(coreLimits.graphLooked / Math.max(1, places.size));
+  const counts = new Map<number, number>();
+  const seen = new Map<TaskPrefix, number>();
+  let looked = 0;
+  let steps = 0;
+  for (const task of state.tasks.values()) {
+    if (++steps % coreLimits.lookedAtOnce === 0) yield;
+    const { prefix } = task.group;
+    const place = places.get(prefix);
+    const number = seen.get(prefix) ?? 0;
+    seen.set(prefix, number + 1);
+    if (place === undefined || number % Math.ceil(prefix.size / most) !== 0) continue;
+    looked += 1;
+    for (const from of neededBy(task, places)) {
+      const edge = from * places.size + place;
+      counts.set(edge, (counts.get(edge) ?? 0) + 1);
+    }
+  }
+  const edges = Array.from(counts, ([edge, count]): [number, number, number] => {
+    return [Math.floor(edge / places.size), edge % places.size, count];
+  });
+  const nodes = largest.map(({ name, states }) => ({
+    name,
+    function: name,
+    states: byName(states),
+  }));
+  return { of: "functions", nodes, edges, looked, total: state.tasks.size };
+}
+
+/** Places of the functions that made its inputs; of very many inputs, of the first. */
+function neededBy(task: Task, places: ReadonlyMap<TaskPrefix, number>): Set<number> {
+  const found = new Set<number>();
+  let left: number = coreLimits.graphInputs;
+  for (const { group } of each(task.dependencies)) {
+    const place = places.get(group.prefix);
+    if (place !== undefined) found.add(place);
+    if (--left === 0) break;
+  }
+  return found;
+}

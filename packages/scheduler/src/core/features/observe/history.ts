@@ -1,0 +1,143 @@
+// Numbers over time, of the cluster and of each worker: samples taken when heartbeats come, always as many
+// at most. When there is no more room, two become one, so that a long life is remembered whole. Decides
+// nothing, and has no clock.
+import type { History } from "@acme/protocol/dashboard";
+import type { WorkerState } from "../../engine/model.js";
+import type { EngineState } from "../../engine/state.js";
+import type { TurnWith } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import { numberIn } from "./status.js";
+
+/** Samples of a few numbers, a column for each. */
+export class Samples<Name extends string> {
+  everyMs: number = coreLimits.historyEveryMs;
+  length = 0;
+  readonly #names: readonly Name[];
+  readonly #atMs: Float64Array;
+  readonly #columns: readonly Float64Array[];
+
+  constructor(names: readonly Name[], capacity: number) {
+    this.#names = names;
+    this.#atMs = new Float64Array(capacity);
+    this.#columns = names.map(() => new Float64Array(capacity));
+  }
+
+  /** When the last one was taken; −Infinity: there is none. */
+  get lastMs(): number {
+    return this.length === 0 ? Number.NEGATIVE_INFINITY : (this.#atMs[this.length - 1] as number);
+  }
+
+  isDue(nowMs: number): boolean {
+    return nowMs - this.lastMs >= this.everyMs;
+  }
+
+  add(nowMs: number, values: Readonly<Record<Name, number>>): void {
+    if (this.length === this.#atMs.length) this.#halve();
+    this.#atMs[this.length] = nowMs;
+    for (const [i, name] of this.#names.entries()) {
+      (this.#columns[i] as Float64Array)[this.length] = values[name];
+    }
+    this.length += 1;
+  }
+
+  /** Two become their average, at the time of the second. */
+  #halve(): void {
+    this.everyMs *= 2;
+    this.length = Math.floor(this.length / 2);
+    for (let i = 0; i < this.length; i++) {
+      this.#atMs[i] = this.#atMs[2 * i + 1] as number;
+      for (const column of this.#columns) {
+        column[i] = ((column[2 * i] as number) + (column[2 * i + 1] as number)) / 2;
+      }
+    }
+  }
+
+  /** Those after a time. */
+  since(afterMs: number): History {
+    const times = this.#atMs.subarray(0, this.length);
+    const first = times.findIndex((atMs) => atMs > afterMs);
+    const from = first < 0 ? this.length : first;
+    const cut = (column: Float64Array) => Array.from(column.subarray(from, this.length));
+    const columns = this.#names.map((name, i) => [name, cut(this.#columns[i] as Float64Array)]);
+    return { atMs: cut(this.#atMs), columns: Object.fromEntries(columns) };
+  }
+}
+
+const clusterNumbers = [
+  "tasksPerSecond",
+  "busyThreads",
+  "threads",
+  "memoryBytes",
+  "cpuPercent",
+  "spilledBytes",
+  "schedulerBusy",
+] as const;
+
+const workerNumbers = ["cpuPercent", "memoryBytes", "busyThreads"] as const;
+
+export class Histories {
+  /** Null until the first heartbeat. */
+  cluster: Samples<(typeof clusterNumbers)[number]> | null = null;
+  workers: Map<WorkerState, Samples<(typeof workerNumbers)[number]>> = new Map();
+  /** Tasks that had ended at the last sample, and how long the scheduler had worked. */
+  ended = 0;
+  busyMs = 0;
+  /** As the shell has measured it last. */
+  measuredBusyMs = 0;
+}
+
+type Turn = TurnWith<{ histories: Histories }>;
+
+/** A heartbeat came. */
+export function sample(turn: Turn, worker: WorkerState): void {
+  const { histories } = turn.state;
+  let own = histories.workers.get(worker);
+  if (own === undefined) {
+    own = new Samples(workerNumbers, coreLimits.historyOfWorker);
+    histories.workers.set(worker, own);
+  }
+  if (own.isDue(turn.nowMs)) own.add(turn.nowMs, numbersOf(worker));
+  histories.cluster ??= new Samples(clusterNumbers, coreLimits.historyOfCluster);
+  if (histories.cluster.isDue(turn.nowMs)) sampleCluster(turn, histories.cluster);
+}
+
+function sampleCluster({ state, nowMs }: Turn, samples: NonNullable<Histories["cluster"]>): void {
+  const { histories, counters, totalThreads: threads } = state;
+  const ended = counters.finished + counters.erred;
+  const sinceMs = Math.max(samples.lastMs, state.settings.startedMs);
+  const passedMs = Math.max(1, nowMs - sinceMs);
+  const sum = { busyThreads: 0, memoryBytes: 0, cpuPercent: 0, spilledBytes: 0 };
+  for (const worker of state.workers.values()) {
+    const { busyThreads, memoryBytes, cpuPercent } = numbersOf(worker);
+    sum.busyThreads += busyThreads;
+    sum.memoryBytes += memoryBytes;
+    sum.cpuPercent += cpuPercent;
+    sum.spilledBytes += numberIn(worker.metrics.get("spilled_bytes"), "disk") ?? 0;
+  }
+  samples.add(nowMs, {
+    ...sum,
+    threads,
+    tasksPerSecond: ((ended - histories.ended) * 1000) / passedMs,
+    schedulerBusy: Math.min(1, (histories.measuredBusyMs - histories.busyMs) / passedMs),
+  });
+  histories.ended = ended;
+  histories.busyMs = histories.measuredBusyMs;
+}
+
+const numbersOf = (worker: WorkerState) => ({
+  cpuPercent: numberIn(worker.metrics, "cpu") ?? 0,
+  memoryBytes: numberIn(worker.metrics, "memory") ?? 0,
+  busyThreads: Math.min(worker.nthreads, worker.busySlots),
+});
+
+export function endHistory({ state }: Turn, worker: WorkerState): void {
+  state.histories.workers.delete(worker);
+}
+
+const nothing: History = { atMs: [], columns: {} };
+
+/** @param afterMs - only what is newer */
+export const historyOf = (
+  { histories }: EngineState & { histories: Histories },
+  afterMs = 0,
+): History => histories.cluster?.since(afterMs) ?? nothing;

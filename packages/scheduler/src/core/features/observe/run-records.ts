@@ -1,0 +1,449 @@
+// What is remembered of runs that ended, for whoever asks: what ran where and when (dask's
+// TaskStreamPlugin), and what workers told of the tasks of some graphs (its CollectTaskMetaDataPlugin).
+// Bounded, in columns and packed texts, since plain messages would take ten times as much. Decides nothing.
+import {
+  LongValue,
+  type TaskKey,
+  type WireKey,
+  type WorkerToScheduler,
+  wireKey,
+} from "@acme/protocol";
+import type { Task } from "../../engine/model.js";
+import { type RunEnd, refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import { type Asked, type Extensions, hasRoomForName } from "../waiting.js";
+
+type Turn = TurnWith<{
+  extensions: Extensions;
+  collected: Collected;
+  taskStream: TaskStream | null;
+}>;
+
+type Finished = Extract<WorkerToScheduler, { op: "task-finished" }>;
+type Erred = Extract<WorkerToScheduler, { op: "task-erred" }>;
+type Span = ReadonlyMap<string, unknown>;
+
+/** What many runs have in common: one object for all of them. */
+interface Kind extends Pick<Finished, "type" | "typename"> {
+  worker: string;
+  thread: unknown;
+  action: string;
+  status: "OK" | "error";
+}
+
+/** What few runs have. */
+interface Rest {
+  /** All spans of time if there is not just one with a start and a stop. */
+  spans: readonly Span[] | null;
+  metadata: unknown;
+  failure: Pick<Erred, "exception_text" | "traceback_text"> | null;
+}
+
+/** So many runs in a row, a column for each of their fields; times in seconds since the epoch. */
+interface Part {
+  length: number;
+  texts: Texts | PackedTexts;
+  kinds: Kind[];
+  startS: number[];
+  stopS: number[];
+  nbytes: number[];
+  rest: Map<number, Rest>;
+}
+
+/** Packed once the part is full: texts by themselves would take more than all other columns. */
+interface Texts {
+  keys: TaskKey[];
+  stimuli: string[];
+}
+
+interface PackedTexts {
+  keys: string;
+  stimuli: string;
+}
+
+export class TaskStream {
+  /** All are full but the last. */
+  parts: Part[] = [];
+  /** Runs ever recorded. */
+  index = 0;
+  kinds = new Map<string, Kind>();
+}
+
+/** @param stream - null: nobody has ever asked */
+export function recordRun(
+  stream: TaskStream | null,
+  key: TaskKey,
+  worker: string,
+  message: RunEnd,
+): void {
+  if (stream === null) return;
+  const { startstops } = message;
+  const span = usualSpan(startstops);
+  const rest = restOf(message, span === null ? startstops : null);
+  const part = openPart(stream);
+  if (rest !== null) part.rest.set(part.length, rest);
+  part.length += 1;
+  part.kinds.push(kindOf(stream, worker, span?.action ?? "", message));
+  part.startS.push(span?.startS ?? 0);
+  part.stopS.push(lastStop(startstops));
+  part.nbytes.push(message.op === "task-finished" ? message.nbytes : 0);
+  stream.index += 1;
+  const texts = part.texts as Texts;
+  texts.keys.push(key);
+  texts.stimuli.push(message.stimulus_id);
+  if (part.length === coreLimits.taskStreamPart) {
+    part.texts = { keys: packTexts(texts.keys), stimuli: packTexts(texts.stimuli) };
+  }
+}
+
+function openPart(stream: TaskStream): Part {
+  const { taskStreamLength, taskStreamPart } = coreLimits;
+  const { parts } = stream;
+  const last = parts.at(-1);
+  if (last !== undefined && last.length < taskStreamPart) return last;
+  if (parts.length * taskStreamPart > taskStreamLength) parts.shift();
+  const columns = { kinds: [], startS: [], stopS: [], nbytes: [] };
+  const texts = { keys: [], stimuli: [] };
+  const part: Part = { length: 0, texts, ...columns, rest: new Map() };
+  parts.push(part);
+  return part;
+}
+
+function restOf(message: RunEnd, spans: Rest["spans"]): Rest | null {
+  if (message.op === "task-erred") {
+    const { exception_text, traceback_text } = message;
+    return { spans, metadata: null, failure: { exception_text, traceback_text } };
+  }
+  const { metadata = null } = message;
+  const isEmpty = metadata === null || (metadata instanceof Map && metadata.size === 0);
+  return isEmpty && spans === null ? null : { spans, metadata, failure: null };
+}
+
+/** Known ones are kept without the message that they came in. */
+function kindOf({ kinds }: TaskStream, worker: string, action: string, message: RunEnd): Kind {
+  const { thread = null } = message;
+  const finished = message.op === "task-finished" ? message : null;
+  const { type = null, typename = "" } = finished ?? {};
+  const name = `${worker} ${thread} ${action} ${typename} ${message.op}`;
+  const known = kinds.get(name);
+  if (known !== undefined && known.thread === thread && isSameType(known.type, type)) return known;
+  if (kinds.size >= coreLimits.taskStreamKinds) kinds.clear();
+  const own = type instanceof Uint8Array ? type.slice() : type;
+  const status = finished === null ? "error" : "OK";
+  const kind: Kind = { worker, thread, action, status, type: own, typename };
+  kinds.set(name, kind);
+  return kind;
+}
+
+function isSameType(a: Kind["type"], b: Kind["type"]): boolean {
+  if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return a === b;
+  return a.length === b.length && a.every((byte, i) => byte === b[i]);
+}
+
+function usualSpan(spans: readonly Span[]): { action: string; startS: number } | null {
+  const [span] = spans;
+  if (span?.size !== 3 || spans.length > 1) return null;
+  const [action, startS, stopS] = ["action", "start", "stop"].map((name) => span.get(name));
+  const isUsual = typeof action === "string" && typeof startS === "number";
+  return isUsual && typeof stopS === "number" ? { action, startS } : null;
+}
+
+function lastStop(startstops: readonly Span[]): number {
+  let last = 0;
+  for (const one of startstops) {
+    const stop = Number(one.get("stop"));
+    if (stop > last) last = stop;
+  }
+  return last;
+}
+
+/** As dask names it. Errors themselves are not kept: they can be large, and have their text. */
+function onWire(part: Part, texts: Texts, at: number): Record<string, unknown> {
+  const key = wireKey(texts.keys[at] as TaskKey);
+  const { worker, thread, status, action, type, typename } = part.kinds[at] as Kind;
+  const rest = part.rest.get(at);
+  const span = new Map<string, unknown>([
+    ["action", action],
+    ["start", part.startS[at]],
+    ["stop", part.stopS[at]],
+  ]);
+  const startstops = rest?.spans ?? [span];
+  const common = { key, worker, thread, startstops, stimulus_id: texts.stimuli[at], status };
+  if (status === "error") return { ...common, ...rest?.failure, cause: key };
+  const metadata = rest?.metadata ?? new Map();
+  return { ...common, type, typename, nbytes: part.nbytes[at], metadata };
+}
+
+export interface StreamQuery {
+  /** Seconds since the epoch. */
+  startS?: number | undefined;
+  stopS?: number | undefined;
+  count?: number | undefined;
+  /** Only runs after so many. */
+  startIndex?: number | undefined;
+}
+
+/** The runs that a query means, oldest first. */
+export function runsIn(stream: TaskStream | null, query: StreamQuery): LongValue {
+  if (stream === null) return LongValue.list([], () => null);
+  // It may drop parts, or begin one, while this is written.
+  const parts = [...stream.parts];
+  const { taskStreamPart: size } = coreLimits;
+  const [first, end] = selected(stream, query);
+  const places = Array.from({ length: Math.max(0, end - first) }, (_, i) => first + i);
+  let open: Part | undefined;
+  let texts: Texts | undefined;
+  return LongValue.list(places, (at) => {
+    const part = parts[Math.floor(at / size)] as Part;
+    if (texts === undefined || part !== open) texts = textsOf(part);
+    open = part;
+    return onWire(part, texts, at % size);
+  });
+}
+
+function textsOf({ texts }: Part): Texts {
+  const { keys, stimuli } = texts;
+  if (typeof keys !== "string") return texts as Texts;
+  return { keys: unpackTexts(keys) as TaskKey[], stimuli: unpackTexts(stimuli as string) };
+}
+
+/** Places among those that are kept. */
+function selected(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
+  const kept = keptRuns(stream);
+  const bounded = (place: number) => Math.min(Math.max(0, place), kept);
+  if (query.startIndex !== undefined) {
+    return [bounded(query.startIndex - (stream.index - kept)), kept];
+  }
+  let start = query.startS === undefined ? null : firstStopping(stream, query.startS);
+  let stop = query.stopS === undefined ? null : firstStopping(stream, query.stopS);
+  if (query.count !== undefined) {
+    if (start === null) start = (stop ?? kept) - query.count;
+    else stop ??= start + query.count;
+  }
+  return [bounded(start ?? 0), bounded(stop ?? kept)];
+}
+
+function keptRuns({ parts }: TaskStream): number {
+  const last = parts.at(-1);
+  return last === undefined ? 0 : (parts.length - 1) * coreLimits.taskStreamPart + last.length;
+}
+
+/** Where the first run that stopped at this time or later is; they ended about in this order. */
+function firstStopping(stream: TaskStream, seconds: number): number {
+  const { taskStreamPart: size } = coreLimits;
+  let left = 0;
+  let right = keptRuns(stream);
+  while (left < right) {
+    const middle = (left + right) >> 1;
+    const part = stream.parts[Math.floor(middle / size)] as Part;
+    if ((part.stopS[middle % size] as number) < seconds) left = middle + 1;
+    else right = middle;
+  }
+  return left;
+}
+
+/** Metadata of the tasks of graphs that came since a collector was started. */
+export class Collected {
+  /** Collectors ever started. */
+  started = 0;
+  /** Tasks that have not ended, and how many had been started when their graph came. */
+  awaited: Map<TaskKey, number> = new Map();
+  /** Those that have, marked with the same number; negative: with an error. */
+  ended = new EndedTasks();
+  /** What their workers told of a few of them, and the same number. */
+  metadata: Map<TaskKey, { readonly started: number; readonly metadata: unknown }> = new Map();
+}
+
+export function startCollecting(turn: Turn, asked: Asked<"start_task_metadata">): void {
+  if (!hasRoomForName(turn, asked)) return;
+  const { collected, extensions } = turn.state;
+  const { name } = asked.request;
+  stop(turn, name);
+  collected.started += 1;
+  extensions.collectors.set(name, collected.started);
+  reply(turn, asked.requestId, null);
+}
+
+export function stopCollecting(turn: Turn, asked: Asked<"stop_task_metadata">): void {
+  const { collected, extensions } = turn.state;
+  const name = asked.request.name ?? "";
+  const first = extensions.collectors.get(name);
+  if (first === undefined) {
+    const text = `Expected to find exactly one CollectTaskMetaDataPlugin with name ${name} but found 0.`;
+    refuse(turn, asked.requestId, text, "ValueError");
+    return;
+  }
+  const ended = collected.ended.select((mark) => Math.abs(mark) >= first);
+  const said = new Map(collected.metadata);
+  reply(turn, asked.requestId, {
+    metadata: longMap(ended, (key) => said.get(key)?.metadata ?? null),
+    state: longMap(ended, (_, mark) => (mark < 0 ? "erred" : "memory")),
+  });
+  stop(turn, name);
+}
+
+/** There may be a million of them, so that each is read when it is written. */
+function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unknown) {
+  const pairs = function* (): Iterable<[WireKey, unknown]> {
+    for (const [key, mark] of tasks) yield [wireKey(key), make(key, mark)];
+  };
+  return LongValue.pairs(tasks.length, pairs());
+}
+
+/** Drops a collector, and what it alone would have been told. */
+function stop({ state }: Turn, name: string): void {
+  const { collectors } = state.extensions;
+  const { awaited, ended, metadata } = state.collected;
+  const gone = collectors.get(name);
+  if (gone === undefined) return;
+  collectors.delete(name);
+  // They are in the order in which they were started.
+  const [oldest = Number.POSITIVE_INFINITY] = collectors.values();
+  if (oldest < gone) return;
+  for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
+  ended.keep((mark) => Math.abs(mark) >= oldest);
+  for (const [key, said] of metadata) if (said.started < oldest) metadata.delete(key);
+}
+
+/** A graph came: its tasks are looked for from now on. */
+export function expectTasks({ state }: Turn, tasks: readonly Task[]): void {
+  if (state.extensions.collectors.size === 0) return;
+  const { awaited, ended, started } = state.collected;
+  for (const { key } of tasks) {
+    if (awaited.size + ended.length < coreLimits.collectedTasks) awaited.set(key, started);
+  }
+}
+
+/** A task has ended, in memory or with an error. */
+export function collect({ state: { collected } }: Turn, task: Task): void {
+  const { awaited, ended, metadata } = collected;
+  if (awaited.size === 0 || (task.state !== "memory" && task.state !== "erred")) return;
+  const started = awaited.get(task.key);
+  if (started === undefined) return;
+  awaited.delete(task.key);
+  ended.add(task.key, task.state === "erred" ? -started : started);
+  const said = task.rare?.metadata;
+  if (said === undefined || said === null) metadata.delete(task.key);
+  else metadata.set(task.key, { started, metadata: said });
+}
+
+const partLength = 1_000;
+
+/** One after another; a key may stand here more than once, the last is what counts. */
+interface EndedPart {
+  /** Packed once the part is full. */
+  keys: TaskKey[] | string;
+  marks: number[] | Int32Array;
+}
+
+/** Some of the record as it was when they were selected; read as they are asked for. */
+interface SelectedTasks extends Iterable<[TaskKey, number]> {
+  readonly length: number;
+}
+
+export class EndedTasks {
+  length = 0;
+  parts: EndedPart[] = [];
+
+  /** @param mark - a whole number, kept with the key */
+  add(key: TaskKey, mark: number): void {
+    let last = this.parts.at(-1);
+    if (typeof last?.keys !== "object") {
+      last = { keys: [], marks: [] };
+      this.parts.push(last);
+    }
+    this.length += 1;
+    (last.marks as number[]).push(mark);
+    if ((last.keys as TaskKey[]).push(key) === partLength) pack(last);
+  }
+
+  /** Those with such a mark. */
+  select(isMeant: (mark: number) => boolean): SelectedTasks {
+    const parts = this.parts.map(copyOf);
+    const length = parts.reduce((sum, part) => sum + countOf(part, isMeant), 0);
+    return { length, [Symbol.iterator]: () => entriesOf(parts, isMeant) };
+  }
+
+  /** Drops all without such a mark. */
+  keep(isKept: (mark: number) => boolean): void {
+    const parts: EndedPart[] = [];
+    this.length = 0;
+    for (const part of this.parts) {
+      const count = countOf(part, isKept);
+      this.length += count;
+      if (count === part.marks.length) parts.push(part);
+      else if (count > 0) parts.push(partOf(entriesOf([part], isKept)));
+    }
+    this.parts = parts;
+  }
+}
+
+function pack(part: EndedPart): void {
+  part.keys = packTexts(part.keys as TaskKey[]);
+  part.marks = Int32Array.from(part.marks);
+}
+
+/** A full part does not change any more. */
+const copyOf = (part: EndedPart): EndedPart =>
+  typeof part.keys === "string" ? part : { keys: [...part.keys], marks: [...part.marks] };
+
+function partOf(entries: Iterable<[TaskKey, number]>): EndedPart {
+  const part = { keys: [] as TaskKey[], marks: [] as number[] };
+  for (const [key, mark] of entries) {
+    part.keys.push(key);
+    part.marks.push(mark);
+  }
+  return part;
+}
+
+function countOf({ marks }: EndedPart, isMeant: (mark: number) => boolean): number {
+  let count = 0;
+  for (let i = 0; i < marks.length; i++) if (isMeant(marks[i] as number)) count += 1;
+  return count;
+}
+
+function* entriesOf(
+  parts: readonly EndedPart[],
+  isMeant: (mark: number) => boolean,
+): Generator<[TaskKey, number]> {
+  for (const { keys, marks } of parts) {
+    const read = typeof keys === "string" ? (unpackTexts(keys) as TaskKey[]) : keys;
+    for (let i = 0; i < read.length; i++) {
+      const mark = marks[i] as number;
+      if (isMeant(mark)) yield [read[i] as TaskKey, mark];
+    }
+  }
+}
+
+/** @param texts - each of less than 2^16 characters */
+export function packTexts(texts: readonly string[]): string {
+  const parts: string[] = [];
+  let last = "";
+  for (const text of texts) {
+    const shared = sharedStart(last, text);
+    parts.push(String.fromCharCode(shared, text.length - shared), text.slice(shared));
+    last = text;
+  }
+  return parts.join("");
+}
+
+/** What was given to {@link packTexts}. */
+export function unpackTexts(packed: string): string[] {
+  const texts: string[] = [];
+  let last = "";
+  for (let at = 0; at < packed.length; ) {
+    const start = at + 2;
+    at = start + packed.charCodeAt(start - 1);
+    last = last.slice(0, packed.charCodeAt(start - 2)) + packed.slice(start, at);
+    texts.push(last);
+  }
+  return texts;
+}
+
+/** At most 255, so that the packed text needs one byte for each character. */
+function sharedStart(a: string, b: string): number {
+  const most = Math.min(a.length, b.length, 255);
+  let length = 0;
+  while (length < most && a.charCodeAt(length) === b.charCodeAt(length)) length += 1;
+  return length;
+}

@@ -1,0 +1,96 @@
+// What runs now, by the latest heartbeats: which tasks and calls have been running longest, and how long
+// the rest will take. Reads only.
+import { callOfKey, mapOfKey } from "@acme/protocol";
+import type { LongRun } from "@acme/protocol/dashboard";
+import { codeOf, type Task, type TaskPrefix } from "../../engine/model.js";
+import type { EngineState } from "../../engine/state.js";
+import { coreLimits } from "../../limits.js";
+import { shown } from "../waiting.js";
+import { type Activities, inputsOfCall } from "./activities.js";
+import { shortened } from "./failures.js";
+import type { Timeline } from "./timeline.js";
+
+type State = EngineState & { activities: Activities; timeline: Timeline };
+
+interface Run {
+  readonly task: Task;
+  readonly call: number | undefined;
+  readonly worker: string;
+  readonly runningMs: number;
+}
+
+function* runsOf(state: State): Generator<Run> {
+  const nowMs = state.nowMs - state.settings.startedMs;
+  for (const { running, calls, address: worker } of state.timeline.workers.values()) {
+    for (const { task, startMs } of running) {
+      if (task.processing?.worker.address !== worker) continue;
+      yield { task, call: calls?.get(task.wire), worker, runningMs: nowMs - startMs };
+    }
+  }
+}
+
+function isOverdue({ task, runningMs }: Run): boolean {
+  const usualMs = task.group.prefix.durationUs / 1000;
+  const { longRunMs, overdueFactor } = coreLimits;
+  return usualMs >= 0 && runningMs >= Math.max(longRunMs, overdueFactor * usualMs);
+}
+
+/** Overdue ones first, then the longest. */
+export function longestRuns(state: State): LongRun[] {
+  const long = [...runsOf(state)].filter(({ runningMs }) => runningMs >= coreLimits.longRunMs);
+  long.sort((a, b) => Number(isOverdue(b)) - Number(isOverdue(a)) || b.runningMs - a.runningMs);
+  return long.slice(0, coreLimits.longRuns).map((run) => {
+    const { key, group } = run.task;
+    const { name, durationUs } = group.prefix;
+    const call = run.call ?? callOfKey(key) ?? null;
+    return {
+      key: shortened(shown(key), coreLimits.failureText),
+      function: name.slice(0, coreLimits.statusText),
+      call,
+      inputs: inputsOfCall(state.activities, mapOfKey(key), call),
+      worker: run.worker,
+      runningMs: run.runningMs,
+      usualMs: durationUs < 0 ? null : durationUs / 1000,
+      isOverdue: isOverdue(run),
+    };
+  });
+}
+
+/** Of one map, the numbers of the calls among {@link longestRuns}. */
+export const longestCalls = (state: State, map: string): number[] =>
+  longestRuns(state).flatMap(({ key, call }) => (mapOfKey(key) === map ? (call ?? []) : []));
+
+const openCodes = (["waiting", "no-worker", "queued", "processing"] as const).map(codeOf);
+
+export function openTasks({ states }: TaskPrefix): number {
+  let open = 0;
+  for (const code of openCodes) open += states[code] as number;
+  return open;
+}
+
+/**
+ * What is left of all runs, shared by all threads; but no run ends before its own time is over, and one
+ * that is late may be as late again. Null: durations are not known, or it depends on an overdue run.
+ */
+export function timeLeftMs(state: State): number | null {
+  let leftMs = 0;
+  let longestMs = 0;
+  let overdueMs = 0;
+  for (const prefix of state.prefixes.values()) {
+    const open = openTasks(prefix);
+    if (open === 0) continue;
+    const { durationUs, states } = prefix;
+    if (durationUs < 0 || state.totalThreads === 0) return null;
+    leftMs += (open * durationUs) / 1000;
+    if (open > (states[codeOf("processing")] as number))
+      longestMs = Math.max(longestMs, durationUs / 1000);
+  }
+  for (const run of runsOf(state)) {
+    const usualMs = run.task.group.prefix.durationUs / 1000;
+    leftMs -= Math.min(usualMs, run.runningMs);
+    if (isOverdue(run)) overdueMs = Math.max(overdueMs, run.runningMs);
+    else longestMs = Math.max(longestMs, Math.abs(usualMs - run.runningMs));
+  }
+  const allMs = Math.max(leftMs / Math.max(1, state.totalThreads), longestMs);
+  return overdueMs > allMs ? null : allMs;
+}

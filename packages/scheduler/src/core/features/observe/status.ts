@@ -1,0 +1,228 @@
+// The state in one look, for a page or a cluster that asks again every second: totals, functions, workers,
+// and what was logged last. Reads kept counters and never walks over tasks; long lists are cut short.
+import { isInternalKey, LongValue, plainNumber } from "@acme/protocol";
+import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
+import type { Task, TaskPrefix, WorkerState } from "../../engine/model.js";
+import { expectedWorkers } from "../../engine/restrictions.js";
+import { byName, type EngineState } from "../../engine/state.js";
+import { coreLimits } from "../../limits.js";
+import type { Shuffles } from "../python/shuffle-layout.js";
+import { listShuffles, type ShuffleStatus } from "../python/shuffle-runs.js";
+import { type Activities, openCalls } from "./activities.js";
+import type { Outcomes } from "./outcomes.js";
+import { longestRuns, openTasks, timeLeftMs } from "./running.js";
+import type { Timeline } from "./timeline.js";
+
+/** What the shell knows and the core does not. */
+export interface Whereabouts {
+  address: string;
+  services?: Record<string, number>;
+}
+
+/** dask's description of one worker. */
+export function workerIdentity(worker: WorkerState): Map<string, unknown> {
+  const identity = new Map<string, unknown>([
+    ["type", "Worker"],
+    ["id", worker.name],
+    ["host", worker.host],
+    ["resources", worker.resources],
+    ["local_directory", worker.details.get("local_directory") ?? ""],
+    ["name", worker.name],
+    ["nthreads", worker.nthreads],
+    ["memory_limit", worker.memoryLimitBytes],
+    ["last_seen", worker.lastSeenMs / 1000],
+    ["services", worker.details.get("services") ?? {}],
+    ["metrics", worker.metrics],
+    ["status", worker.leaving ? "closing_gracefully" : worker.status],
+    ["nanny", worker.nanny],
+  ]);
+  for (const [name, value] of worker.extra) if (!identity.has(name)) identity.set(name, value);
+  return identity;
+}
+
+/** @param workersListed - −1: all, 0: none, n: the first n */
+export function identity(state: EngineState, where: Whereabouts, workersListed = -1) {
+  const workers = new Map<string, Map<string, unknown>>();
+  let memory = 0;
+  for (const worker of state.workers.values()) memory += worker.memoryLimitBytes ?? 0;
+  for (const worker of state.workers.values()) {
+    if (workersListed >= 0 && workers.size >= workersListed) break;
+    workers.set(worker.address, workerIdentity(worker));
+  }
+  const { queued, "no-worker": homeless } = state.counters.states;
+  return {
+    type: "Scheduler",
+    id: state.settings.id,
+    address: where.address,
+    services: where.services ?? {},
+    started: state.settings.startedMs / 1000,
+    n_workers: state.workers.size,
+    total_threads: state.totalThreads,
+    total_memory: memory,
+    workers,
+    /** For our own peers; `waiting`: tasks that could run if a worker took them. */
+    acme: { waiting: queued + homeless, expected: expectedWorkers(state) },
+  };
+}
+
+/** [key] */
+export const keysIn = (tasks: Iterable<Task>): LongValue =>
+  LongValue.list(tasks, (task) => task.wire);
+
+type State = EngineState & {
+  shuffles: Shuffles;
+  activities: Activities;
+  timeline: Timeline;
+  outcomes: Outcomes;
+};
+
+/** What the core knows of it; the time, and how busy the scheduler is, its shell adds. */
+export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
+  /** P2P shuffles that go on; as many as workers are listed. */
+  readonly shuffles: readonly ShuffleStatus[];
+}
+
+export function status(state: State): Status {
+  const { workers, memory, busyThreads } = workersOf(state);
+  const { notices } = coreLimits;
+  return {
+    id: state.settings.id,
+    startedMs: state.settings.startedMs,
+    clients: state.clients.size,
+    threads: state.totalThreads,
+    busyThreads,
+    workerCount: state.workers.size,
+    tasks: state.counters.states,
+    ended: { finished: state.counters.finished, erred: state.counters.erred },
+    timeLeftMs: timeLeftMs(state),
+    memory,
+    ...functionsOf(state),
+    outcomes: [...state.outcomes.functions]
+      .slice(-coreLimits.statusFunctions)
+      .map(([name, counts]) => ({ name: name.slice(0, coreLimits.statusText), ...counts })),
+    longest: longestRuns(state),
+    workers,
+    maps: Array.from(state.activities.maps.values(), (map) => map.status).reverse(),
+    jobs: [...state.activities.jobs.values()].flat(),
+    shuffles: listShuffles(state, coreLimits.statusWorkers),
+    notices: state.notices
+      .slice(-notices)
+      .reverse()
+      .map((notice) => ({ ...notice, text: notice.text.slice(0, coreLimits.statusText) })),
+  };
+}
+
+/** Those with the most to do come first, then the largest. */
+function functionsOf(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
+  const { done, failed, skipped, functions } = state.outcomes;
+  const calls = openCalls(state.activities, state.nowMs);
+  const openOf = (prefix: TaskPrefix) => Math.max(openTasks(prefix), calls.get(prefix.name) ?? 0);
+  const live = [...state.prefixes.values()].filter(
+    ({ size, name }) => size > 0 && !isInternalKey(name),
+  );
+  live.sort((a, b) => openTasks(b) - openTasks(a) || b.size - a.size || (a.name < b.name ? -1 : 1));
+  return {
+    totals: { done, failed, skipped, open: live.reduce((sum, prefix) => sum + openOf(prefix), 0) },
+    functionCount: live.length,
+    functions: live.slice(0, coreLimits.statusFunctions).map((prefix) => {
+      const ofMaps = calls.has(prefix.name) ? functions.get(prefix.name) : undefined;
+      const open = openOf(prefix);
+      return {
+        name: prefix.name.slice(0, coreLimits.statusText),
+        states: byName(prefix.states),
+        made: ofMaps === undefined ? prefix.made : ofMaps.done + ofMaps.failed + open,
+        failed: (ofMaps ?? prefix).failed,
+        open,
+        durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
+      };
+    }),
+  };
+}
+
+function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "busyThreads"> {
+  const memory: { -readonly [K in keyof Status["memory"]]: Status["memory"][K] } = {
+    usedBytes: 0,
+    heldBytes: 0,
+    spilledBytes: 0,
+    limitBytes: 0,
+  };
+  const workers: WorkerStatus[] = [];
+  let busyThreads = 0;
+  for (const worker of state.workers.values()) {
+    const one = workerStatus(worker);
+    busyThreads += Math.min(worker.nthreads, worker.busySlots);
+    memory.usedBytes += one.memoryBytes ?? 0;
+    memory.heldBytes += one.heldBytes;
+    memory.spilledBytes += one.spilledBytes;
+    // A share of an unknown total would tell nothing.
+    if (one.memoryLimitBytes === null) memory.limitBytes = null;
+    else if (memory.limitBytes !== null) memory.limitBytes += one.memoryLimitBytes;
+    if (workers.length < coreLimits.statusWorkers) workers.push(one);
+  }
+  return { workers, memory, busyThreads };
+}
+
+export const allWorkers = (state: EngineState): Workers => ({
+  workers: Array.from(state.workers.values(), workerStatus),
+});
+
+export function workerStatus(worker: WorkerState): WorkerStatus {
+  const { metrics } = worker;
+  const counts = metrics.get("task_counts");
+  return {
+    address: worker.address,
+    name: String(worker.name).slice(0, coreLimits.statusText),
+    status: worker.leaving ? "closing_gracefully" : worker.status,
+    threads: worker.nthreads,
+    processing: worker.processing.size,
+    executing: numberIn(counts, "executing") ?? 0,
+    ready: numberIn(counts, "ready") ?? 0,
+    cpuPercent: numberIn(metrics, "cpu"),
+    memoryBytes: numberIn(metrics, "memory"),
+    memoryLimitBytes: worker.memoryLimitBytes === 0 ? null : worker.memoryLimitBytes,
+    heldBytes: worker.heldBytes,
+    spilledBytes: numberIn(metrics.get("spilled_bytes"), "disk") ?? 0,
+    lastSeenMs: worker.lastSeenMs,
+  };
+}
+
+/** What a peer says of itself may be anything. */
+export function numberIn(map: unknown, name: string): number | null {
+  const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
+  return typeof value === "number" && Number.isFinite(value) ? value : null;
+}
+
+/** Address, name, status, seconds of work under way, bytes held. */
+type WorkerSightRow = [string, string, string, number, number];
+
+export interface WorkerSights {
+  /** Another one when a worker comes, goes or changes its status; loads do not count. */
+  version: string;
+  /** Null: as they were at the version that was asked about. */
+  workers: WorkerSightRow[] | null;
+  /** Seconds that the shortest of the waiting tasks takes, as far as is known: at least so many. */
+  next_task: number;
+}
+
+export function workerSights(state: EngineState, since?: string): WorkerSights {
+  const { id, incarnation } = state.settings;
+  const version = `${id} ${incarnation} ${state.workersVersion}`;
+  const next_task = nextTaskUs(state) / 1e6;
+  if (since === version) return { version, workers: null, next_task };
+  const workers = Array.from(state.workers.values(), (worker): WorkerSightRow => {
+    const { address, name, leaving, status, occupancyUs, heldBytes } = worker;
+    const now = leaving ? "closing_gracefully" : status;
+    return [address, String(name), now, occupancyUs / 1e6, heldBytes];
+  });
+  return { version, workers, next_task };
+}
+
+/** 0 if nothing waits. Of functions that never ended yet, what they have taken so far counts. */
+function nextTaskUs({ prefixes }: EngineState): number {
+  let shortestUs = Number.POSITIVE_INFINITY;
+  for (const { unplaced, durationUs, runningUs } of prefixes.values()) {
+    if ([...unplaced.values()].every((count) => count === 0)) continue;
+    shortestUs = Math.min(shortestUs, durationUs < 0 ? runningUs : durationUs);
+  }
+  return Number.isFinite(shortestUs) ? shortestUs : 0;
+}

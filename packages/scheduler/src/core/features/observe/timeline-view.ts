@@ -1,0 +1,156 @@
+// The task stream as pages ask for it: the parts that one lacks, with what changes all the time; and for a
+// report, all since a time. Reads only; bars stay as they lie in memory.
+
+import type { TaskKey } from "@acme/protocol";
+import {
+  type Timeline as Answer,
+  BarColumns,
+  type BarKind,
+  barKinds,
+  type TimeSpent,
+  timelinePartsPerAnswer,
+} from "@acme/protocol/dashboard";
+import type { EngineState } from "../../engine/state.js";
+import { placeOf, type Timeline } from "./timeline.js";
+import { type Bar, BarPart, kindOf } from "./timeline-bars.js";
+
+type State = EngineState & { readonly timeline: Timeline };
+
+/** Parts as they lie in memory: whoever sends them writes them as text. */
+type Parts = readonly { index: number; length: number; memory: ArrayBuffer }[];
+
+type PartLists = "parts" | "growing" | "running";
+
+export type TimelineView = Omit<Answer, PartLists> & Readonly<Record<PartLists, Parts>>;
+
+export interface TimelineQuery {
+  /** That of the last answer. */
+  readonly epoch?: number | undefined;
+  /** The first part that is wanted, if the epoch is still the same; else all are. */
+  readonly part?: number | undefined;
+  /** At most so many parts; a page that draws no bars asks for none. */
+  readonly most?: number | undefined;
+}
+
+export function timelineOf(state: State, query: TimelineQuery = {}): TimelineView {
+  const { bars, epoch } = state.timeline;
+  const first = query.epoch === epoch ? (query.part ?? 0) : 0;
+  const most = Math.min(query.most ?? timelinePartsPerAnswer, timelinePartsPerAnswer);
+  const parts = bars.parts.slice(first, first + most);
+  return {
+    ...frameOf(state),
+    parts: parts.map((part, i) => partView(part, first + i)),
+    growing: packed(bars.growing),
+    spent: spentBy(state.timeline),
+  };
+}
+
+/** All that ended after a time, for a report; whoever asks may pause wherever it yields. */
+export function* timelineSince(state: State, sinceMs: number): Generator<undefined, TimelineView> {
+  const { timeline, settings } = state;
+  const { bars } = timeline;
+  if (sinceMs <= settings.startedMs) {
+    const parts = bars.parts.map(partView);
+    return { ...frameOf(state), parts, growing: packed(bars.growing), spent: spentBy(timeline) };
+  }
+  const counts = timeline.counts.map(() => 0);
+  const spentMs = timeline.counts.map(() => 0);
+  const isMeant = (bar: Bar | undefined): bar is Bar => {
+    if (bar === undefined || bar.stopMs <= sinceMs - settings.startedMs) return false;
+    const sum = bar.function * barKinds.length + bar.kind;
+    // Those of a row that failed are counted as what they are.
+    const failed = bar.kind === kindOf.compute ? bar.failed : 0;
+    counts[sum] = (counts[sum] as number) + bar.count - failed;
+    counts[sum + kindOf.failed] = (counts[sum + kindOf.failed] ?? 0) + failed;
+    spentMs[sum] = (spentMs[sum] as number) + bar.busyMs;
+    return true;
+  };
+  const parts: BarPart[] = [];
+  for (const part of [...bars.parts]) {
+    for (const bar of part.bars()) if (isMeant(bar)) show(parts, bar);
+    yield;
+  }
+  const growing = packed(bars.growing.filter(isMeant));
+  const spent = spentBy({ counts, spentMs });
+  return { ...frameOf(state), parts: parts.map(partView), growing, spent };
+}
+
+/** What is told of all bars, whichever are asked for. */
+function frameOf(state: State): Omit<TimelineView, "parts" | "growing" | "spent"> {
+  const { timeline, settings, nowMs } = state;
+  const { bars, functions, lanes, submitters, epoch, leftOut } = timeline;
+  return {
+    epoch,
+    startMs: settings.startedMs,
+    resolutionMs: bars.resolutionMs,
+    functions: [...functions.keys()],
+    submitters: submitters.map((place) => (place < 0 ? null : place)),
+    lanes,
+    running: packed(runningBars(timeline, nowMs - settings.startedMs)),
+    leftOut,
+  };
+}
+
+const partView = ({ length, columns }: BarPart, index: number): Parts[number] => ({
+  index,
+  length,
+  memory: columns.memory,
+});
+
+function packed(bars: Iterable<Bar | undefined>): Parts {
+  const parts: BarPart[] = [];
+  for (const bar of bars) if (bar !== undefined) show(parts, bar);
+  return parts.map(partView);
+}
+
+function show(parts: BarPart[], bar: Bar): void {
+  let last = parts.at(-1);
+  if (last === undefined || last.length === BarColumns.capacity) {
+    last = new BarPart();
+    parts.push(last);
+  }
+  last.show(bar);
+}
+
+/** Those that have ended since their worker spoke of them are left out. */
+function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
+  for (const { address, running } of timeline.workers.values()) {
+    for (const { lane, task, startMs } of running) {
+      const { processing, group, key } = task;
+      if (processing?.worker.address !== address) continue;
+      const stopMs = Math.max(startMs, untilMs);
+      const kind = processing.longRunning ? kindOf.waiting : kindOf.compute;
+      const place = placeOf(timeline, group.prefix.name);
+      const span = { startMs, stopMs, busyMs: stopMs - startMs };
+      yield { lane, ...span, function: place, kind, count: 0, failed: 0, key };
+    }
+  }
+}
+
+function spentBy({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">): TimeSpent[] {
+  return counts.flatMap((count, i) => {
+    if (count === 0) return [];
+    const kind = barKinds[i % barKinds.length] as BarKind;
+    const place = Math.floor(i / barKinds.length);
+    return [{ function: place, kind, count, ms: spentMs[i] as number }];
+  });
+}
+
+/** Which bar somebody means who looks at the task stream. */
+export type BarQuery = { readonly epoch: number } & (
+  | { readonly part: number; readonly bar: number }
+  | { readonly growing: number }
+  | { readonly running: number }
+);
+
+/** Null: it is several runs, or the bars are others by now. */
+export function keyOfBar({ timeline }: State, query: BarQuery): TaskKey | null {
+  if (query.epoch !== timeline.epoch) return null;
+  if ("growing" in query) return timeline.bars.growing[query.growing]?.key || null;
+  if ("part" in query) return timeline.bars.parts[query.part]?.keyOf(query.bar) || null;
+  for (const { running } of timeline.workers.values()) {
+    const found = running.find(({ lane }) => lane === query.running);
+    if (found !== undefined) return found.task.key;
+  }
+  return null;
+}

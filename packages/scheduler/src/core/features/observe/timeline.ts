@@ -1,0 +1,328 @@
+// Who ran what when, for the whole life of a scheduler: what workers tell of their runs, as bars in lanes.
+// How bars are kept and joined to make room is in timeline-bars.ts. Decides nothing.
+import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
+import type { TimelineLane } from "@acme/protocol/dashboard";
+import type { Task, WorkerState } from "../../engine/model.js";
+import type { Heartbeat, RunEnd, TurnWith } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import { type Bar, Bars, Condensing, coarserMs, kindOf } from "./timeline-bars.js";
+
+type Turn = TurnWith<{ timeline: Timeline }>;
+
+export class Timeline {
+  /** Raised when all bars are new. */
+  epoch = 0;
+  bars = new Bars(coreLimits.timelineResolutionMs);
+  condensing: Condensing | null = null;
+  lanes: TimelineLane[] = [];
+  workers: Map<string, WorkerLanes> = new Map();
+  functions: Map<string, number> = new Map();
+  /** By function, the one whose tasks have submitted its own; −1: a program did. */
+  submitters: number[] = [];
+  /** Runs, and milliseconds in them, by function and kind. */
+  counts: number[] = [];
+  spentMs: number[] = [];
+  /** Runs that are in no bar. */
+  leftOut = 0;
+}
+
+/** Lanes that are as good as each other. */
+interface LaneGroup {
+  lanes: number[];
+  /** So many at most. */
+  most: number;
+  /** Number of the first of its threads, and what the next one's differs by. */
+  readonly first: number;
+  readonly step: number;
+}
+
+class WorkerLanes {
+  readonly threads: LaneGroup = { lanes: [], most: 1, first: 0, step: 1 };
+  readonly moves: LaneGroup = { lanes: [], most: 1, first: -1, step: 0 };
+  readonly waiting: LaneGroup = {
+    lanes: [],
+    most: coreLimits.timelineWaiting,
+    first: -2,
+    step: -1,
+  };
+  /** What the worker said last that it runs, and where that is shown. */
+  running: RunningTask[] = [];
+  /** The call that each task of a map is at, as far as it says. */
+  calls: Heartbeat["calls"];
+  isGone = false;
+  readonly address: string;
+
+  constructor(address: string) {
+    this.address = address;
+  }
+}
+
+export interface RunningTask {
+  readonly lane: number;
+  readonly task: Task;
+  /** Since the scheduler started. */
+  readonly startMs: number;
+}
+
+const kindCount = Object.keys(kindOf).length;
+
+/** A run has ended: what its worker says of the time that it took. */
+export function recordBars(turn: Turn, task: Task, worker: WorkerState, message: RunEnd): void {
+  if (isInternalKey(task.key)) return;
+  const { timeline, settings } = turn.state;
+  const { startstops } = message;
+  const lanes = lanesOf(timeline, worker);
+  const place = functionNamed(timeline, task.group.prefix.name);
+  const shiftMs = clockErrorMs(startstops, turn.nowMs) - settings.startedMs;
+  const failed = message.op === "task-erred" ? 1 : 0;
+  for (const span of startstops) {
+    const kind = kindOfSpan(span.get("action"), failed);
+    const startMs = Number(span.get("start")) * 1000 + shiftMs;
+    const busyMs = Math.max(0, Number(span.get("stop")) * 1000 + shiftMs - startMs);
+    if (kind < 0 || !(busyMs <= coreLimits.longestDurationMs)) continue;
+    const { key } = task;
+    const stopMs = startMs + busyMs;
+    const bar = { lane: 0, startMs, stopMs, busyMs, function: place, kind, count: 1, failed, key };
+    if (kind > kindOf.failed) add(timeline, lanes.moves, lanes, bar);
+    else if (task.processing?.longRunning === true) {
+      addWaiting(timeline, lanes, bar, task.processing.leftSlotMs - settings.startedMs);
+    } else add(timeline, lanes.threads, lanes, bar);
+  }
+}
+
+/** It left its thread in the middle, and waited from then on. */
+function addWaiting(timeline: Timeline, lanes: WorkerLanes, bar: Bar, leftMs: number): void {
+  const atMs = Math.min(Math.max(bar.startMs, leftMs), bar.stopMs);
+  const before = { stopMs: atMs, busyMs: atMs - bar.startMs, kind: kindOf.compute, failed: 0 };
+  add(timeline, lanes.threads, lanes, { ...bar, ...before });
+  const after = { startMs: atMs, busyMs: bar.stopMs - atMs, kind: kindOf.waiting };
+  add(timeline, lanes.waiting, lanes, { ...bar, ...after });
+}
+
+function add(timeline: Timeline, group: LaneGroup, worker: WorkerLanes, bar: Bar): void {
+  const { counts, spentMs, bars } = timeline;
+  const sum = bar.function * kindCount + bar.kind;
+  counts[sum] = (counts[sum] as number) + 1;
+  spentMs[sum] = (spentMs[sum] as number) + bar.busyMs;
+  bar.lane = freeLane(timeline, group, bar.startMs);
+  if (bar.lane < 0) bar.lane = newLane(timeline, worker, group);
+  if (bar.lane < 0) timeline.leftOut += 1;
+  else bars.add(bar);
+}
+
+/**
+ * Workers need not say which thread it was: it is one that was free then, and of several the one that had
+ * ended last. −1: there is none, and there may be more.
+ */
+function freeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: number): number {
+  if (most === 1 && lanes.length === 1) return lanes[0] as number;
+  let best = -1;
+  let bestMs = Number.NEGATIVE_INFINITY;
+  let soonest = -1;
+  let soonestMs = Number.POSITIVE_INFINITY;
+  for (const lane of lanes) {
+    const stopMs = bars.growing[lane]?.stopMs ?? 0;
+    if (stopMs > startMs + coreLimits.threadClockMs) {
+      if (stopMs >= soonestMs) continue;
+      soonest = lane;
+      soonestMs = stopMs;
+    } else if (stopMs > bestMs) {
+      best = lane;
+      bestMs = stopMs;
+    }
+  }
+  return best < 0 && lanes.length >= most ? soonest : best;
+}
+
+/** −1: there is no room for another. */
+function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup): number {
+  if (lanes.length >= coreLimits.timelineLanes) return -1;
+  group.lanes.push(lanes.length);
+  const thread = group.first + (group.lanes.length - 1) * group.step;
+  return lanes.push({ worker: address, thread }) - 1;
+}
+
+function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
+  let lanes = workers.get(address);
+  if (lanes === undefined) {
+    lanes = new WorkerLanes(address);
+    workers.set(address, lanes);
+  }
+  lanes.isGone = false;
+  lanes.threads.most = Math.max(1, nthreads);
+  return lanes;
+}
+
+const otherFunctions = "other functions";
+
+/** Of a function that was told of before. */
+export const placeOf = ({ functions }: Timeline, prefix: string): number =>
+  functions.get(prefix) ?? (functions.get(otherFunctions) as number);
+
+/** The last place stands for all functions that come when there is no room. */
+function functionNamed(timeline: Timeline, prefix: string): number {
+  const { functions, submitters, counts, spentMs } = timeline;
+  const known = functions.get(prefix);
+  if (known !== undefined) return known;
+  const isLast = functions.size + 1 >= coreLimits.timelineFunctions;
+  const place = isLast ? (functions.get(otherFunctions) ?? functions.size) : functions.size;
+  if (place < functions.size) return place;
+  functions.set(isLast ? otherFunctions : prefix, place);
+  submitters.push(-1);
+  for (let kind = 0; kind < kindCount; kind++) {
+    counts.push(0);
+    spentMs.push(0);
+  }
+  return place;
+}
+
+/** −1: it is none that is shown. */
+function kindOfSpan(action: unknown, failed: number): number {
+  if (action === "compute") return failed === 1 ? kindOf.failed : kindOf.compute;
+  const kind = typeof action === "string" ? (kindOf as Record<string, number>)[action] : undefined;
+  return kind !== undefined && kind > kindOf.waiting ? kind : -1;
+}
+
+/** What a worker says that ended long ago, or will end, ended now: it has another clock. */
+function clockErrorMs(startstops: RunEnd["startstops"], nowMs: number): number {
+  // They stand in their order.
+  const lateMs = nowMs - Number(startstops.at(-1)?.get("stop")) * 1000;
+  return lateMs < 0 || lateMs > coreLimits.clockErrorMs ? lateMs : 0;
+}
+
+/** A heartbeat says what runs, which may take long, and for how long it has. */
+export function noteRunning(
+  turn: Turn,
+  worker: WorkerState,
+  { executing, calls }: Heartbeat,
+): void {
+  const { timeline, settings, tasks } = turn.state;
+  if (executing === undefined || executing.size === 0) {
+    const lanes = timeline.workers.get(worker.address);
+    if (lanes !== undefined) lanes.running = [];
+    return;
+  }
+  const lanes = lanesOf(timeline, worker);
+  lanes.calls = calls;
+  const before = new Map(lanes.running.map((one) => [one.task, one]));
+  const taken = new Set(lanes.running.map(({ lane }) => lane));
+  lanes.running = [];
+  for (const [wire, seconds] of executing) {
+    const task = tasks.get(taskKey(wire));
+    const processing = task?.processing;
+    if (task === undefined || processing?.worker !== worker || !(seconds >= 0)) continue;
+    if (isInternalKey(task.key)) continue;
+    const group = processing.longRunning ? lanes.waiting : lanes.threads;
+    const sinceMs = processing.longRunning ? processing.leftSlotMs : turn.nowMs - seconds * 1000;
+    const known = before.get(task);
+    if (known !== undefined && group.lanes.includes(known.lane)) {
+      lanes.running.push(known);
+      continue;
+    }
+    const startMs = sinceMs - settings.startedMs;
+    const free = { ...group, lanes: group.lanes.filter((lane) => !taken.has(lane)) };
+    let lane = freeLane(timeline, free, startMs);
+    if (lane < 0 && group.lanes.length < group.most) lane = newLane(timeline, lanes, group);
+    if (lane < 0) continue;
+    taken.add(lane);
+    functionNamed(timeline, task.group.prefix.name);
+    lanes.running.push({ lane, task, startMs });
+  }
+}
+
+/** Tasks that a running task has submitted: so people see what it waits for. */
+export function noteSubmitter(
+  turn: Turn,
+  tasks: readonly Task[],
+  submittedBy: TaskKey | null,
+): void {
+  const { timeline, tasks: known } = turn.state;
+  const parent = submittedBy === null ? undefined : known.get(submittedBy);
+  if (parent === undefined) return;
+  const above = functionNamed(timeline, parent.group.prefix.name);
+  let last = "";
+  for (const { group } of tasks) {
+    if (group.prefix.name === last) continue;
+    last = group.prefix.name;
+    const place = functionNamed(timeline, last);
+    // A function that calls itself would hide who called it first.
+    if (place !== above) timeline.submitters[place] = above;
+  }
+}
+
+/** A worker is gone: what it ran, as far as it has told of that, has failed. */
+export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
+  const { timeline, settings } = state;
+  const lanes = timeline.workers.get(worker.address);
+  if (lanes === undefined) return;
+  for (const { task, startMs } of lanes.running) {
+    const { processing, group, key } = task;
+    if (processing?.worker !== worker) continue;
+    const stopMs = Math.max(startMs, nowMs - settings.startedMs);
+    const times = { startMs, stopMs, busyMs: stopMs - startMs };
+    const place = functionNamed(timeline, group.prefix.name);
+    const bar = { lane: 0, ...times, function: place, count: 1, failed: 1, key };
+    if (processing.longRunning)
+      add(timeline, lanes.waiting, lanes, { ...bar, kind: kindOf.waiting });
+    else add(timeline, lanes.threads, lanes, { ...bar, kind: kindOf.failed });
+  }
+  lanes.isGone = true;
+  lanes.running = [];
+}
+
+/** Joins bars once there are too many, a piece of the work in each step. */
+export function makeRoom({ state: { timeline } }: Turn): void {
+  const { bars, lanes, condensing } = timeline;
+  const { timelineParts, timelineLanes } = coreLimits;
+  if (condensing === null) {
+    if (bars.parts.length <= timelineParts && lanes.length < timelineLanes) return;
+    const kept = lanes.length < timelineLanes ? null : keptLanes(timeline);
+    const isFull = bars.parts.length > timelineParts;
+    if (!isFull && kept === null) return;
+    const resolutionMs = isFull ? coarserMs(bars) : bars.resolutionMs;
+    timeline.condensing = new Condensing(bars, resolutionMs, kept);
+    return;
+  }
+  const isDone = condensing.goOn(coreLimits.timelinePartsPerStep);
+  const { to } = condensing;
+  if (to.parts.length > timelineParts / 2) {
+    timeline.condensing = new Condensing(bars, to.resolutionMs * 2, condensing.lanes);
+  } else if (isDone) {
+    timeline.bars = to;
+    timeline.condensing = null;
+    timeline.epoch += 1;
+    timeline.leftOut += condensing.leftOut;
+    if (condensing.lanes !== null) renumber(timeline, condensing.lanes);
+  }
+}
+
+/** New places of all lanes, once half of those whose workers are gone, the first to go, are left out. */
+function keptLanes({ workers, lanes }: Timeline): Int32Array | null {
+  const gone = [...workers.values()].filter(({ isGone }) => isGone);
+  if (gone.length === 0) return null;
+  const places = new Int32Array(lanes.length);
+  for (const { threads, moves, waiting } of gone.slice(0, Math.ceil(gone.length / 2))) {
+    for (const group of [threads, moves, waiting])
+      for (const lane of group.lanes) places[lane] = -1;
+  }
+  let next = 0;
+  for (let lane = 0; lane < places.length; lane++) if (places[lane] === 0) places[lane] = next++;
+  return places;
+}
+
+function renumber(timeline: Timeline, places: Int32Array): void {
+  const isKept = (lane: number) => (places[lane] as number) >= 0;
+  const moved = (lane: number) => places[lane] as number;
+  timeline.lanes = timeline.lanes.filter((_, lane) => isKept(lane));
+  for (const [address, worker] of timeline.workers) {
+    const { threads, moves, waiting } = worker;
+    for (const group of [threads, moves, waiting])
+      group.lanes = group.lanes.filter(isKept).map(moved);
+    worker.running = worker.running.flatMap((one) =>
+      isKept(one.lane) ? [{ ...one, lane: moved(one.lane) }] : [],
+    );
+    if (worker.isGone && threads.lanes.length + waiting.lanes.length === 0) {
+      timeline.workers.delete(address);
+    }
+  }
+}

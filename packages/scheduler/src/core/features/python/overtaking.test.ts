@@ -1,0 +1,18 @@
+// Data that clients of dask scatter again, in numbers that no list of arguments holds. The usual way is
+// told in scenarios/overtaking.txt.
+import { clientId, taskKey } from "@acme/protocol";
+import { expect, it } from "vitest";
+import { ClientState } from "../../engine/model.js";
+import { Turn } from "../../engine/turn.js";
+import { newOutbox } from "../../outbox.js";
+import { newState } from "../table.js";
+import { freedBy } from "./overtaking.js";
+
+it("finds one value among many that was just released", () => {
+  const turn = new Turn(newState({ id: "Scheduler-1" }), newOutbox(), 1_000);
+  const client = new ClientState(clientId("Client-1"));
+  const keys = Array.from({ length: 200_000 }, (_, i) => taskKey(`d${i}`));
+  client.releasedData = new Map([[taskKey("d7"), 990]]);
+  expect(freedBy(turn, client, keys)).toBe(1_015);
+  expect(freedBy(turn, client, keys.slice(8))).toBe(0);
+});

@@ -1,0 +1,45 @@
+// Plugins of Python's workers and nannies: pickles that are kept by name and given to whoever
+// registers later. Those that are there are told by the shell, which moves the bytes; nobody here
+// knows what a plugin does. Corresponds to register_worker_plugin and its like in dask's Scheduler.
+import { refuse, reply, type TurnWith } from "../../engine/turn.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+
+type Turn = TurnWith<{ nannyPlugins: Map<string, Uint8Array> }>;
+type Request<Op> = Extract<CoreRequest, { op: Op }>;
+type Register = Request<"register_worker_plugin" | "register_nanny_plugin">;
+type Unregister = Request<"unregister_worker_plugin" | "unregister_nanny_plugin">;
+
+export function registerPlugin(turn: Turn, requestId: RequestId, request: Register): void {
+  const { workerPlugins, nannyPlugins } = turn.state;
+  const plugins = request.op === "register_worker_plugin" ? workerPlugins : nannyPlugins;
+  const { name, plugin, idempotent = false } = request;
+  if (plugins.has(name) && idempotent) {
+    reply(turn, requestId, "known");
+    return;
+  }
+  let bytes = plugin.byteLength;
+  for (const one of [...workerPlugins.values(), ...nannyPlugins.values()]) bytes += one.byteLength;
+  if (bytes > coreLimits.pluginBytes || plugins.size >= coreLimits.plugins) {
+    refuse(turn, requestId, tooMany, "MemoryError");
+    return;
+  }
+  // Never a view into what it was received with.
+  plugins.set(name, plugin.slice());
+  reply(turn, requestId, "added");
+}
+
+const tooMany =
+  `plugins may be ${coreLimits.plugins} of each kind and take ${coreLimits.pluginBytes} bytes in ` +
+  "all: unregister what is not needed, and ship large files another way";
+
+export function unregisterPlugin(turn: Turn, requestId: RequestId, request: Unregister): void {
+  const isOfWorkers = request.op === "unregister_worker_plugin";
+  const { workerPlugins, nannyPlugins } = turn.state;
+  if ((isOfWorkers ? workerPlugins : nannyPlugins).delete(request.name)) {
+    reply(turn, requestId, "added");
+    return;
+  }
+  const text = `The ${isOfWorkers ? "worker" : "nanny"} plugin ${request.name} does not exist`;
+  refuse(turn, requestId, text, "ValueError");
+}

@@ -1,0 +1,328 @@
+// Graphs of Python clients: handed out to be unfolded, then applied, a large one part by part. What the
+// annotations of a task ask for is found out here; its run spec nobody here can read. Corresponds to
+// dask's _apply_annotations. Who unfolds a graph is decided in python-work.ts.
+import {
+  type ConstraintSpec,
+  fieldLimits,
+  lostInputsReason,
+  plainNumbers,
+  type TaskKey,
+  taskKey,
+  type WireKey,
+  workerNameOf,
+} from "@acme/protocol";
+import { applyPlan, refuseGraph } from "../../engine/apply-graph.js";
+import { undesire } from "../../engine/desires.js";
+import { lostTasks } from "../../engine/graph-order.js";
+import { submittedBy } from "../../engine/graph-plan.js";
+import { type ClientState, flag, type GraphPlan, rareOf, type Task } from "../../engine/model.js";
+import { PickledSpecs } from "../../engine/run-specs.js";
+import type { EngineState } from "../../engine/state.js";
+import { runTransitions } from "../../engine/transitions.js";
+import { log, stimulate, type TurnWith, toClient } from "../../engine/turn.js";
+import type {
+  Annotations,
+  PythonGraph,
+  Unfolded,
+  UnfoldFailure,
+  UpdateGraph,
+} from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import type { QuestionTask } from "../../outbox.js";
+import { graphBytes } from "./python-candidates.js";
+import { abandonQuestion, beginQuestion, type Questions } from "./python-work.js";
+
+type Turn = TurnWith<{ questions: Questions }>;
+
+/** Hands a graph of Python out to be unfolded, unless that is done. */
+export function receivePythonGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
+  if (message.unfolded !== undefined) {
+    applyPythonGraph(turn, client, message, message.unfolded);
+    return;
+  }
+  const { id, dask } = client;
+  const behind = graphsBehind(client, message);
+  const questionId = beginQuestion(turn, { type: "unfold", client: id, message, behind, dask });
+  client.pending.unshift({ type: "blocked", by: questionId });
+}
+
+/** A question costs Python more than a small graph does. All together they are a small one still. */
+function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
+  const behind: UpdateGraph[] = [];
+  let bytes = graphBytes(first);
+  for (const one of pending.slice(0, coreLimits.messagesBehind)) {
+    if (one.type !== "message" || one.message.op !== "update-graph") continue;
+    const message: UpdateGraph = one.message;
+    if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
+    bytes += graphBytes(message);
+    if (bytes > coreLimits.smallGraphBytes || message.isSuspicious) break;
+    behind.push(message);
+  }
+  return behind;
+}
+
+/** Nobody wants the graph any more that this client waits for. */
+export function abandonUnfolding(turn: Turn, { pending: [head] }: ClientState): void {
+  if (head?.type === "blocked") abandonQuestion(turn, head.by);
+}
+
+/** A graph of Python was unfolded, or could not be; what waits behind it may go on. */
+export function materialized(
+  turn: Turn,
+  questionId: number,
+  { client: id, message, behind }: Extract<QuestionTask, { type: "unfold" }>,
+  [graph, ...further]: readonly [Unfolded, ...Unfolded[]],
+): void {
+  const client = turn.state.clients.get(id);
+  const head = client?.pending[0];
+  if (client === undefined || head?.type !== "blocked" || head.by !== questionId) return;
+  client.pending.shift();
+  stimulate(turn, "update-graph");
+  applyPythonGraph(turn, client, message, graph);
+  for (const [at, other] of behind.entries()) other.unfolded = further[at];
+  turn.state.backlog.add(client);
+}
+
+function applyPythonGraph(
+  turn: Turn,
+  client: ClientState,
+  message: UpdateGraph,
+  graph: Unfolded,
+): void {
+  if ("error" in graph) {
+    refusePythonGraph(turn, client, message, graph);
+    return;
+  }
+  const wanted = new Set(message.keys.map((key) => taskKey(key)));
+  const { keyLength } = fieldLimits;
+  if (graph.keys.some(({ length }) => length > keyLength)) {
+    const why = `the key of one of its tasks has more than ${keyLength} characters`;
+    refuseGraph(turn, client, message.keys, why);
+    return;
+  }
+  const actor = jsActorOf(graph, message, wanted);
+  if (actor !== undefined) {
+    refuseGraph(
+      turn,
+      client,
+      message.keys,
+      `${actor} is an actor of a JavaScript function; actors live on Python workers only: ` +
+        "submit the function without actor=True",
+    );
+    return;
+  }
+  const isDesired = askedFor(turn.state, graph, wanted);
+  if (isDesired === null) {
+    cancelAll(turn, client, message.keys, wanted);
+    return;
+  }
+  // Its size was not known when its turn came, and others may be unfolded already.
+  turn.keysLeft -= graph.keys.length * coreLimits.pythonTaskKeys;
+  applyPlan(turn, client, message.keys, () => planPythonGraph(graph, isDesired, message));
+}
+
+/** A task that is to be an actor where there are none. */
+function jsActorOf(
+  { keys, javascript }: PythonGraph,
+  { actors }: UpdateGraph,
+  wanted: ReadonlySet<TaskKey>,
+): TaskKey | undefined {
+  if (!javascript || !actors) return undefined;
+  const named = actors === true ? wanted : new Set(actors.map(taskKey));
+  return keys.find((key, index) => javascript[index] === 1 && named.has(key));
+}
+
+/**
+ * What of a graph is asked for; null if something of that can never be computed: dask then computes
+ * nothing of the graph. Tasks that are known keep what they need, so that nothing of theirs is lost.
+ */
+function askedFor(
+  { tasks }: EngineState,
+  graph: PythonGraph,
+  wanted: ReadonlySet<TaskKey>,
+): Uint8Array | null {
+  const { keys } = graph;
+  const isKnown = (key: TaskKey) => tasks.get(key) !== undefined;
+  const lost = lostTasks(graph, isKnown);
+  const isDesired = new Uint8Array(keys.length);
+  let found = 0;
+  for (let index = 0; index < keys.length && found < wanted.size; index++) {
+    if (!wanted.has(keys[index] as TaskKey)) continue;
+    if (lost !== null && lost[index] === 1) return null;
+    isDesired[index] = 1;
+    found += 1;
+  }
+  if (found === wanted.size) return isDesired;
+  const there = new Set(keys);
+  for (const key of wanted) if (!there.has(key) && !isKnown(key)) return null;
+  return isDesired;
+}
+
+function cancelAll(
+  turn: Turn,
+  client: ClientState,
+  keys: UpdateGraph["keys"],
+  wanted: ReadonlySet<TaskKey>,
+): void {
+  toClient(turn, client, { op: "cancelled-keys", keys: [...keys], reason: lostInputsReason });
+  for (const key of wanted) {
+    const task = turn.state.tasks.get(key);
+    if (task !== undefined) undesire(turn, client, task);
+  }
+  runTransitions(turn);
+}
+
+/** An exception of Python's is what dask's own scheduler would have raised. */
+function refusePythonGraph(
+  turn: Turn,
+  client: ClientState,
+  { keys }: UpdateGraph,
+  { error, exception, traceback = null }: UnfoldFailure,
+): void {
+  if (exception === undefined) {
+    refuseGraph(turn, client, keys, error);
+    return;
+  }
+  const text = `a graph could not be unfolded: ${error}`;
+  log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
+  for (const key of keys) toClient(turn, client, { op: "task-erred", key, exception, traceback });
+}
+
+/** What the message said beside the graph. */
+type Wishes = Pick<UpdateGraph, "actors" | "submitting_task" | "user_priority">;
+
+/** What a task asks for. */
+interface Demands {
+  readonly constraint: ConstraintSpec;
+  /** The same for a task that calls JavaScript. */
+  readonly inJs: ConstraintSpec;
+  readonly retries: number;
+  readonly userPriority: number | undefined;
+  /** As the worker is to see them. */
+  readonly annotations: Annotations | null;
+}
+
+const none: Demands = {
+  constraint: { lang: "py" },
+  inJs: { lang: "js" },
+  retries: 0,
+  userPriority: undefined,
+  annotations: null,
+};
+
+/** The plan of a graph that Python has unfolded. */
+export function planPythonGraph(
+  graph: PythonGraph,
+  isDesired: Uint8Array,
+  { actors, submitting_task, user_priority }: Wishes,
+): GraphPlan {
+  const { keys, annotations: sets, annotationOf, producers, javascript } = graph;
+  const demands: Demands[] = [];
+  const demandOf = (index: number): Demands => {
+    const set = annotationOf === null ? -1 : (annotationOf[index] as number);
+    const annotations = sets[set];
+    if (annotations === undefined) return none;
+    demands[set] ??= demandsOf(annotations);
+    return demands[set];
+  };
+  const slabs = graph.slabs.map((slab) => new PickledSpecs(slab));
+  const giveSpec = specsOf(graph, slabs);
+  const named = Array.isArray(actors) ? new Set(actors.map(taskKey)) : null;
+  return {
+    keys,
+    externals: graph.externals,
+    rows: graph.rows,
+    desired: keys.flatMap((_, index) => (isDesired[index] === 1 ? [index] : [])),
+    ranks: graph.ranks ?? keys.map((_, index) => index),
+    keysPerTask: coreLimits.pythonTaskKeys,
+    slabs,
+    ...submittedBy(submitting_task),
+    constraintOf(index) {
+      const { constraint, inJs } = demandOf(index);
+      return javascript?.[index] === 1 ? inJs : constraint;
+    },
+    fill(task, index) {
+      const { constraint, retries, userPriority, annotations } = demandOf(index);
+      giveSpec(task, index);
+      task.retries = retries;
+      task.userPriority = userPriority ?? priorityOf(user_priority ?? 0, task);
+      const isActor = actors === true ? isDesired[index] === 1 : named?.has(task.key);
+      if (isActor) task.flags |= flag.actor;
+      if (constraint.workers?.length && constraint.allow_other_workers) task.flags |= flag.loose;
+      if (producers?.[index] === 1) task.flags |= flag.dataProducer;
+      if (annotations !== null) rareOf(task).annotations = annotations;
+    },
+  };
+}
+
+/** Gives tasks their run specs. */
+function specsOf(
+  { slabs }: PythonGraph,
+  specs: readonly PickledSpecs[],
+): (task: Task, index: number) => void {
+  const starts: number[] = [];
+  let count = 0;
+  for (const { offsets } of slabs) {
+    starts.push(count);
+    count += offsets.length - 1;
+  }
+  return (task, index) => {
+    let at = 0;
+    let above = starts.length;
+    while (above - at > 1) {
+      const middle = (at + above) >> 1;
+      if (index < (starts[middle] as number)) above = middle;
+      else at = middle;
+    }
+    task.spec = specs[at] as PickledSpecs;
+    task.item = index - (starts[at] as number);
+    task.spec.use(task.item);
+  };
+}
+
+function priorityOf(given: number | ReadonlyMap<WireKey, number>, task: Task): number {
+  return typeof given === "number" ? given : (given.get(task.wire) ?? 0);
+}
+
+/** dask's words for what a task asks for; what it does not know goes to the worker as it is. */
+function demandsOf(given: Annotations): Demands {
+  const annotations = plainNumbers(given) as Annotations;
+  const workers = annotations.get("workers") ?? annotations.get("restrictions");
+  const loose = annotations.get("allow_other_workers") ?? annotations.get("loose_restrictions");
+  const { lang = "py", resources } = withoutLanguage(annotations.get("resources"));
+  const retries = annotations.get("retries");
+  const priority = annotations.get("priority");
+  const beyond: ConstraintSpec = {
+    ...(workers == null ? {} : { workers: namesIn(workers) }),
+    ...(loose === true ? { allow_other_workers: true } : {}),
+    ...(resources.size > 0 ? { resources } : {}),
+  };
+  return {
+    constraint: { lang, ...beyond },
+    inJs: { lang: "js", ...beyond },
+    retries: typeof retries === "number" ? retries : 0,
+    userPriority: typeof priority === "number" ? priority : undefined,
+    annotations: given,
+  };
+}
+
+/** What programs name a language by where the scheduler, dask's own, knows none. */
+const languages = new Map([
+  ["LANG-js", "js"],
+  ["LANG-py", "py"],
+]);
+
+/** One thread of a language is what every task of it gets, here without asking. */
+function withoutLanguage(asked: unknown): { lang?: string; resources: Map<string, number> } {
+  const resources = new Map<string, number>(asked instanceof Map ? asked : []);
+  let lang: string | undefined;
+  for (const [name, language] of languages) {
+    if (!resources.has(name)) continue;
+    lang = language;
+    if (resources.get(name) === 1) resources.delete(name);
+  }
+  return lang === undefined ? { resources } : { lang, resources };
+}
+
+const namesIn = (workers: unknown): string[] =>
+  (Array.isArray(workers) ? workers : [workers]).map(workerNameOf);

@@ -1,0 +1,219 @@
+// Who unfolds a graph where there is a process beside the scheduler: that one first if it was chosen
+// for it, else only while no worker can, and never one of another release of dask.
+import { clientId, Serialized } from "@acme/protocol";
+import { expect, it } from "vitest";
+import { step } from "../../engine/step.js";
+import { validate } from "../../engine/validate.js";
+import { coreLimits, type PythonSettings } from "../../limits.js";
+import { newOutbox, type Outbox } from "../../outbox.js";
+import { hasWork, idleSince } from "../../view.js";
+import { newState, type SchedulerState } from "../table.js";
+
+class World {
+  nowMs = 1_000;
+  state: SchedulerState;
+
+  constructor(python: PythonSettings | null, allowedFailures = 3) {
+    const options = { id: "Scheduler-1", startedMs: 0, validate: true };
+    this.state = newState({ ...options, python, allowedFailures });
+    const versions = new Map([["packages", new Map([["dask", "2026.8.0"]])]]);
+    const client = clientId("c");
+    this.step({ type: "client-registered", requestId: 1, link: 1, client, versions });
+  }
+
+  step(...events: Parameters<typeof step>[1]): Outbox {
+    const out = newOutbox();
+    step(this.state, events, this.nowMs, out);
+    validate(this.state);
+    return out;
+  }
+
+  submit(...frameBytes: number[]): Outbox {
+    const frames = frameBytes.map((length) => new Uint8Array(length));
+    const expr_ser = new Serialized({ serializer: "pickle" }, frames);
+    const message = { op: "update-graph" as const, keys: ["x"], expr_ser };
+    return this.step({ type: "client-messages", link: 1, messages: [message] });
+  }
+
+  worker(link: number, dask: string, memory_limit: number | null = null): Outbox {
+    return this.step({
+      type: "worker-registered",
+      requestId: link,
+      link,
+      registration: {
+        op: "register-worker",
+        address: `tcp://10.0.0.${link}:1`,
+        status: "running",
+        nthreads: 1,
+        name: `w${link}`,
+        now: 0,
+        resources: new Map(),
+        keys: [],
+        nbytes: new Map(),
+        types: new Map(),
+        memory_limit,
+        nanny: null,
+        metrics: new Map(),
+        extra: new Map(),
+        versions: new Map([["packages", new Map([["dask", dask]])]]),
+        stimulus_id: "register",
+      } as never,
+    });
+  }
+}
+
+const MiB = 2 ** 20;
+const answered = (dask: string | null, problem: string | null = null) =>
+  ({ type: "helper-answered", dask, problem }) as const;
+const asked = (out: Outbox) => out.questions.map(({ at }) => at);
+
+it("asks the process beside the scheduler first if it was chosen for it", () => {
+  const world = new World({ helper: "python3", isHelperFirst: true });
+  expect(world.state.questions.helper?.isAsked).toBe(true);
+  world.worker(2, "2026.8.0");
+  expect(asked(world.submit())).toEqual([]);
+  expect(hasWork(world.state)).toBe(true);
+  expect(idleSince(world.state)).toBeNull();
+  expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
+  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  expect(out.asksHelper).toBe(true);
+  for (const _ of [1, 2]) {
+    expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
+    world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  }
+  expect(world.state.questions.open.get(1)?.doer).toMatchObject({ name: "w2" });
+});
+
+it("asks a worker where there is one, of the same release if possible", () => {
+  const world = new World({ helper: null, isHelperFirst: false });
+  world.worker(2, "2026.1.0");
+  world.worker(3, "2026.8.0");
+  expect(asked(world.submit())).toEqual(["tcp://10.0.0.3:1"]);
+  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  expect(asked(out)).toEqual(["tcp://10.0.0.2:1"]);
+});
+
+it("puts no second worker at risk where the process beside the scheduler can do it", () => {
+  const world = new World({ helper: "python3", isHelperFirst: false });
+  world.worker(2, "2026.8.0");
+  world.worker(3, "2026.8.0");
+  world.submit();
+  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  expect([out.asksHelper, asked(out)]).toEqual([true, []]);
+  expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
+});
+
+it.each([
+  [0, 4],
+  [3, 4],
+  [9, 10],
+])("with allowed-failures %i lets a small graph cost %i workers, and no more", (allowed, cost) => {
+  const world = new World({ helper: null, isHelperFirst: false }, allowed);
+  for (let link = 2; link < 15; link++) world.worker(link, "2026.8.0");
+  const tried = new Set(asked(world.submit()));
+  const die = () => world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  for (let i = 1; i < cost; i++) for (const at of asked(die())) tried.add(at);
+  expect(tried.size).toBe(cost);
+  const out = die();
+  expect(asked(out)).toEqual([]);
+  expect(out.links.get(1)).toMatchObject([{ op: "task-erred", key: "x" }]);
+});
+
+it("gives up a large graph that a worker died over", () => {
+  const world = new World({ helper: null, isHelperFirst: false });
+  world.worker(2, "2026.8.0");
+  world.worker(3, "2026.8.0");
+  world.submit(4 * MiB);
+  const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
+  expect(asked(out)).toEqual([]);
+  expect(out.log.at(-1)?.text).toContain("Workers are not put at risk for it again");
+});
+
+it("asks only workers that have the memory, and counts what stays here when it is wanted", () => {
+  const world = new World({ helper: null, isHelperFirst: false });
+  world.worker(2, "2026.8.0", 500 * MiB);
+  world.worker(3, "2026.8.0", 5_000 * MiB);
+  expect(asked(world.submit(4_000, 100 * MiB))).toEqual(["tcp://10.0.0.2:1"]);
+  const whole = world.step({ type: "question-lacks", questionId: 1 });
+  expect(whole.questions).toMatchObject([{ at: "tcp://10.0.0.3:1", isWhole: true }]);
+  const other = new World({ helper: null, isHelperFirst: false });
+  other.worker(2, "2026.8.0", 500 * MiB);
+  const [told] = other.submit(100 * MiB).links.get(1) ?? [];
+  expect(told).toMatchObject({ op: "task-erred", key: "x" });
+});
+
+it("waits for a worker while the process beside the scheduler is of no use", () => {
+  const world = new World({ helper: "python3", isHelperFirst: false });
+  expect(world.submit().asksHelper).toBe(true);
+  expect(world.step(answered(null, "no such command")).questions).toEqual([]);
+  world.nowMs += coreLimits.helperRetryMs;
+  expect(world.step().asksHelper).toBe(true);
+  expect(asked(world.step(answered("2024.1.0")))).toEqual([]);
+  expect(asked(world.worker(2, "2026.8.0"))).toEqual(["tcp://10.0.0.2:1"]);
+});
+
+it("refuses at once without Python, and in the end where nobody can do it", () => {
+  const without = new World(null);
+  const [told] = without.submit().links.get(1) ?? [];
+  expect(told).toMatchObject({ op: "task-erred", key: "x" });
+  const alone = new World({ helper: "python3", isHelperFirst: false });
+  alone.submit();
+  alone.step(answered(null, "no such command"));
+  alone.nowMs += coreLimits.questionWaitMs;
+  expect(alone.step().asksHelper).toBe(true);
+  const out = alone.step(answered(null, "no such command"));
+  expect(out.links.get(1)?.[0]).toMatchObject({ op: "task-erred", key: "x" });
+  expect(alone.state.questions.open.size).toBe(0);
+});
+
+it("gives up what its client has left", () => {
+  const world = new World({ helper: "python3", isHelperFirst: true });
+  world.step(answered("2026.8.0"));
+  world.submit();
+  const out = world.step({ type: "client-gone", link: 1, reason: "gone" });
+  expect(out.abandoned).toEqual([1]);
+  expect(hasWork(world.state)).toBe(false);
+});
+
+/** The first of these graphs is being unfolded; the length of each tells it from the others. */
+function withGraphs(...sizes: number[]) {
+  const world = new World({ helper: null, isHelperFirst: false });
+  world.worker(2, "2026.8.0");
+  world.worker(3, "2026.8.0");
+  for (const bytes of sizes) world.submit(bytes);
+  return world;
+}
+
+const sent = ({ questions }: Outbox) =>
+  questions
+    .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.behind] : []))
+    .map(({ expr_ser }) => expr_ser?.frames[0]?.length);
+
+const refused = (questionId: number, ...errors: string[]) => {
+  const [graph = { error: "no" }, ...behind] = errors.map((error) => ({ error }));
+  return { type: "materialized", questionId, graph, behind } as const;
+};
+
+it("has small graphs that wait unfolded together, and asks again for those that were not", () => {
+  const world = withGraphs(1, 2, 3, 4, 5, MiB, 6);
+  expect(sent(world.step(refused(1)))).toEqual([2, 3, 4, 5]);
+  const out = world.step(refused(2, "second", "third"));
+  expect(JSON.stringify(out.log)).toMatch(/second.*third/);
+  expect(sent(out)).toEqual([4, 5]);
+  expect(sent(world.step({ type: "question-lacks", questionId: 3 }))).toEqual([4]);
+});
+
+it("sends graphs one by one after somebody has died over them", () => {
+  const world = withGraphs(1, 2, 3, 4);
+  world.step(refused(1));
+  expect(sent(world.step({ type: "question-failed", questionId: 2, message: "died" }))).toEqual([
+    2,
+  ]);
+  expect(sent(world.step(refused(2)))).toEqual([3]);
+});
+
+it("leaves a graph to a silent worker that has no task", () => {
+  const world = withGraphs(1);
+  world.nowMs += 20_000;
+  expect(asked(world.step())).toEqual([]);
+});

@@ -1,0 +1,263 @@
+// Workers ask for their part of a P2P shuffle. The first one sets off a run: a Python peer opens the
+// spec and says who gets which partition, everybody who asks meanwhile waits. Corresponds to get,
+// get_or_create and _calculate_worker_for of dask's shuffle plugin.
+import {
+  type Pickled,
+  plainErrorOf,
+  type TaskKey,
+  taskKey,
+  type WorkerAddress,
+} from "@acme/protocol";
+import { each } from "../../engine/collections.js";
+import { flag, type Task } from "../../engine/model.js";
+import { validWorkers } from "../../engine/open-workers.js";
+import { Slab } from "../../engine/run-specs.js";
+import type { EngineState } from "../../engine/state.js";
+import { type Turn as AnyTurn, log, reply, type TurnWith } from "../../engine/turn.js";
+import type { CoreRequest, PlannedShuffle, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import { beginQuestion, type Questions } from "./python-work.js";
+
+type Turn = TurnWith<{ shuffles: Shuffles; questions: Questions }>;
+
+/** One run of a shuffle. */
+export interface Shuffle {
+  id: string;
+  /** Larger than that of every earlier run. */
+  runId: number;
+  barrier: Task;
+  /** What workers make their part of it from; only Python can read it. */
+  runSpec: Pickled;
+  /** Which worker gets which partition; only Python can read it. */
+  workerFor: Uint8Array;
+  /** Who has a part of it, or asked for it. */
+  participants: Set<WorkerAddress>;
+  /** Tasks that were bound to the worker that has their partition. */
+  pinned: Set<Task>;
+  /** Bytes that each worker received, as its heartbeats say. */
+  received: Map<WorkerAddress, number>;
+}
+
+/** A run that a Python peer is asked to lay out, and who waits for it. */
+interface ShufflePlan {
+  id: string;
+  /** 0: not asked for yet, a shuffle with the same outputs is being laid out. */
+  planId: number;
+  barrier: Task;
+  askers: { requestId: RequestId; worker: WorkerAddress }[];
+}
+
+export class Shuffles {
+  active: Map<string, Shuffle> = new Map();
+  plans: Map<string, ShufflePlan> = new Map();
+  /** Runs that ended in this step; empty between steps. */
+  ended: Shuffle[] = [];
+  runs = 0;
+  /** Small shuffles side by side begin at different workers. */
+  shift = 0;
+  /** Where tasks might run before they were bound to the worker that has their partition. */
+  workersBefore: Map<Task, readonly string[] | null> = new Map();
+}
+
+const prefix = "shuffle-barrier-";
+
+function barrierOf(state: EngineState, id: string): Task | undefined {
+  return state.tasks.get(taskKey(prefix + id));
+}
+
+/** The shuffle that a key is the barrier of, or null. */
+export function shuffleOf(key: TaskKey): string | null {
+  return key.startsWith(prefix) ? key.slice(prefix.length) : null;
+}
+
+type Get = Extract<CoreRequest, { op: "shuffle_get" }>;
+type GetOrCreate = Extract<CoreRequest, { op: "shuffle_get_or_create" }>;
+
+export function getShuffle(turn: Turn, requestId: RequestId, { id, worker }: Get): void {
+  const shuffle = turn.state.shuffles.active.get(id);
+  if (!turn.state.workers.has(worker as WorkerAddress)) {
+    turnDown(turn, requestId, `no worker ${worker} is registered`);
+  } else if (shuffle === undefined) {
+    turnDown(turn, requestId, `there is no active shuffle ${id}`);
+  } else handOut(turn, shuffle, requestId, worker as WorkerAddress);
+}
+
+export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: GetOrCreate): void {
+  const { shuffles, workers } = turn.state;
+  const { shuffle_id: id } = request;
+  const worker = request.worker as WorkerAddress;
+  const active = shuffles.active.get(id);
+  if (!workers.has(worker)) {
+    turnDown(turn, requestId, `no worker ${worker} is registered`);
+    return;
+  }
+  if (active !== undefined) {
+    handOut(turn, active, requestId, worker);
+    return;
+  }
+  const barrier = barrierOf(turn.state, id);
+  const why = whyNot(turn, request, barrier);
+  if (why !== null || barrier === undefined) {
+    turnDown(turn, requestId, why ?? "");
+    return;
+  }
+  const known = shuffles.plans.get(id);
+  const plan = known ?? { id, planId: 0, barrier, askers: [] };
+  plan.askers.push({ requestId, worker });
+  if (known !== undefined) return;
+  shuffles.plans.set(id, plan);
+  ask(turn, plan);
+}
+
+function whyNot(turn: Turn, request: GetOrCreate, barrier: Task | undefined): string | null {
+  const { shuffles, tasks } = turn.state;
+  const { shuffle_id: id } = request;
+  if (barrier === undefined) {
+    return `the barrier task of shuffle ${id} does not exist; was it fused with another?`;
+  }
+  const asking = tasks.get(taskKey(request.key));
+  if (asking?.state !== "processing") {
+    return `the task that asks for shuffle ${id} is ${asking?.state ?? "forgotten"}`;
+  }
+  const most = coreLimits.shuffles;
+  const isNew = !shuffles.plans.has(id);
+  return isNew && shuffles.active.size + shuffles.plans.size >= most
+    ? `there are ${most} shuffles already`
+    : null;
+}
+
+function handOut(turn: Turn, shuffle: Shuffle, requestId: RequestId, worker: WorkerAddress): void {
+  shuffle.participants.add(worker);
+  reply(turn, requestId, { status: "OK", run_spec: shuffle.runSpec });
+}
+
+/** Asks for the layout, unless that of a shuffle with the same outputs is on its way. */
+function ask(turn: Turn, plan: ShufflePlan): void {
+  const { shuffles } = turn.state;
+  const { spec } = plan.barrier;
+  plan.planId = 0;
+  if (spec === null || spec instanceof Slab) {
+    giveUp(turn, plan, `the barrier task of shuffle ${plan.id} is not a Python task`);
+    return;
+  }
+  const aligned: Uint8Array[] = [];
+  for (const id of partnersOf(plan.barrier)) {
+    const other = shuffles.plans.get(id);
+    if (other !== undefined && other.planId > 0) return;
+    const active = shuffles.active.get(id);
+    if (active !== undefined) aligned.push(active.workerFor);
+  }
+  const workers = workersFor(turn, plan.barrier);
+  if (workers.length === 0) {
+    giveUp(turn, plan, `no worker may take the output of shuffle ${plan.id}`);
+    return;
+  }
+  shuffles.runs += 1;
+  plan.planId = shuffles.runs;
+  beginQuestion(turn, {
+    type: "lay-out",
+    plan: {
+      planId: plan.planId,
+      runId: plan.planId,
+      barrier: spec.payload(plan.barrier.item),
+      workers,
+      aligned,
+    },
+  });
+}
+
+/** Other shuffles whose outputs the same tasks take, as in a join. */
+function partnersOf(barrier: Task): Set<string> {
+  const partners = new Set<string>();
+  const seen = new Set<Task>([barrier]);
+  for (const output of each(barrier.dependents)) {
+    for (const other of each(output.dependencies)) {
+      if (seen.has(other)) continue;
+      seen.add(other);
+      const id = shuffleOf(other.key);
+      if (id !== null) partners.add(id);
+    }
+  }
+  return partners;
+}
+
+// The barrier and the tasks behind it are restricted to the same workers.
+function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
+  const workers = Array.from(validWorkers(state, barrier.constraint), ({ address }) => address);
+  const { shuffles } = state;
+  const shift = workers.length === 0 ? 0 : shuffles.shift % workers.length;
+  shuffles.shift += 1;
+  return [...workers.slice(shift), ...workers.slice(0, shift)];
+}
+
+/** A layout arrived, or could not be made. */
+export function shufflePlanned(
+  turn: Turn,
+  planId: number,
+  outcome: PlannedShuffle | { error: string },
+): void {
+  const { state } = turn;
+  const plan = [...state.shuffles.plans.values()].find((one) => one.planId === planId);
+  if (plan === undefined) return;
+  const barrier = barrierOf(state, plan.id);
+  if (barrier === undefined) {
+    giveUp(turn, plan, `shuffle ${plan.id} is not wanted any more`);
+  } else if (plan.barrier !== barrier || isStale(turn, outcome)) {
+    plan.barrier = barrier;
+    ask(turn, plan);
+  } else if ("error" in outcome) {
+    giveUp(turn, plan, `shuffle ${plan.id} could not be laid out: ${outcome.error}`);
+  } else activate(turn, plan, outcome);
+  askWaiting(turn);
+}
+
+/** A worker left while it was given partitions. */
+const isStale = ({ state }: Turn, outcome: PlannedShuffle | { error: string }): boolean =>
+  "participants" in outcome &&
+  outcome.participants.some((one) => !state.workers.has(one as WorkerAddress));
+
+function askWaiting(turn: Turn): void {
+  for (const plan of [...turn.state.shuffles.plans.values()])
+    if (plan.planId === 0) ask(turn, plan);
+}
+
+function giveUp(turn: Turn, plan: ShufflePlan, why: string): void {
+  turn.state.shuffles.plans.delete(plan.id);
+  for (const { requestId } of plan.askers) turnDown(turn, requestId, why);
+}
+
+function activate(turn: Turn, plan: ShufflePlan, planned: PlannedShuffle): void {
+  const { shuffles, workers } = turn.state;
+  const { id, barrier, planId } = plan;
+  const shuffle: Shuffle = {
+    id,
+    runId: planId,
+    barrier,
+    runSpec: planned.runSpec,
+    workerFor: planned.workerFor,
+    participants: new Set(planned.participants as WorkerAddress[]),
+    pinned: new Set(),
+    received: new Map(),
+  };
+  shuffles.plans.delete(id);
+  shuffles.active.set(id, shuffle);
+  // They are tried once only to learn where they belong: none of them is worth holding back.
+  for (const output of each(barrier.dependents)) output.flags |= flag.unqueueable;
+  for (const { requestId, worker } of plan.askers) {
+    if (workers.has(worker)) handOut(turn, shuffle, requestId, worker);
+    else turnDown(turn, requestId, `no worker ${worker} is registered`);
+  }
+  const text = `shuffle ${id} begins on ${shuffle.participants.size} workers, run ${planId}`;
+  log(turn, { level: "info", event: "shuffle-started", text });
+}
+
+export function turnDown(turn: AnyTurn, requestId: RequestId, message: string): void {
+  reply(turn, requestId, {
+    status: "error",
+    exception: plainErrorOf({ code: "P2P_CONSISTENCY", message }),
+    traceback: null,
+    exception_text: message,
+    traceback_text: "",
+    message,
+  });
+}

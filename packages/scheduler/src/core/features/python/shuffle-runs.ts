@@ -1,0 +1,305 @@
+// A run of a shuffle from its barrier, which every participant has to hear of, to its end: workers drop
+// their parts at once, and what that means for its tasks is settled once per step. If the barrier is still
+// needed the shuffle starts from its inputs, all of it. Corresponds to barrier, transition and
+// _restart_shuffle of dask's shuffle plugin.
+import { taskKey, type WorkerAddress } from "@acme/protocol";
+import { each, sizeOf } from "../../engine/collections.js";
+import {
+  flag,
+  isSet,
+  type Task,
+  type TaskStateName,
+  type WorkerState,
+} from "../../engine/model.js";
+import { setRestrictions } from "../../engine/restrictions.js";
+import { isNeeded, recommend } from "../../engine/task-states.js";
+import { runTransitions } from "../../engine/transitions.js";
+import {
+  announce,
+  type Heartbeat,
+  log,
+  refuse,
+  reply,
+  stimulate,
+  type TurnWith,
+  toWorker,
+  wakeBy,
+} from "../../engine/turn.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import type { CallFailure } from "../../outbox.js";
+import { callFor, type ParkedBarrier, type Parking } from "../parked.js";
+import { type Shuffle, type Shuffles, shuffleOf, turnDown } from "./shuffle-layout.js";
+
+type Turn = TurnWith<{ shuffles: Shuffles } & Parking>;
+
+/** The barrier of a run that is going on has changed its state. */
+export function barrierMoved(turn: Turn, barrier: Task, from: TaskStateName): void {
+  const { active } = turn.state.shuffles;
+  if (active.size === 0) return;
+  const to = barrier.state;
+  if (to !== "released" && to !== "erred" && to !== "forgotten") return;
+  // Placed anew, which takes nothing from the run.
+  if (to === "released" && (from === "queued" || from === "no-worker")) return;
+  const id = shuffleOf(barrier.key);
+  const shuffle = id === null ? undefined : active.get(id);
+  if (shuffle?.barrier === barrier) endShuffle(turn, shuffle, "it is over");
+}
+
+/** A worker is gone: every run that it has a part in is over. */
+export function endShufflesOf(turn: Turn, { address }: WorkerState): void {
+  const { active } = turn.state.shuffles;
+  if (active.size === 0) return;
+  for (const shuffle of [...active.values()]) {
+    if (!shuffle.participants.has(address)) continue;
+    endShuffle(turn, shuffle, `worker ${address} left`);
+  }
+}
+
+function endShuffle(turn: Turn, shuffle: Shuffle, why: string): void {
+  const { shuffles, workers } = turn.state;
+  const { id, runId } = shuffle;
+  shuffles.active.delete(id);
+  shuffles.ended.push(shuffle);
+  const message = `shuffle ${id}, run ${runId}, ended: ${why}`;
+  const order = { op: "shuffle-fail" as const, shuffle_id: id, run_id: runId, message };
+  for (const address of shuffle.participants) {
+    const worker = workers.get(address);
+    if (worker !== undefined) toWorker(turn, worker, order);
+  }
+}
+
+type Barrier = Extract<CoreRequest, { op: "shuffle_barrier" }>;
+
+export function reachBarrier(turn: Turn, requestId: RequestId, request: Barrier): void {
+  const { id, run_id: runId, consistent } = request;
+  const shuffle = turn.state.shuffles.active.get(id);
+  if (shuffle === undefined || shuffle.runId !== runId) {
+    refuse(turn, requestId, `run ${runId} of shuffle ${id} is over`);
+    return;
+  }
+  if (!consistent) {
+    endShuffle(turn, shuffle, "its inputs came from different runs");
+    reply(turn, requestId, null);
+    return;
+  }
+  const parked: ParkedBarrier = {
+    kind: "shuffle-barrier",
+    requestId,
+    deadlineMs: Number.POSITIVE_INFINITY,
+    shuffle: id,
+    runId,
+    calls: new Map(),
+    again: [],
+    failures: 0,
+  };
+  turn.state.parked.set(requestId, parked);
+  tell(turn, parked, [...shuffle.participants]);
+}
+
+function tell(turn: Turn, parked: ParkedBarrier, workers: readonly WorkerAddress[]): void {
+  const { shuffle, runId } = parked;
+  const request = { op: "shuffle_inputs_done", shuffle_id: shuffle, run_id: runId };
+  const timeoutMs = coreLimits.inputsDoneTimeoutMs;
+  for (const address of workers) {
+    parked.calls.set(callFor(turn, parked, { address, request, timeoutMs }), address);
+  }
+}
+
+/** A participant has heard of it, or not; `answered`: it answered that it cannot. */
+export function inputsDone(
+  turn: Turn,
+  parked: ParkedBarrier,
+  callId: number,
+  failure: CallFailure | null,
+): void {
+  const address = parked.calls.get(callId);
+  if (address === undefined) return;
+  parked.calls.delete(callId);
+  if (failure !== null) {
+    if (failure.answered) {
+      end(turn, parked, `worker ${address} could not end the transfer: ${failure.failure}`);
+      return;
+    }
+    if (!turn.state.workers.has(address)) {
+      end(turn, parked, `worker ${address} left during shuffle ${parked.shuffle}`);
+      return;
+    }
+    parked.again.push(address);
+    parked.failures += 1;
+    if (parked.failures > coreLimits.inputsDoneFailures) {
+      end(turn, parked, `worker ${address} cannot be reached: ${failure.failure}`);
+      return;
+    }
+    parked.deadlineMs = turn.nowMs + coreLimits.inputsDoneRetryMs;
+    wakeBy(turn, parked.deadlineMs);
+  }
+  if (parked.calls.size > 0 || parked.again.length > 0) return;
+  turn.state.parked.delete(parked.requestId);
+  reply(turn, parked.requestId, null);
+}
+
+function end(turn: Turn, parked: ParkedBarrier, why: string): void {
+  turn.state.parked.delete(parked.requestId);
+  const text = `shuffle ${parked.shuffle}, run ${parked.runId}, did not pass its barrier: ${why}`;
+  log(turn, { level: "warn", event: "shuffle-barrier-failed", text });
+  refuse(turn, parked.requestId, text);
+}
+
+/** Time to call those again who could not be reached. */
+export function tendBarrier(turn: Turn, parked: ParkedBarrier): void {
+  if (parked.deadlineMs > turn.nowMs) {
+    wakeBy(turn, parked.deadlineMs);
+    return;
+  }
+  const { again } = parked;
+  parked.again = [];
+  parked.deadlineMs = Number.POSITIVE_INFINITY;
+  tell(turn, parked, again);
+}
+
+/** The run is over: whoever stands at its barrier need not wait. */
+function refuseBarriers(turn: Turn, { id, runId }: Shuffle): void {
+  for (const parked of turn.state.parked.values()) {
+    if (parked.kind !== "shuffle-barrier") continue;
+    if (parked.shuffle !== id || parked.runId !== runId) continue;
+    turn.state.parked.delete(parked.requestId);
+    refuse(turn, parked.requestId, `run ${runId} of shuffle ${id} is over`);
+  }
+}
+
+type Restrict = Extract<CoreRequest, { op: "shuffle_restrict_task" }>;
+
+/** Binds an output task to the worker that has its partition; it is given back after this. */
+export function restrictTask(turn: Turn, requestId: RequestId, request: Restrict): void {
+  const { state } = turn;
+  const { id, run_id: runId, key, worker } = request;
+  const shuffle = state.shuffles.active.get(id);
+  if (shuffle === undefined || shuffle.runId !== runId) {
+    const now = shuffle === undefined ? "none is active" : `run ${shuffle.runId} is active`;
+    turnDown(turn, requestId, `run ${runId} of shuffle ${id} is over: ${now}`);
+    return;
+  }
+  const task = state.tasks.get(taskKey(key));
+  if (task === undefined || !state.workers.has(worker as WorkerAddress)) {
+    turnDown(turn, requestId, `the task or its worker ${worker} is gone`);
+    return;
+  }
+  pin(turn, shuffle, task, worker);
+  reply(turn, requestId, { status: "OK" });
+}
+
+function pin(turn: Turn, shuffle: Shuffle, task: Task, worker: string): void {
+  shuffle.pinned.add(task);
+  const { workersBefore } = turn.state.shuffles;
+  // Shuffles with the same outputs agree about where these are.
+  if (workersBefore.has(task)) return;
+  workersBefore.set(task, task.constraint.spec.workers ?? null);
+  setRestrictions(turn, new Map([[task.wire, [worker]]]));
+}
+
+function unpin(turn: Turn, shuffle: Shuffle): void {
+  const { workersBefore } = turn.state.shuffles;
+  const before = new Map<Task["wire"], readonly string[] | null>();
+  for (const task of shuffle.pinned) {
+    const workers = workersBefore.get(task);
+    workersBefore.delete(task);
+    if (task.state !== "forgotten" && workers !== undefined) before.set(task.wire, workers);
+  }
+  shuffle.pinned.clear();
+  if (before.size > 0) setRestrictions(turn, before);
+}
+
+/** Once per step, before tasks are placed. */
+export function finishShuffles(turn: Turn): void {
+  const { shuffles } = turn.state;
+  // Starting one again may end another.
+  while (shuffles.ended.length > 0) {
+    const { ended } = shuffles;
+    shuffles.ended = [];
+    stimulate(turn, "shuffle-ended");
+    for (const shuffle of ended) {
+      refuseBarriers(turn, shuffle);
+      unpin(turn, shuffle);
+    }
+    for (const shuffle of ended) conclude(turn, shuffle);
+  }
+}
+
+function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
+  if (barrier.state === "erred") {
+    announce(turn, ["p2p"], "p2p-failed", { shuffle: id, stimulus: turn.stimulus });
+    return;
+  }
+  if (barrier.state === "forgotten" || !isNeeded(barrier)) return;
+  for (const output of each(barrier.dependents)) if (output.state === "erred") return;
+  const text = `shuffle ${id} starts again: run ${runId} was lost`;
+  log(turn, { level: "warn", event: "shuffle-restarted", text });
+  for (const output of each(barrier.dependents)) recommend(turn, output, "released");
+  recommend(turn, barrier, "released");
+  for (const input of each(barrier.dependencies)) {
+    recommend(turn, input, "released");
+    const fused = behindAlias(input);
+    if (fused !== null) recommend(turn, fused, "released");
+  }
+  runTransitions(turn);
+}
+
+/**
+ * dask fuses a transfer with what comes before it, and leaves an alias in its place. Only Python can
+ * tell an alias; whatever else has that shape is computed once more without need.
+ */
+function behindAlias({ dependencies }: Task): Task | null {
+  if (sizeOf(dependencies) !== 1) return null;
+  const [only] = each(dependencies);
+  if (only === undefined || only.spec === null || isSet(only, flag.lostDependencies)) return null;
+  return only.whoWants === null && sizeOf(only.dependents) === 1 ? only : null;
+}
+
+/** Takes the `extensions` of a heartbeat. */
+export function noteProgress(turn: Turn, worker: WorkerState, { extensions }: Heartbeat): void {
+  const { active } = turn.state.shuffles;
+  if (active.size === 0 || !(extensions instanceof Map)) return;
+  const said: unknown = extensions.get("shuffle");
+  if (!(said instanceof Map)) return;
+  for (const [id, data] of said) {
+    const shuffle = active.get(id);
+    if (shuffle === undefined || !(data instanceof Map)) continue;
+    const comm: unknown = data.get("comm");
+    const read: unknown = comm instanceof Map ? comm.get("read") : null;
+    if (typeof read === "number" && read >= 0) shuffle.received.set(worker.address, read);
+  }
+}
+
+export interface ShuffleStatus {
+  id: string;
+  run: number;
+  workers: number;
+  receivedBytes: number;
+}
+
+/** The shuffles that are going on, so many at most. */
+export function listShuffles(
+  { shuffles }: { readonly shuffles: Shuffles },
+  most: number,
+): ShuffleStatus[] {
+  const listed: ShuffleStatus[] = [];
+  for (const { id, runId, participants, received } of shuffles.active.values()) {
+    if (listed.length === most) break;
+    let receivedBytes = 0;
+    for (const bytes of received.values()) receivedBytes += bytes;
+    listed.push({ id, run: runId, workers: participants.size, receivedBytes });
+  }
+  return listed;
+}
+
+/** Whether a worker has a part of a shuffle: it cannot go without starting that again. */
+export function isShuffling(
+  { shuffles }: { readonly shuffles: Shuffles },
+  worker: WorkerState,
+): boolean {
+  for (const { participants } of shuffles.active.values()) {
+    if (participants.has(worker.address)) return true;
+  }
+  return false;
+}

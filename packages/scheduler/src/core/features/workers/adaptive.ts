@@ -1,0 +1,263 @@
+// How many workers the work at hand could use, and which of them could go without loss. Nobody is
+// started or ended here. Corresponds to adaptive_target and workers_to_close of dask's Scheduler.
+import {
+  type ClientToScheduler,
+  jobOfWorker,
+  keySplit,
+  type OwnWorkers,
+  taskKey,
+} from "@acme/protocol";
+import { addTo } from "../../engine/collections.js";
+import type { WorkerState } from "../../engine/model.js";
+import { prefixDurationUs } from "../../engine/processing.js";
+import type { EngineState } from "../../engine/state.js";
+import { type TurnWith, wakeBy } from "../../engine/turn.js";
+import { coreLimits } from "../../limits.js";
+import type { Shuffles } from "../python/shuffle-layout.js";
+import { isShuffling } from "../python/shuffle-runs.js";
+
+/** What clients say of work that they send bit by bit, by its name; the oldest word first. */
+export type Remaining = Map<
+  string,
+  { prefix: string; lang: string; tasks: number; slots: number; untilMs: number }
+>;
+
+type Workers = readonly WorkerState[];
+export type Remembered = { shuffles: Shuffles; remaining: Remaining };
+type State = EngineState & Remembered;
+type Turn = TurnWith<Remembered>;
+type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
+
+/** Workers with the same address, host or name; `job`: that one job or command started. */
+type WorkerGrouping = "address" | "host" | "name" | "job";
+
+export interface TargetOptions extends OwnWorkers {
+  /** In how much time what is known of now should be done. */
+  targetDurationMs?: number | undefined;
+  key?: WorkerGrouping | undefined;
+  /** Threads of a worker to come; what is there says it better. */
+  nthreads?: number | undefined;
+}
+
+/** How many workers there should be. */
+export function adaptiveTarget(state: State, options: TargetOptions = {}): number {
+  const { key, lang, jobs } = options;
+  const workers = speaking(staying(state), lang);
+  const own = inJobs(workers, jobs);
+  // Twice as many as there are when their memory is filling up.
+  const forData = isFillingUp(workers) ? own.length + workers.length : 0;
+  const target = Math.max(wantedForWork(state, { workers, own }, options), forData);
+  if (target >= own.length) return target;
+  return own.length - workersToClose(state, { key, lang, jobs }).length;
+}
+
+/** It holds for a short time only: nobody pays for workers whose client has died or hangs. */
+export function noteRemaining(
+  { state, nowMs }: Turn,
+  { name, tasks, slots, lang = "js" }: RemainingTasks,
+): void {
+  const { remaining } = state;
+  remaining.delete(name);
+  if (tasks === 0 || remaining.size >= coreLimits.remainingNames) return;
+  const untilMs = nowMs + coreLimits.remainingMs;
+  remaining.set(name, { prefix: keySplit(taskKey(name)), lang, tasks, slots, untilMs });
+}
+
+export function expireRemaining(turn: Turn): void {
+  const { remaining } = turn.state;
+  if (remaining.size === 0) return;
+  for (const [name, { untilMs }] of remaining) {
+    if (untilMs > turn.nowMs) {
+      wakeBy(turn, untilMs);
+      return;
+    }
+    remaining.delete(name);
+  }
+}
+
+/** Why dask's way of grouping workers is not taken. */
+export const pickledKey =
+  "key is a pickled Python function, which would have to run inside the scheduler, and this one " +
+  'runs no Python. Name the grouping instead: key="host", "name" or "job".';
+
+export interface CloseOptions extends OwnWorkers {
+  /** Those that stay have room for so many times the data; default 2 unless `n` or `target`. */
+  memoryRatio?: number | undefined;
+  /** So many workers go, busy or not, ... */
+  n?: number | undefined;
+  /** ... or as many as are more than this. */
+  target?: number | undefined;
+  /** So many stay in any case. */
+  minimum?: number | undefined;
+  key?: WorkerGrouping | undefined;
+}
+
+/** Workers that can go, in groups that go as a whole; the first ones are missed least. */
+export function workersToClose(state: State, options: CloseOptions = {}): WorkerState[] {
+  const all = staying(state);
+  const workers = speaking(all, options.lang);
+  const going = Math.max(0, options.n ?? 0);
+  const { target: least = workers.length - going, minimum = 0 } = options;
+  const isCounted = options.n !== undefined || options.target !== undefined;
+  const { memoryRatio = isCounted ? null : 2 } = options;
+  if (!isCounted && workers.every(({ processing }) => processing.size > 0)) return [];
+  const groups = groupsOf(inJobs(all, options.jobs), options.key ?? "address").filter(
+    (group) => !group.workers.some((worker) => isShuffling(state, worker)),
+  );
+  const heldBytes = sum(workers, (worker) => worker.heldBytes);
+  const room = new Room(workers);
+  const closing: WorkerState[] = [];
+  for (const group of groups) {
+    if (!isCounted && group.isBusy) break;
+    const leaving = speaking(group.workers, options.lang);
+    const left = workers.length - closing.length - leaving.length;
+    if (left < minimum) break;
+    room.leave(leaving);
+    const hasRoom = memoryRatio !== null && room.has(memoryRatio * heldBytes);
+    if (!hasRoom && !(isCounted && left >= least)) break;
+    closing.push(...leaving);
+  }
+  return closing;
+}
+
+/** Whoever leaves already is neither counted nor chosen. */
+const staying = ({ workers, retiring }: State): WorkerState[] =>
+  [...workers.values()].filter((worker) => !worker.leaving && !retiring.has(worker));
+
+/** Undefined stands for any language. */
+const agree = (a: string | undefined, b: string | undefined): boolean => (a ?? b) === (b ?? a);
+
+const speaking = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
+  workers.filter((worker) => agree(worker.lang, lang));
+
+function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
+  if (jobs === undefined) return workers;
+  const names = new Set(jobs);
+  return workers.filter((worker) => names.has(groupName(worker, "job")));
+}
+
+function wantedForWork(
+  state: State,
+  { workers, own }: { readonly workers: Workers; readonly own: Workers },
+  { targetDurationMs = coreLimits.adaptiveTargetMs, nthreads, lang }: TargetOptions,
+): number {
+  const targetUs = targetDurationMs * 1000;
+  const waiting = waitingWork(state, lang);
+  const placed = placedWork(workers, new Set(own));
+  const threadsForTime = Math.ceil((placed.workUs + waiting.workUs) / targetUs);
+  // A few long tasks have no use for many threads.
+  const threadsForKnown = Math.min(threadsForTime, waiting.tasks + placed.tasks);
+  // No sum: what clients tell of includes tasks that are here.
+  const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetUs, lang));
+  const threadsEach =
+    own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
+  const wanted = Math.ceil(threads / Math.max(1, threadsEach));
+  return waiting.tasks > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+}
+
+function threadsForRemaining(state: State, targetUs: number, asked: OwnWorkers["lang"]): number {
+  let threads = 0;
+  for (const { prefix, lang, tasks, slots } of state.remaining.values()) {
+    const known = state.prefixes.get(prefix);
+    const workUs = known === undefined ? 0 : tasks * prefixDurationUs(known);
+    if (workUs > 0 && agree(lang, asked)) threads += Math.min(slots, workUs / targetUs);
+  }
+  return threads;
+}
+
+interface Work {
+  tasks: number;
+  workUs: number;
+}
+
+/** Of tasks that nobody has yet: from counts that are kept, so that no task is looked at. */
+function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
+  const work = { tasks: 0, workUs: 0 };
+  for (const prefix of state.prefixes.values()) {
+    for (const [lang, tasks] of prefix.unplaced) {
+      if (!agree(lang, asked)) continue;
+      work.tasks += tasks;
+      work.workUs += tasks * prefixDurationUs(prefix);
+    }
+  }
+  return work;
+}
+
+/** Of tasks that workers have. What those of others run needs no worker more. */
+function placedWork(workers: Workers, own: ReadonlySet<WorkerState>): Work {
+  const work = { tasks: 0, workUs: 0 };
+  for (const worker of workers) {
+    const { processing, nthreads, occupancyUs } = worker;
+    const tasks = processing.size - (own.has(worker) ? 0 : nthreads);
+    if (tasks <= 0) continue;
+    work.tasks += tasks;
+    work.workUs += occupancyUs * (tasks / processing.size);
+  }
+  return work;
+}
+
+function isFillingUp(workers: Workers): boolean {
+  const heldBytes = sum(workers, (worker) => worker.heldBytes);
+  return !new Room(workers).has(heldBytes / coreLimits.adaptiveMemoryShare);
+}
+
+interface Group {
+  readonly workers: Workers;
+  readonly isBusy: boolean;
+  /** Seconds until it could be gone: its work, and moving what it holds. */
+  readonly costS: number;
+}
+
+/** Those that are missed least come first. */
+function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
+  const groups: Group[] = [];
+  for (const group of grouped(workers, key)) {
+    // What has seceded may have started the very work that others are needed for.
+    if (group.some(({ longRunning }) => longRunning > 0)) continue;
+    groups.push({
+      workers: group,
+      isBusy: group.some(({ processing }) => processing.size > 0),
+      costS: sum(group, ({ occupancyUs, heldBytes }) => occupancyUs / 1e6 + heldBytes / 1e8),
+    });
+  }
+  return groups.sort((a, b) => Number(a.isBusy) - Number(b.isBusy) || a.costS - b.costS);
+}
+
+export function grouped(workers: Workers, key: WorkerGrouping): Iterable<Workers> {
+  const members = new Map<string, WorkerState[]>();
+  for (const worker of workers) addTo(members, groupName(worker, key), worker);
+  return members.values();
+}
+
+function groupName(worker: WorkerState, key: WorkerGrouping): string {
+  return key === "job" ? jobOfWorker(String(worker.name)) : String(worker[key]);
+}
+
+/** What workers may hold in all; one without a limit has room for anything. */
+class Room {
+  #limitBytes = 0;
+  #unlimited = 0;
+
+  constructor(workers: Workers) {
+    this.#count(workers, 1);
+  }
+
+  leave(workers: Workers): void {
+    this.#count(workers, -1);
+  }
+
+  has(bytes: number): boolean {
+    return this.#unlimited > 0 || this.#limitBytes >= bytes;
+  }
+
+  #count(workers: Workers, by: 1 | -1): void {
+    for (const { memoryLimitBytes } of workers) {
+      if (memoryLimitBytes === null || memoryLimitBytes === 0) this.#unlimited += by;
+      else this.#limitBytes += by * memoryLimitBytes;
+    }
+  }
+}
+
+function sum<T>(items: readonly T[], value: (item: T) => number): number {
+  return items.reduce((total, item) => total + value(item), 0);
+}

@@ -1,0 +1,88 @@
+// The request that workers leave in good order, and its answer. Corresponds to retire_workers of
+// dask's Scheduler.
+import { flag, isSet, type WorkerState } from "../../engine/model.js";
+import { named } from "../../engine/open-workers.js";
+import { requestSteal } from "../../engine/steal.js";
+import { announce, refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { beginRetirement } from "../../engine/workers.js";
+import type { CoreRequest, RequestId } from "../../events.js";
+import { coreLimits } from "../../limits.js";
+import { workerIdentity } from "../observe/status.js";
+import { mayPark, type ParkedRetire, type Parking } from "../parked.js";
+import { grouped, pickledKey, type Remembered, workersToClose } from "./adaptive.js";
+
+type Turn = TurnWith<Parking & Remembered>;
+type RetireWorkers = Extract<CoreRequest, { op: "retire_workers" }>;
+
+export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireWorkers): void {
+  if (!mayPark(turn, requestId)) return;
+  if (request.workers !== undefined && request.names !== undefined) {
+    refuse(turn, requestId, "names and workers are mutually exclusive", "TypeError");
+    return;
+  }
+  if (request.key instanceof Uint8Array) {
+    refuse(turn, requestId, pickledKey, "TypeError");
+    return;
+  }
+  const workers = chosen(turn, request).filter((worker) => !holdsActor(worker));
+  if (workers.length === 0) {
+    reply(turn, requestId, new Map());
+    return;
+  }
+  const parked: ParkedRetire = {
+    kind: "retire",
+    requestId,
+    deadlineMs: turn.nowMs + coreLimits.retireTimeoutMs,
+    leaving: new Set(workers),
+    retired: new Map(),
+  };
+  turn.state.parked.set(requestId, parked);
+  const close = request.close_workers ?? false;
+  const remove = request.remove ?? true;
+  const { drain = false, untaken = "stay" } = request;
+  const way = { close, remove, drain, untaken, own: false };
+  for (const together of grouped(workers, request.together ? "job" : "address")) {
+    for (const worker of together) {
+      beginRetirement(turn, worker, { ...way, together });
+      if (drain && worker.acme === 0) takeBackUnbegun(turn, worker);
+    }
+  }
+}
+
+/**
+ * A worker of dask that is closing begins nothing more, yet keeps what it has. What is stolen for a
+ * worker that takes no work is placed anew.
+ */
+function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
+  for (const task of worker.processing) {
+    if (task.processing?.steal === null) requestSteal(turn, task, worker);
+  }
+}
+
+/** A worker has left in good order, or it is lost, or stays. */
+export function workerRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
+  for (const parked of turn.state.parked.values()) {
+    if (parked.kind !== "retire" || !parked.leaving.delete(worker)) continue;
+    if (inGoodOrder) parked.retired.set(worker.address, workerIdentity(worker));
+    if (parked.leaving.size > 0) continue;
+    turn.state.parked.delete(parked.requestId);
+    const retired = [...parked.retired.keys()];
+    announce(turn, ["all"], "retire-workers", { retired });
+    reply(turn, parked.requestId, parked.retired);
+  }
+}
+
+function chosen(turn: Turn, request: RetireWorkers): WorkerState[] {
+  const state = turn.state;
+  if (request.workers !== undefined) return named(state, request.workers);
+  if (request.names !== undefined) return named(state, request.names);
+  const { memory_ratio: memoryRatio, n, target, minimum, key } = request;
+  const grouping = key instanceof Uint8Array ? undefined : key;
+  return workersToClose(state, { memoryRatio, n, target, minimum, key: grouping });
+}
+
+/** An actor's state cannot be moved. */
+function holdsActor(worker: WorkerState): boolean {
+  for (const task of worker.hasWhat) if (isSet(task, flag.actor)) return true;
+  return false;
+}
