@@ -148,6 +148,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../packages/python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../packages/runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../packages/scheduler
@@ -260,6 +263,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
@@ -297,6 +303,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../scheduler
@@ -333,6 +342,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
@@ -367,6 +379,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../scheduler
@@ -379,6 +394,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       ws:
         specifier: 'catalog:'
         version: 8.23.4
@@ -389,13 +407,12 @@ importers:
       selfsigned:
         specifier: 'catalog:'
         version: 5.5.0
-    optionalDependencies:
-      koffi:
-        specifier: 'catalog:'
-        version: 3.3.6
 
   packages/config:
     dependencies:
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       yaml:
         specifier: 'catalog:'
         version: 2.9.1
@@ -411,12 +428,18 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
 
   packages/dashboard:
     devDependencies:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@dagrejs/dagre':
         specifier: 'catalog:'
         version: 3.1.5
@@ -459,6 +482,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../scheduler
@@ -489,6 +515,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../scheduler
@@ -504,6 +533,10 @@ importers:
         version: 3.3.6
 
   packages/protocol:
+    dependencies:
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
     devDependencies:
       fast-check:
         specifier: 'catalog:'
@@ -521,6 +554,12 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+
+  packages/runtime:
+    optionalDependencies:
+      koffi:
+        specifier: 'catalog:'
+        version: 3.3.6
 
   packages/scheduler:
     dependencies:
@@ -542,6 +581,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       commander:
         specifier: 'catalog:'
         version: 14.0.3
@@ -558,6 +600,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       acorn:
         specifier: 'catalog:'
         version: 8.19.2
@@ -589,6 +634,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize

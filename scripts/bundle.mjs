@@ -169,7 +169,7 @@ async function bundlePackage(name) {
 /** A page for browsers, with all that it needs: clusters have no way to the internet. */
 async function bundlePage(root) {
   const target = join(root, "dist/page");
-  const stamp = stampOf([root]);
+  const stamp = stampOf([root, join(packages, "runtime")]);
   const stampFile = join(root, "dist/.bundle-stamp");
   if (existsSync(target) && existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp) {
     return false;

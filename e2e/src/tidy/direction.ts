@@ -4,8 +4,7 @@ import type { Package } from "./repository.js";
 
 const foundations = ["protocol", "config", "hdf5"];
 
-/** What each package may import among ours. Everything not listed is forbidden. */
-export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
+const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   protocol: [],
   config: [],
   hdf5: [],
@@ -81,6 +80,14 @@ export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
   "other-languages": ["client"],
   service: ["acme"],
   abc: ["acme"],
+};
+
+/** What each package may import among ours: `runtime`, and what is listed. Everything else is forbidden. */
+export const allowedPackages: Readonly<Record<string, readonly string[]>> = {
+  runtime: [],
+  ...Object.fromEntries(
+    Object.entries(besideRuntime).map(([name, used]) => [name, ["runtime", ...used]]),
+  ),
 };
 
 /** Dependencies against the table. What is not declared cannot be imported: TypeScript and Biome see to it. */

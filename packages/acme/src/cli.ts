@@ -1,10 +1,11 @@
 // The command `acme`. What it tells people goes to stderr; stdout has only what shells and programs
 // read. The only file of this package that may use signals and process exit.
 import { createRequire } from "node:module";
-import { isUnderNohup, plaintextWarning } from "@acme/comm";
+import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { isAcmeError } from "@acme/protocol";
+import { isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { DashboardReader } from "./dashboard-reader.js";
 import { emrRender } from "./emr.js";

@@ -3,8 +3,8 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
+import { shellQuote } from "@acme/runtime/text";
 import { type Command, InvalidArgumentError } from "commander";
-import { quote } from "./running-cluster.js";
 
 export interface EmrRenderAction {
   emrRender(flags: EmrFlags): Promise<void>;
@@ -217,7 +217,7 @@ const findCluster = [
 /** A call of AWS's command, in which all words but {@link clusterId} are what they are. */
 function aws({ region }: EmrPlan, ...words: readonly string[]): string {
   const all = region === undefined ? words : [...words, "--region", region];
-  return ["aws", ...all.map((word) => (word === clusterId ? word : quote(word)))].join(" ");
+  return ["aws", ...all.map((word) => (word === clusterId ? word : shellQuote(word)))].join(" ");
 }
 
 /** Without `--exact-timestamps`, AWS's command keeps an older local file of the same size. */
@@ -292,7 +292,7 @@ function createCluster(plan: EmrPlan): string {
     ...(attributes === "{}" ? [] : [["--ec2-attributes", attributes]]),
     ["--query", "ClusterId", "--output", "text"],
   ];
-  const written = options.map((words) => `  ${words.map(quote).join(" ")}`);
+  const written = options.map((words) => `  ${words.map(shellQuote).join(" ")}`);
   return `${aws(plan, "emr", "create-cluster")} \\\n${written.join(" \\\n")}`;
 }
 

@@ -1,5 +1,6 @@
 // Reads the words of `acme map` that are no inputs: the shape of the results, and a program's line.
 // Looks at the text alone.
+import { shellQuote } from "@acme/runtime/text";
 import { MapUsageError } from "./errors.js";
 
 /** `28,28,_`: null where calls are stacked, Infinity for `inf`. @throws MapUsageError */
@@ -93,5 +94,5 @@ function inShell(line: string): string {
   // In braces it would be the place of an input.
   const text = line.replaceAll(/\$\{(\w+)\}/g, "$$$1");
   if (!text.includes("'")) return `"sh -c '${text.replaceAll(/["$`\\]/g, "\\$&")}'"`;
-  return `'sh -c "${text.replaceAll(/["\\]/g, "\\$&").replaceAll("'", "'\\''")}"'`;
+  return shellQuote(`sh -c "${text.replaceAll(/["\\]/g, "\\$&")}"`);
 }

@@ -1,5 +1,6 @@
 // What `acme results` says of a run, as text. Reads through the client package, and changes
 // nothing but a container: one that a killed run left behind its files, or that is to be consolidated.
+
 import { basename } from "node:path";
 import {
   consolidate,
@@ -9,6 +10,7 @@ import {
   updateContainer,
   verify,
 } from "@acme/client";
+import { formatBytes } from "@acme/runtime/text";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
@@ -56,7 +58,7 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
     ["failed", String(failed)],
     ["missing", missing === null ? "?" : String(missing)],
-    ["size", sizeText(bytes)],
+    ["size", formatBytes(bytes, "short")],
     ["container", container ?? "none"],
     ["result_0", shape === null ? "one per call" : shape.join(" x ")],
   ];
@@ -146,11 +148,3 @@ function goOnText({ folder, failed, missing, computedBy }: RunDescription, name?
 
 const percent = (part: number, all: number): string =>
   all === 0 ? "" : ` (${Math.floor((100 * part) / all)} %)`;
-
-function sizeText(bytes: number): string {
-  const units = ["bytes", "KiB", "MiB", "GiB", "TiB"];
-  let size = bytes;
-  let at = 0;
-  for (; size >= 1024 && at < units.length - 1; at++) size /= 1024;
-  return `${at === 0 ? size : size.toFixed(1)} ${units[at]}`;
-}

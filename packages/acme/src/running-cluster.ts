@@ -1,5 +1,6 @@
 // A cluster of this user with its scheduler: where it is, and whether it answers.
 // Says nothing to people; lists, links and tunnels are made elsewhere.
+
 import { hostname } from "node:os";
 import { connect, isLoopback, parseAddress, urlHost } from "@acme/comm";
 import {
@@ -13,6 +14,7 @@ import {
 } from "@acme/credentials";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
 import { isAcmeError, UsageError } from "@acme/protocol";
+import { shellQuote } from "@acme/runtime/text";
 import { NoSchedulerError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 import { isLocalCopy } from "./remote-cluster.js";
@@ -135,9 +137,5 @@ function pageOf(contact: Contact, isTunnel: boolean): string | null {
 
 /** Lines for a shell to evaluate. */
 export function exportLines(variables: ReadonlyMap<string, string>): string {
-  return Array.from(variables, ([name, value]) => `export ${name}=${quote(value)}\n`).join("");
+  return Array.from(variables, ([name, value]) => `export ${name}=${shellQuote(value)}\n`).join("");
 }
-
-/** One word of a shell, whatever is in it. */
-export const quote = (text: string): string =>
-  /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

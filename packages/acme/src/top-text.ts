@@ -1,7 +1,6 @@
 // The overview of a cluster as lines for a terminal of any size: what matters most stands first, and what
 // has no room is counted. Must not know where the numbers come from, nor how a terminal is drawn on.
-import { formatBytes, formatDuration } from "@acme/config/units";
-import { shortenMiddle } from "@acme/protocol";
+import { formatDuration } from "@acme/config/units";
 import {
   errorKind,
   type Failures,
@@ -13,6 +12,7 @@ import {
   totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
+import { formatBytes, shortenMiddle } from "@acme/runtime/text";
 import { timeText } from "./jobs.js";
 import { commandLimits } from "./limits.js";
 import { cut, tableLines, visible } from "./terminal-text.js";

@@ -1,23 +1,19 @@
 // Brings a broadcast value from the worker to one of its executors, which then keeps it. Loaded only where
 // something was broadcast.
+
 import { RpcPool } from "@acme/comm";
 import { isAcmeError, Serialized, taskKey, type WireMap, wireKey } from "@acme/protocol";
+import { runningTask } from "@acme/runtime/task";
 import { decodeValue } from "@acme/serialize";
 import { BroadcastLostError } from "./errors.js";
 import { backendLimits } from "./limits.js";
-
-/** The task as the executor of a worker shows it. */
-interface RunningTask {
-  readonly workerAddress: string;
-  cluster(): Promise<ConstructorParameters<typeof RpcPool>[0] & { readonly address: string }>;
-}
 
 /**
  * @param name - of the value: who has broadcast it, and its key
  * @throws BroadcastLostError
  */
 export async function fetchBroadcast(name: string): Promise<unknown> {
-  const task = (globalThis as { [at: symbol]: RunningTask | undefined })[Symbol.for("acme.task")];
+  const task = runningTask();
   if (task === undefined) throw new BroadcastLostError(name, "this is no task of a cluster");
   const { address, security } = await task.cluster();
   pool ??= new RpcPool({ security });

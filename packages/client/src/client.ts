@@ -1,8 +1,8 @@
 // The face of a cluster: submits calls, fetches values, asks questions. Everything here is thin:
 // what it does is in the modules that it calls.
 import { displayAs } from "@acme/cluster";
-import { standardError } from "@acme/comm";
 import { checkOptions, expectKind, type TaskKey, taskKey } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
 import { getReadyToPack } from "@acme/serialize";
 import {
   type ComputeOptions,

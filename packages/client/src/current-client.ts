@@ -2,8 +2,8 @@
 // under a registered symbol, so that two copies of this package agree. And what counts as a client where
 // one is given.
 import { LocalCluster } from "@acme/cluster";
-import { standardError } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
 import { Client } from "./client.js";
 import { Delayed } from "./delayed.js";
 import { NoClusterError } from "./errors.js";

@@ -1,38 +1,13 @@
 // What code may ask of the task that it runs in: its slot for others, and the cluster that runs it.
 // Users' functions call this where they run, so that nothing else is loaded here; what it means for
 // others is decided by the worker and the scheduler.
-import type { Security } from "@acme/comm";
-
-/** The task as the executor of a worker shows it. */
-interface RunningTask {
-  readonly key: string;
-  readonly workerAddress: string;
-  readonly slotBytes?: number;
-  beginCall?(index: number): void;
-  readonly signal: AbortSignal;
-  readonly isCancelled: boolean;
-  /** The name of a signal to the whole job that may have cut its work short. */
-  interruption?(): Promise<string | undefined> | string | undefined;
-  /** Once it is cancelled: it needs this long to stop. */
-  cleansUp?(ms: number): void;
-  secede(): void;
-  hold?(): () => void;
-  cluster(): Promise<Omit<TaskCluster, "task">>;
-}
+import { type ClusterAccess, runningTask } from "@acme/runtime/task";
 
 /** Where the cluster is that runs a task, and what lets its own tasks in. */
-export interface TaskCluster {
-  readonly address: string;
-  readonly security?: Security | undefined;
+export interface TaskCluster extends ClusterAccess {
   /** Key of the task. */
   readonly task: string;
 }
-
-const taskKey = Symbol.for("acme.task");
-
-/** Undefined outside of tasks. */
-export const runningTask = (): RunningTask | undefined =>
-  (globalThis as { [taskKey]?: RunningTask })[taskKey];
 
 /** Whether this code runs as part of a task. */
 export const isInTask = (): boolean => runningTask() !== undefined;

@@ -1,7 +1,8 @@
 // What a function may ask about the call that it was made by. Users' functions call this where they
 // run, so that next to nothing is loaded here; who makes calls publishes the answer.
+
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
-import { runningTask } from "./in-task.js";
+import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
 /** The call that runs; see {@link getTaskContext}. */
@@ -39,9 +40,6 @@ export interface ProgramContext extends TaskContext {
   stopsWith?(programEnded: Promise<unknown>): void;
 }
 
-/** Where whoever makes calls keeps the one that runs. */
-const callKey = Symbol.for("acme.call");
-
 /**
  * Tells a function about the call that runs it. Tasks of `client.submit` and `client.map` have a seed
  * of their own too. Elsewhere it is told what a first call would be, so that it can be tried by hand.
@@ -61,8 +59,7 @@ export function getTaskContext(): TaskContext {
 }
 
 export function programContext(): ProgramContext {
-  const shared = globalThis as { [callKey]?: { getStore(): TaskContext | undefined } };
-  const current = shared[callKey]?.getStore();
+  const current = callStorage<TaskContext>().getStore();
   if (current !== undefined) return current;
   const task = runningTask();
   const { runSeed, index } = placeOfKey(task?.key ?? "");

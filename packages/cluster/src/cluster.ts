@@ -1,6 +1,8 @@
 // What every cluster is to a client: an address, a number of workers, an end. How its scheduler
 // and workers are started is each cluster's own business.
+
 import type { Security } from "@acme/comm";
+import { runningTask } from "@acme/runtime/task";
 
 /** A scheduler with workers that somebody started and will close. */
 export interface Cluster extends AsyncDisposable {
@@ -18,14 +20,13 @@ export interface Cluster extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-// Says it when a task starts a cluster of its own: once per call of a function that may be many, where
-// one is there already. Must not know what is started.
-
-const taskKey = Symbol.for("acme.task");
-
-/** Warns if this code runs as part of a task. @param what - such as `"workers on this machine"` */
+/**
+ * Warns if a task starts a cluster: it may do so once per call, although one is there already.
+ *
+ * @param what - such as `"workers on this machine"`
+ */
 export function warnInTask(what: string): void {
-  if ((globalThis as { [taskKey]?: object })[taskKey] === undefined) return;
+  if (runningTask() === undefined) return;
   process.emitWarning(
     `a task starts ${what} beside the cluster that runs it: to use that one, write Client.connect()`,
     "AcmeWarning",

@@ -1,5 +1,5 @@
 // Public API of this package; nothing else is reachable from outside.
-export type { LogRecord } from "@acme/comm";
+export type { LogRecord } from "@acme/runtime";
 export { type Cluster, warnInTask } from "./cluster.js";
 export { displayAs, type Looks } from "./display.js";
 

@@ -1,7 +1,8 @@
 // What a local cluster may be told, and what that makes of it: how many workers of how many threads,
 // with how much memory each. Arithmetic only: what this machine has is given.
 import { parseBytes } from "@acme/config/units";
-import { AcmeError, isAcmeError, unknownOption } from "@acme/protocol";
+import { AcmeError, isAcmeError } from "@acme/protocol";
+import { unknownOption } from "@acme/runtime/text";
 
 /** The local cluster cannot be started, or changed, as asked. */
 export class LocalClusterError extends AcmeError {

@@ -6,6 +6,7 @@ import { connect as connectTcp, type Socket } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 import { connect as connectTls } from "node:tls";
 import { type AcmeError, isAcmeError } from "@acme/protocol";
+import { Timer } from "@acme/runtime";
 import { type Address, formatAddress, numericHost, parseAddress } from "./address.js";
 import { ConnectError, HandshakeError } from "./errors.js";
 import { shakeHands } from "./handshake.js";
@@ -21,7 +22,6 @@ import {
   tlsFailure,
 } from "./security.js";
 import { SocketReader, SocketTransport, socketOptions } from "./socket-transport.js";
-import { Timer } from "./timer.js";
 import type { CommOptions, Connection, ConnectOptions, Security, Transport } from "./types.js";
 
 /** Back-off between tries: dask's, with jitter. */

@@ -1,4 +1,19 @@
 // Public API of this package; nothing else is reachable from outside.
+
+// These live in @acme/runtime, and stay here for programs written against earlier versions.
+export {
+  type Logger,
+  type LogRecord,
+  lazyLogger,
+  leaveLostFolder,
+  onAbort,
+  processLogger,
+  recordLogger,
+  standardError,
+  Timer,
+  terminalLines,
+  timerMsMax,
+} from "@acme/runtime";
 export {
   type Address,
   addressTowards,
@@ -12,6 +27,7 @@ export {
   urlHost,
 } from "./address.js";
 export { connect } from "./connect.js";
+export { limitRate, logComm, type RateOptions } from "./connection-log.js";
 export {
   AddressError,
   ConnectError,
@@ -27,22 +43,6 @@ export {
 } from "./errors.js";
 export { type CommLimits, commLimits } from "./limits.js";
 export { listen, listenSomewhere } from "./listen.js";
-export {
-  type Logger,
-  type LogRecord,
-  lazyLogger,
-  limitRate,
-  logComm,
-  processLogger,
-  type RateOptions,
-  recordLogger,
-  terminalLines,
-} from "./logger.js";
-
-export { leaveLostFolder } from "./lost-folder.js";
-export { machineMemoryBytes } from "./machine-memory.js";
-export { isUnderNohup } from "./nohup.js";
-export { onAbort } from "./on-abort.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
 export {
   errorReply,
@@ -53,7 +53,6 @@ export {
   type ServeEnd,
   serve,
 } from "./rpc-server.js";
-
 export type {
   CallOptions,
   RpcContext,
@@ -68,11 +67,7 @@ export {
   type SecurityFiles,
   SecurityFilesError,
 } from "./security.js";
-
-export { standardError } from "./standard-error.js";
 export { Stream, type StreamOptions } from "./stream.js";
-
-export { Timer, timerMsMax } from "./timer.js";
 export { TurnLoop, type TurnLoopOptions, type Wakeable } from "./turn-loop.js";
 export type {
   Allocate,

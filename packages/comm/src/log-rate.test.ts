@@ -1,7 +1,7 @@
 // A flood of one kind is summed up, and leaves other kinds alone.
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { limitRate } from "./logger.js";
+import { limitRate } from "./connection-log.js";
 import type { CommLogEntry } from "./types.js";
 
 it("lets a few pass, counts the rest, and begins anew", async () => {

@@ -7,13 +7,12 @@ import {
   type WireMap,
   type WireValue,
 } from "@acme/protocol";
+import { onAbort, Timer } from "@acme/runtime";
 import { connect } from "./connect.js";
 import { ConnectionClosedError, RpcAbortedError, RpcTimeoutError } from "./errors.js";
 import { type CommLimits, commLimits } from "./limits.js";
-import { onAbort } from "./on-abort.js";
 import { rpcErrorOf, withdrawal } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
-import { Timer } from "./timer.js";
 import type { CommOptions, Connection } from "./types.js";
 
 export interface RpcPoolOptions extends CommOptions {

@@ -1,9 +1,11 @@
 // From our three PEM texts to what node's tls wants. Both roles show a certificate and check the
 // other's; names are not checked, because dask's peers are known by authority, not by host.
+
 import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext } from "node:tls";
 import { AcmeError } from "@acme/protocol";
+import { shellQuote } from "@acme/runtime/text";
 import { type Address, formatAddress, parseAddress } from "./address.js";
 import { TlsError, TlsRequiredError } from "./errors.js";
 import type { Security } from "./types.js";
@@ -245,7 +247,7 @@ function looseKeyWarning(path: string): string | undefined {
     : `its owner (user ${found.uid}) can keep it to a group: chmod o=`;
   return (
     `others may use the private key in ${path} (mode ${mode}), and with it get into the cluster ` +
-    `and run code there; ${remedy} '${path.replaceAll("'", "'\\''")}'`
+    `and run code there; ${remedy} ${shellQuote(path)}`
   );
 }
 

@@ -2,7 +2,7 @@
 // then its outbox is carried out. Decides nothing and knows no core; a journal would be written
 // between the two.
 import { ProgramError } from "@acme/protocol";
-import { timerMsMax } from "./timer.js";
+import { timerMsMax } from "@acme/runtime";
 
 /** What a core wants done; the loop itself only reads when to step again. */
 export interface Wakeable {

@@ -137,23 +137,7 @@ function clockMs(...[days, hours, minutes, seconds]: (string | undefined)[]): nu
   return part(days) * day + part(hours) * hour + part(minutes) * minute + part(seconds) * second;
 }
 
-/**
- * Prints a size as dask does.
- *
- * @param bytes - a number of bytes
- * @example
- * ```ts
- * formatBytes(1_234_567); // "1.18 MiB"
- * ```
- */
-export function formatBytes(bytes: number): string {
-  for (let power = letters.length; power > 0; power -= 1) {
-    const unit = 1024 ** power;
-    const letter = power === 1 ? "k" : letters[power - 1]!.toUpperCase();
-    if (bytes >= unit * 0.9) return `${(bytes / unit).toFixed(2)} ${letter}iB`;
-  }
-  return `${bytes} B`;
-}
+export { formatBytes } from "@acme/runtime/text";
 
 /**
  * Prints a duration as dask does: two units above ten minutes, two decimals below.

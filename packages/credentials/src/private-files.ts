@@ -1,5 +1,6 @@
 // Files that only their owner may read: written so, and refused when they are looser, as ssh does
 // with its keys. What is in them is others' business.
+
 import {
   accessSync,
   closeSync,
@@ -14,6 +15,7 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import { homeFolder } from "@acme/config";
+import { shellQuote } from "@acme/runtime/text";
 import { ClusterNotFoundError, LooseCredentialsError } from "./errors.js";
 import { credentialLimits } from "./limits.js";
 import { clustersFolder, listClusters } from "./places.js";
@@ -128,7 +130,7 @@ function loose(path: string, { mode }: Stats, wanted: string): LooseCredentialsE
   return new LooseCredentialsError(
     path,
     `Others may use ${path} (mode ${found}), so it is not trusted. If nobody did: ` +
-      `chmod ${wanted} ${shellWord(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
+      `chmod ${wanted} ${shellQuote(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
       "folder on another one",
   );
 }
@@ -139,6 +141,3 @@ function linked(path: string): LooseCredentialsError {
     `${path} is a symbolic link, which is not followed: name what it points to`,
   );
 }
-
-const shellWord = (text: string): string =>
-  /^[\w./:@%+-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;

@@ -2,7 +2,8 @@
 // Must not know how they are used.
 import type { Security } from "@acme/comm";
 import { parseBytes } from "@acme/config";
-import { isAcmeError, unknownOption } from "@acme/protocol";
+import { isAcmeError } from "@acme/protocol";
+import { unknownOption } from "@acme/runtime/text";
 import { type AdaptRules, adaptDefaults } from "./core/index.js";
 import { JobClusterError } from "./errors.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";

@@ -3,8 +3,9 @@
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
 import { type Cluster, displayAs } from "@acme/cluster";
-import { type Security, standardError, Timer } from "@acme/comm";
+import type { Security } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
+import { standardError, Timer } from "@acme/runtime";
 import {
   type Adaptive,
   type AdaptOptions,

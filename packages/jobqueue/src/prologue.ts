@@ -2,7 +2,7 @@
 // notes them in a file, because PBS and LSF deliver the job's own output only when it has ended.
 import { dirname, join } from "node:path";
 import { clustersFolder } from "@acme/credentials";
-import { quote } from "./drivers/script-text.js";
+import { shellQuote } from "@acme/runtime/text";
 
 /** Where the jobs of a cluster note failures: position, exit code, and `trap` if bash saw it. */
 export const prologueNotes = (cluster: string): string =>
@@ -11,7 +11,7 @@ export const prologueNotes = (cluster: string): string =>
 /** The same lines, with what notes their failures in the file `notes`. */
 export function watchedPrologue(prologue: readonly string[], notes: string): string[] {
   if (prologue.length === 0) return [];
-  const write = `mkdir -p ${quote(dirname(notes))} && echo "$*" >>${quote(notes)}`;
+  const write = `mkdir -p ${shellQuote(dirname(notes))} && echo "$*" >>${shellQuote(notes)}`;
   // What fails inside of functions and sourced files is their own business.
   const place = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
   const onError = `acme_code=$?; [ ${place} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;

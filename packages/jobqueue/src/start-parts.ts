@@ -2,10 +2,11 @@
 // scheduler that nodes can reach, the script. Submits no workers.
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { type Security, standardError } from "@acme/comm";
+import type { Security } from "@acme/comm";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
+import { standardError } from "@acme/runtime";
 import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import type { BatchDriver, BatchSystem } from "./drivers/driver.js";

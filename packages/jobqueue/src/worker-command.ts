@@ -3,7 +3,8 @@
 import { join } from "node:path";
 import { daskEnvironment, pythonFolderEnvironment } from "@acme/credentials";
 import { pythonWorkerPrefix } from "@acme/protocol";
-import { quote, quoteOpen } from "./drivers/script-text.js";
+import { shellQuote } from "@acme/runtime/text";
+import { quoteOpen } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
 interface WorkerPlace {
@@ -21,12 +22,12 @@ interface WorkerPlace {
 export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
   const { processes, memoryBytes, nanny } = job;
   const memory = memoryBytes === null ? 0 : Math.floor(memoryBytes / processes);
-  const path = place.isOpen ? quoteOpen : quote;
+  const path = place.isOpen ? quoteOpen : shellQuote;
   return [
     path(job.nodePath),
     path(place.entry),
     place.clusterFolder === null
-      ? quote(place.address ?? "")
+      ? shellQuote(place.address ?? "")
       : `--cluster ${path(place.clusterFolder)}`,
     `--name "${place.slotExpression}"`,
     `--nthreads ${threadsPerWorker(job)}`,
@@ -34,7 +35,7 @@ export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
     ...(processes === 1 ? [] : [`--nworkers ${processes}`]),
     ...(nanny ? [] : ["--no-nanny"]),
     `--death-timeout ${job.deathTimeoutMs}ms`,
-    ...(job.interface === null ? ["--host auto"] : [`--interface ${quote(job.interface)}`]),
+    ...(job.interface === null ? ["--host auto"] : [`--interface ${shellQuote(job.interface)}`]),
     ...commonFlags(job),
     ...(job.gpus === 0 ? [] : [`--gpus ${job.gpus}`]),
     ...job.workerExtraArgs,
@@ -47,7 +48,7 @@ function commonFlags(job: ResolvedJob): string[] {
   const resources = Object.entries(job.resources).map(([name, value]) => `${name}=${value}`);
   return [
     ...(localDirectory === null ? [] : [`--local-directory ${quoteOpen(localDirectory)}`]),
-    ...(resources.length === 0 ? [] : [`--resources ${quote(resources.join(" "))}`]),
+    ...(resources.length === 0 ? [] : [`--resources ${shellQuote(resources.join(" "))}`]),
   ];
 }
 
@@ -67,17 +68,17 @@ export function pythonCommand(
   const variables = folder === null ? new Map<string, string>() : daskEnvironment("", files);
   // The contact file tells it.
   variables.delete("DASK_SCHEDULER_ADDRESS");
-  const contact = folder === null ? null : quote(join(folder, "scheduler.json"));
-  const scheduler = contact === null ? quote(address ?? "") : `--scheduler-file ${contact}`;
+  const contact = folder === null ? null : shellQuote(join(folder, "scheduler.json"));
+  const scheduler = contact === null ? shellQuote(address ?? "") : `--scheduler-file ${contact}`;
   const command = [
     // A job runs in the folder from which it was submitted.
     ...Object.entries(pythonFolderEnvironment()).map(([name, value]) => `${name}=${value}`),
-    ...Array.from(variables, ([name, value]) => `${name}=${quote(value)}`),
-    ...[quote(python.executable), "-m distributed.cli.dask_worker", scheduler],
+    ...Array.from(variables, ([name, value]) => `${name}=${shellQuote(value)}`),
+    ...[shellQuote(python.executable), "-m distributed.cli.dask_worker", scheduler],
     ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
     // It serves metrics without its dashboard too, to everybody who reaches it.
     ...[`--nthreads ${python.threadsPerWorker}`, "--no-dashboard --dashboard-address 127.0.0.1:0"],
-    ...(job.interface === null ? [] : [`--interface ${quote(job.interface)}`]),
+    ...(job.interface === null ? [] : [`--interface ${shellQuote(job.interface)}`]),
     `--death-timeout ${Math.ceil(job.deathTimeoutMs / 1000)}`,
     ...commonFlags(job),
   ].join(" ");

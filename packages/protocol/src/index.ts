@@ -1,5 +1,8 @@
 // Public API of this package; nothing else is reachable from outside.
 
+// These live in @acme/runtime, and stay here for programs written against earlier versions.
+export { tsxIn, unknownOption } from "@acme/runtime/text";
+export { checkOptions } from "./check-options.js";
 export {
   AcmeError,
   ArgumentError,
@@ -97,7 +100,6 @@ export {
   workerToScheduler,
 } from "./messages/streams.js";
 export { type FromTeam, messageFromTeam, messageToTeam, type ToTeam } from "./messages/teams.js";
-export { tsxIn } from "./node-options.js";
 export {
   decodeBytes,
   decodeNumpy,
@@ -107,7 +109,6 @@ export {
   type NumpyArray,
   type NumpyData,
 } from "./numpy.js";
-export { checkOptions, unknownOption } from "./option-names.js";
 export { type PatchedBytes, patchBytes, patchedBytes } from "./patched-bytes.js";
 export {
   type CollectionPart,
@@ -125,7 +126,6 @@ export {
   Serialized,
   type ValuePart,
 } from "./payloads.js";
-export { shortenMiddle } from "./shorten.js";
 export {
   LongValue,
   type PackedPart,

@@ -1,13 +1,7 @@
 // The scheduler of the command `acme-scheduler`, with the flags of `dask scheduler`. Beside cli.ts, which
 // watches it, the only file of this package that may use signals, the environment and process exit.
 import { rmSync, writeFileSync } from "node:fs";
-import {
-  addressTowards,
-  leaveLostFolder,
-  RpcPool,
-  type Security,
-  type SecurityFiles,
-} from "@acme/comm";
+import { addressTowards, RpcPool, type Security, type SecurityFiles } from "@acme/comm";
 import { homeFolder } from "@acme/config";
 import {
   type Contact,
@@ -16,6 +10,7 @@ import {
   writeContactFile,
 } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
+import { leaveLostFolder } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { command, type Flags, httpLines, jobOf, optionsOf } from "./cli-flags.js";
 import { clusterOf, type SchedulersCluster } from "./cluster-of.js";

@@ -3,17 +3,10 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism, hostname } from "node:os";
-import {
-  addressTowards,
-  isUnderNohup,
-  machineMemoryBytes,
-  parseAddress,
-  plaintextWarning,
-  readSecurity,
-  Timer,
-} from "@acme/comm";
+import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@acme/comm";
 import { refuseUnlessEncrypted } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
+import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { command, type Flags } from "./cli-flags.js";
 import { deathTimeoutMs, lifetimeMs, workersOf } from "./cli-options.js";

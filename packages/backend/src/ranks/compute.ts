@@ -5,16 +5,11 @@ import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import {
-  addressTowards,
-  formatAddress,
-  interfaceAddress,
-  parseAddress,
-  standardError,
-} from "@acme/comm";
+import { addressTowards, formatAddress, interfaceAddress, parseAddress } from "@acme/comm";
 import type { Launcher } from "@acme/mpi";
 import { withoutLauncher } from "@acme/mpi/launch";
 import { die, joinWorld } from "@acme/mpi/world";
+import { standardError } from "@acme/runtime";
 import { claimWorkFolder, defaultWorkFolder } from "@acme/worker/nanny";
 import { spawnWorker, type ToWorkerProcess } from "@acme/worker/spawn";
 import { LastCall } from "../last-call.js";

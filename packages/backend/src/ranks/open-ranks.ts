@@ -2,9 +2,9 @@
 // compute and never do.
 import { resolve } from "node:path";
 import { Client } from "@acme/client";
-import { standardError } from "@acme/comm";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
 import type { BackendParts } from "../backend.js";
 import { RanksInUseError, WorldSizeError } from "../errors.js";
 import { backendLimits } from "../limits.js";

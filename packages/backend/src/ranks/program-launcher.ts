@@ -1,8 +1,10 @@
 // Whether this process is one of several ranks that run a program together. A launcher's variables alone
 // do not tell: the shell of `srun --pty bash` has them too, and some launchers set only half of them.
-import { readFileSync } from "node:fs";
+
 import { type Launcher, readLauncher } from "@acme/mpi";
 import { rankWithoutSize } from "@acme/mpi/launch";
+import { processStat } from "@acme/runtime";
+import { runningTask } from "@acme/runtime/task";
 import { UnknownLauncherError } from "../errors.js";
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -13,7 +15,7 @@ type Environment = Readonly<Record<string, string | undefined>>;
  */
 export function launcherOfProgram(env: Environment): Launcher | null {
   // A task inherits the variables of whatever started its worker.
-  if (Reflect.get(globalThis, Symbol.for("acme.task")) !== undefined) return null;
+  if (runningTask() !== undefined) return null;
   const unsized = rankWithoutSize(env);
   if (unsized !== undefined) {
     const error = new UnknownLauncherError(unsized.variable);
@@ -36,19 +38,6 @@ const isOfSrun = ({ kind, size }: Launcher, env: Environment): boolean =>
  */
 function isInteractive({ SLURM_PTY_PORT: port, SLURM_TASK_PID: pid }: Environment): boolean {
   if (port === undefined) return false;
-  const task = pid === undefined ? undefined : processPlace(pid);
-  return (
-    task === undefined || (task.terminal !== "0" && task.group !== processPlace("self")?.group)
-  );
-}
-
-/** Undefined where the process is hidden, as from inside a container. */
-function processPlace(pid: string) {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    const [, , group, , terminal] = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
-    return { group, terminal };
-  } catch {
-    return undefined;
-  }
+  const task = pid === undefined ? undefined : processStat(pid);
+  return task === undefined || (task.hasTerminal && task.group !== processStat("self")?.group);
 }

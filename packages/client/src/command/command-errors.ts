@@ -1,6 +1,8 @@
 // What can go wrong with a program that is a task, told so that it can be understood far from the
 // machine it ran on.
+
 import { AcmeError } from "@acme/protocol";
+import { shellQuote } from "@acme/runtime/text";
 
 /** Where a program was started. */
 export interface ProgramPlace {
@@ -106,14 +108,10 @@ export class CommandInputError extends AcmeError {
 /** The program's words, the machine and the folder. */
 export function placeText({ program, args, host, folder }: ProgramPlace): string {
   const { wordsShown } = programLimits;
-  const words = [program, ...args].map(shown).join(" ");
+  const words = [program, ...args].map(shellQuote).join(" ");
   const text = words.length > wordsShown ? `${words.slice(0, wordsShown)}…` : words;
   return `${text} (on ${host}, in ${folder})`;
 }
-
-/** As a person would type it; only to be read. */
-const shown = (word: string): string =>
-  /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`;
 
 // Every bound of programs that run as tasks, by name.
 

@@ -1,8 +1,10 @@
 // A program with all that it starts: a process group of its own, which is stopped as a whole, and
 // which a guard stops if the thread or process that watches over it is gone. Knows nothing of calls.
+
 import { type ChildProcess, spawn } from "node:child_process";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
+import { processStat } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
 /**
@@ -145,13 +147,7 @@ export const isGroupThere = (pid: number): boolean => signalGroup(pid, 0);
 function namesInGroup(group: number): string[] {
   if (process.platform !== "linux") return [`process group ${group}`];
   return readdirSync("/proc").flatMap((pid) => {
-    try {
-      const stat = /^\d+$/.test(pid) ? readFileSync(`/proc/${pid}/stat`, "utf8") : "";
-      const [, name = "", state, its] = /\((.*)\) (\S) \d+ (\d+) /s.exec(stat) ?? [];
-      return Number(its) === group && state !== "Z" ? [name] : [];
-    } catch {
-      // It has ended meanwhile.
-      return [];
-    }
+    const stat = /^\d+$/.test(pid) ? processStat(pid) : undefined;
+    return stat?.group === group && stat.state !== "Z" ? [stat.name] : [];
   });
 }

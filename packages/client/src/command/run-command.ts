@@ -3,8 +3,8 @@
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
+import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
-import { runningTask } from "../in-task.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";

@@ -2,7 +2,8 @@
 // of a run. Errors of the user's own function are inside these, as they were thrown, with the arguments of
 // their calls, which are told here in a few words, whatever they are.
 import { inspect } from "node:util";
-import { AcmeError, shortenMiddle } from "@acme/protocol";
+import { AcmeError } from "@acme/protocol";
+import { shortenMiddle } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 

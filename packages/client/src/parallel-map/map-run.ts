@@ -2,7 +2,7 @@
 // that order, and the way back when one of them fails. The calls themselves are in run-calls.ts;
 // whoever asked for the run takes outcomes as they come.
 import { displayAs } from "@acme/cluster";
-import { standardError } from "@acme/comm";
+import { standardError } from "@acme/runtime";
 import type { Client } from "../client.js";
 import { commandNotes, refuseCommandCalls } from "../command/command.js";
 import { ArgumentError, InterruptedError } from "../errors.js";

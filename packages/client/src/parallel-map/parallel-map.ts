@@ -1,7 +1,8 @@
 // A function and its calls, ready to be computed on a cluster as often as one likes.
 // Making one does nothing but read the arguments.
-import { standardError } from "@acme/comm";
+
 import { checkOptions, expectKind } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import type { ResultShape } from "./calls/result-values.js";

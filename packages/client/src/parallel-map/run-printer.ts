@@ -2,9 +2,9 @@
 // file, and Ctrl-C. Everything goes to standard error; the program's own output stays its own.
 import { appendFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { isUnderNohup, standardError } from "@acme/comm";
 import { formatStamp } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
+import { isUnderNohup, standardError } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
 import type { Session } from "../shell/session.js";

@@ -1,8 +1,10 @@
 // What there is to tell of a run: counts, what failed with which arguments and why, and what to do
 // next, in the words of where its reader is. Programs, people and the dashboard are told elsewhere.
+
 import { relative } from "node:path";
 import { isAcmeError } from "@acme/protocol";
 import { errorKind } from "@acme/protocol/dashboard";
+import { shellQuote } from "@acme/runtime/text";
 import type { AnyFunction } from "../graph/call-batch.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
@@ -303,8 +305,7 @@ try {
 /** From the folder where it is typed, as long as that is shorter to read. */
 function asTyped(folder: string): string {
   const near = relative(typedIn, folder) || ".";
-  const path = near.startsWith("..") ? folder : near;
-  return /^[\w@%+=:,./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  return shellQuote(near.startsWith("..") ? folder : near);
 }
 
 const start = "reached through: ";

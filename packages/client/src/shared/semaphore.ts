@@ -1,8 +1,8 @@
 // Leases that all clients of a cluster share, Python's too. The scheduler gives them and takes them
 // back from who is gone; here they are asked for, confirmed from time to time, and given back.
 import { randomUUID } from "node:crypto";
-import { timerMsMax } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
+import { timerMsMax } from "@acme/runtime";
 import type { Client } from "../client.js";
 import { type ClientOption, givenClient, withOptions } from "../current-client.js";
 import { FutureUseError } from "../errors.js";

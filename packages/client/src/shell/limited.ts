@@ -1,7 +1,8 @@
 // A promise with an end: a signal or a time limit stops the waiting, never the work. It must not
 // know what is waited for.
-import { onAbort, Timer } from "@acme/comm";
+
 import { fieldLimits } from "@acme/protocol";
+import { onAbort, Timer } from "@acme/runtime";
 import { WaitTimeoutError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { clientLimits } from "../limits.js";

@@ -2,7 +2,7 @@
 // what is said.
 import { createRequire } from "node:module";
 import { isDeepStrictEqual } from "node:util";
-import { type CloseInfo, type Connection, connect, type Security, Stream, Timer } from "@acme/comm";
+import { type CloseInfo, type Connection, connect, type Security, Stream } from "@acme/comm";
 import {
   acmeProtocol,
   type ClientId,
@@ -12,6 +12,7 @@ import {
   schedulerToClient,
   type WireMap,
 } from "@acme/protocol";
+import { Timer } from "@acme/runtime";
 import { RegistrationError } from "../errors.js";
 import { clientLimits } from "../limits.js";
 import { daskUpdates } from "../python/dask-graph.js";

@@ -1,8 +1,8 @@
 // From calls to a submission: packs them, names them, and puts them in line for the next graph
 // update. What cannot be packed fails its submission, never the process.
 
-import { onAbort, Timer } from "@acme/comm";
 import { isAcmeError, type TaskKey } from "@acme/protocol";
+import { onAbort, Timer } from "@acme/runtime";
 import { CallTimeoutError, FutureUseError, TooManyPendingError } from "../errors.js";
 import { Future, Loans } from "../future.js";
 import type { CallBatch, CallsToPack, PackedTemplate, PackedValue } from "../graph/call-batch.js";

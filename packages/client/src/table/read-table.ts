@@ -1,5 +1,6 @@
 // Tables as people keep them, for maps over their rows: participants.tsv of BIDS, and what spreadsheets
 // save. Names the columns and gives them types; what is ambiguous is reported, never guessed in silence.
+
 import {
   convertText,
   findSameNumber,
@@ -11,6 +12,7 @@ import {
   valueTypes,
 } from "@acme/config";
 import { checkOptions, expectKind } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import { ArgumentError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { type Line, readTableFile, TableError } from "./table-file.js";
@@ -150,8 +152,6 @@ function isLike(name: string, value = ""): boolean {
   const shape = (text: string) => text.replaceAll(/\d+/g, "0");
   return /\d/.test(name) && shape(name) === shape(value);
 }
-
-const counted = (count: number, what: string) => `${count} ${what}${count === 1 ? "" : "s"}`;
 
 interface TableReader extends Pick<ReadTableOptions, "advice"> {
   readonly path: string;

@@ -1,5 +1,7 @@
 // Numbers as people read them, the same in all views. What is unknown is a dash: no view ever shows NaN,
 // null or undefined.
+import { formatBytes } from "@acme/runtime/text";
+
 const none = "–";
 const isNumber = (value: unknown): value is number =>
   typeof value === "number" && Number.isFinite(value);
@@ -21,13 +23,8 @@ export function rate(value: Maybe): string {
 }
 
 /** `3.2 GiB`. */
-export function bytes(value: Maybe): string {
-  if (!isNumber(value)) return none;
-  const step = value < 1024 ? 0 : Math.min(5, Math.floor(Math.log2(value) / 10));
-  const amount = value / 1024 ** step;
-  const digits = amount < 9.95 && step > 0 ? 1 : 0;
-  return `${amount.toFixed(digits)} ${step > 0 ? `${"KMGTP"[step - 1]}i` : ""}B`;
-}
+export const bytes = (value: Maybe): string =>
+  isNumber(value) ? formatBytes(value, "short") : none;
 
 /** `350 µs`, `12 ms`, `3.4 s`, `5 min 10 s`, `3 h 20 min`, `2 d 4 h`. */
 export function duration(ms: Maybe): string {

@@ -1,8 +1,10 @@
 // No batch system: jobs are processes of this machine, each the first of a group. All begin at once, with
 // whatever is asked for, so that what is meant for a cluster can be tried without one.
+
+import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, Command, JobRef, JobStatus } from "./driver.js";
-import { quote, scriptText } from "./script-text.js";
+import { scriptText } from "./script-text.js";
 
 /**
  * With `set -m` each job has a process group of its own. As in a batch system, what it has started in
@@ -36,7 +38,7 @@ export const local: BatchDriver = {
 
   script(job, context) {
     const { logDirectory, prologue } = job;
-    const output = logDirectory === null ? "/dev/null" : `${quote(logDirectory)}/$$.out`;
+    const output = logDirectory === null ? "/dev/null" : `${shellQuote(logDirectory)}/$$.out`;
     const own = { ...job, directives: [], prologue: [`exec >${output} 2>&1`, ...prologue] };
     return scriptText({ prefix: "#", directives: [], job: own, context });
   },

@@ -1,5 +1,7 @@
 // OAR: the script goes as a command beside its options, which are the lines that begin with #OAR; the
 // elements of an array are jobs of their own. States from `oarstat -J`, of jobs that are over as well.
+
+import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type {
@@ -11,7 +13,7 @@ import type {
   JobStatus,
 } from "./driver.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
-import { clockText, quote, scriptText } from "./script-text.js";
+import { clockText, scriptText } from "./script-text.js";
 
 const prefix = "#OAR";
 
@@ -35,7 +37,7 @@ export const oar: BatchDriver = {
     const isOption = (line: string) => line.startsWith(`${prefix} `);
     const body = lines.filter((line) => !isOption(line)).join("\n");
     // It would run in whatever shell the user logs in with.
-    const command = `exec ${shebang.replace(/^#!\s*/, "")} -c ${quote(body)}`;
+    const command = `exec ${shebang.replace(/^#!\s*/, "")} -c ${shellQuote(body)}`;
     const options = lines.filter(isOption).flatMap((line) => wordsOf(line.slice(prefix.length)));
     return { argv: ["oarsub", ...options, "--array", `${count}`, command] };
   },

@@ -1,5 +1,7 @@
 // PBS: jobs through qsub, states from `qstat -f`, for every system that has these commands. Where no
 // history is kept, jobs that are over vanish from its answer; what that means is decided elsewhere.
+
+import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type {
@@ -12,7 +14,7 @@ import type {
   ScriptContext,
 } from "./driver.js";
 import { formatRanges, groupRefs, refsOf } from "./index-ranges.js";
-import { clockText, directiveWord, pbsMemory, quote, scriptText } from "./script-text.js";
+import { clockText, directiveWord, pbsMemory, scriptText } from "./script-text.js";
 
 // PBS Pro and OpenPBS, Torque, and a job that is no array; SLURM's qsub has SLURM's names.
 const variable = (...names: string[]): string =>
@@ -206,7 +208,7 @@ const slurmQsub: PbsDialect = {
   // script comes first. That goes through a shell.
   submitArguments(job) {
     const { logDirectory } = job;
-    const output = quote(logDirectory === null ? "/dev/null" : `${logDirectory}/%x.o%j`);
+    const output = shellQuote(logDirectory === null ? "/dev/null" : `${logDirectory}/%x.o%j`);
     return [...rerunnable(job), "-e", output, "-o", output];
   },
   wantsFile: true,

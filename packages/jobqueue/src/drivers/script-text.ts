@@ -1,5 +1,6 @@
 // A job script from its parts: shebang, directives, prologue, worker, epilogue. The same for every
 // batch system but for the directives' prefix.
+import { shellQuote } from "@acme/runtime/text";
 import { coresPerTask, type ResolvedJob } from "../options/job-options.js";
 import type { ScriptContext } from "./driver.js";
 
@@ -30,7 +31,7 @@ export function scriptText({ prefix, directives, job, context }: ScriptParts): s
 /** What a shell on the node is to do. */
 export function shellLines(job: ResolvedJob, { workerCommand: worker }: ScriptContext): string[] {
   return [
-    ...Object.entries(job.env).map(([name, value]) => `export ${name}=${quote(value)}`),
+    ...Object.entries(job.env).map(([name, value]) => `export ${name}=${shellQuote(value)}`),
     ...threadLimits(job),
     ...job.prologue,
     // The worker takes the shell's place, so that signals for the job reach it.
@@ -61,12 +62,7 @@ export function isSkipped(line: string, skip: readonly string[]): boolean {
  * fill in there stay as they are.
  */
 export const directiveWord = (text: string): string =>
-  /[\s"'#\\]/.test(text) ? quote(text) : text;
-
-/** One word of a shell line, whatever is in it. */
-export function quote(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+  /[\s"'#\\]/.test(text) ? shellQuote(text) : text;
 
 /** In double quotes, so that the node's shell still fills in variables. */
 export const quoteOpen = (text: string): string => `"${text.replace(/["\\`]/g, "\\$&")}"`;

@@ -2,7 +2,7 @@
 // configuration, by dask-jobqueue's names, then what is built in. Looks nothing up by itself.
 import { dirname } from "node:path";
 import type { Config } from "@acme/config";
-import { unknownOption } from "@acme/protocol";
+import { unknownOption } from "@acme/runtime/text";
 import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";

@@ -4,9 +4,10 @@ import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
 import { Client, setCurrentClient } from "@acme/client";
-import { standardError } from "@acme/comm";
 import { accessByFile, type Contact } from "@acme/credentials";
-import { expectKind, isAcmeError, unknownOption } from "@acme/protocol";
+import { expectKind, isAcmeError } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
+import { unknownOption } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { awaitScheduler, sayWord } from "./scheduler-role.js";
 import {

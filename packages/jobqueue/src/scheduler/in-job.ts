@@ -4,10 +4,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
+import { shellQuote } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
-import { quote } from "../drivers/script-text.js";
 import { CommandError, SchedulerJobError, SubmitError } from "../errors.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 import { type Commands, QueuePoll } from "../shell/commands.js";
@@ -192,12 +192,12 @@ export function schedulerCommand(
   const { idleTimeout } = scheduler as SchedulerInJob;
   const where =
     schedulerInterface === undefined
-      ? `--towards ${quote(towards)}`
-      : `--interface ${quote(schedulerInterface)}`;
+      ? `--towards ${shellQuote(towards)}`
+      : `--interface ${shellQuote(schedulerInterface)}`;
   return [
-    quote(job.nodePath),
-    quote(entry),
-    `--name ${quote(clusterFolder)}`,
+    shellQuote(job.nodePath),
+    shellQuote(entry),
+    `--name ${shellQuote(clusterFolder)}`,
     // From the one before, whose time is nearly up.
     "--take-over",
     where,
@@ -207,7 +207,7 @@ export function schedulerCommand(
     `--job-restarts "${driver.restartsExpression}"`,
     // What it says is in the job's own output, which somebody asks for only when it matters.
     `--log-level ${logLevel === "error" ? "error" : "info"}`,
-    ...(idleTimeout === undefined ? [] : [`--idle-timeout ${quote(idleTimeout)}`]),
+    ...(idleTimeout === undefined ? [] : [`--idle-timeout ${shellQuote(idleTimeout)}`]),
     ...(security === false ? ["--insecure"] : []),
   ].join(" ");
 }

@@ -2,7 +2,7 @@
 // of them are for the cluster. Must not know what SLURM has.
 import { existsSync } from "node:fs";
 import { parseDurationMs } from "@acme/config";
-import { unknownOption } from "@acme/protocol";
+import { unknownOption } from "@acme/runtime/text";
 import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
 import {

@@ -12,8 +12,8 @@ import {
   type Question,
   setCurrentClient,
 } from "@acme/client";
-import { standardError } from "@acme/comm";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
+import { standardError } from "@acme/runtime";
 import { SLURMCluster } from "../batch-clusters.js";
 import type { JobReport } from "../core/index.js";
 import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";

@@ -4,7 +4,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, join } from "node:path";
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
-import { standardError } from "@acme/comm";
+import { standardError } from "@acme/runtime";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";

@@ -1,7 +1,7 @@
 // The cluster that a map gets by itself in a program that was handed to `spark-submit`: registered when this
 // package is imported. How workers are started is not known here.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
-import { standardError } from "@acme/comm";
+import { standardError } from "@acme/runtime";
 import { isUnderSpark } from "../spark/launch-spark.js";
 import { SparkCluster } from "../spark/spark-cluster.js";
 import { awaitWorkers, StatusLine } from "./setup.js";

@@ -1,6 +1,6 @@
 // The options of a cluster on Spark: those of any cluster of jobs that mean something there, and Spark's.
 // Must not know how they are used.
-import { unknownOption } from "@acme/protocol";
+import { unknownOption } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
 import { wrong } from "../options/settings.js";

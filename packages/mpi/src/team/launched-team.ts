@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { standardError } from "@acme/comm";
+import { standardError } from "@acme/runtime";
 import type { PreparedLaunch } from "../launch-command.js";
 import { mpiLimits } from "../limits.js";
 import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";

@@ -1,10 +1,11 @@
 // The program of a member's second thread: it alone calls MPI, and runs the functions of users. While it
 // waits for other members nothing else runs here, which is why another thread hears the team.
-import { AsyncLocalStorage } from "node:async_hooks";
+
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
+import { callStorage, provideRunningTask, type RunningTask } from "@acme/runtime/task";
 import { decodeCall, encodeError, encodeValue } from "@acme/serialize";
 import { captureOutput } from "../capture-output.js";
 import { MpiStartError } from "../errors.js";
@@ -122,11 +123,8 @@ function end(current: Running, failed: boolean, frames: readonly Uint8Array[] | 
 }
 
 /** Where `getTaskContext()` looks, and `Client.connect()` inside of a task. */
-const calls = new AsyncLocalStorage<object>();
-Object.defineProperties(globalThis, {
-  [Symbol.for("acme.call")]: { value: calls },
-  [Symbol.for("acme.task")]: { get: taskAtHand, configurable: true },
-});
+const calls = callStorage<object>();
+provideRunningTask(taskAtHand);
 
 function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: Running): object {
   return {
@@ -140,7 +138,7 @@ function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: Runni
   };
 }
 
-function taskAtHand(): object | undefined {
+function taskAtHand(): RunningTask | undefined {
   if (running === undefined) return undefined;
   const { order, abort } = running;
   return {

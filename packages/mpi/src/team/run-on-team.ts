@@ -1,22 +1,12 @@
 // Makes one call on members of the team that the task's worker belongs to. Sent by reference: workers
 // import this module, and whatever else it needs when a call for a team comes.
+
 import { AsyncResource } from "node:async_hooks";
 import type { Connection } from "@acme/comm";
 import type { FromTeam, ToTeam, WireMap } from "@acme/protocol";
+import { callStorage, type RunningTask, runningTask } from "@acme/runtime/task";
 import { NotOnTeamError, StuckTeamError, TeamLostError } from "../errors.js";
 import { teamVariable } from "./member-options.js";
-
-/** What runs this code, as it can be asked by everybody. */
-const places = globalThis as {
-  [key: symbol]: unknown;
-};
-
-interface Task {
-  readonly key: string;
-  readonly workerAddress: string;
-  readonly signal: AbortSignal;
-  cluster(): Promise<{ readonly security?: object | undefined }>;
-}
 
 interface Call {
   readonly taskId: number;
@@ -39,7 +29,7 @@ export async function runOnTeam(
   template: readonly Uint8Array[],
   ...args: unknown[]
 ): Promise<unknown> {
-  const task = places[Symbol.for("acme.task")] as Task | undefined;
+  const task = runningTask();
   const address = process.env[teamVariable];
   if (task === undefined || address === undefined) throw new NotOnTeamError(ranks);
   const { encodeItems } = await import("@acme/serialize");
@@ -59,9 +49,8 @@ export async function runOnTeam(
   return team.ask(order, context.signal);
 }
 
-function contextOf({ key, workerAddress, signal }: Task) {
-  const calls = places[Symbol.for("acme.call")] as { getStore(): Call | undefined } | undefined;
-  const call = calls?.getStore();
+function contextOf({ key, workerAddress, signal }: RunningTask) {
+  const call = callStorage<Call>().getStore();
   const { taskId = 0, seed = 0, attempt = 1, outputDir = null } = call ?? {};
   const told = {
     task_id: taskId,
@@ -147,14 +136,14 @@ class Team {
 /** One for all tasks of this thread. */
 let known: { readonly address: string; readonly team: Promise<Team> } | undefined;
 
-async function teamAt(address: string, task: Task): Promise<Team> {
+async function teamAt(address: string, task: RunningTask): Promise<Team> {
   if (known?.address !== address || !(await known.team.catch(() => undefined))?.isThere) {
     known = { address, team: connectTo(address, task) };
   }
   return known.team;
 }
 
-async function connectTo(address: string, task: Task): Promise<Team> {
+async function connectTo(address: string, task: RunningTask): Promise<Team> {
   const [{ connect }, { messageFromTeam }, { security }] = await Promise.all([
     import("@acme/comm"),
     import("@acme/protocol"),

@@ -1,6 +1,8 @@
 // Between the two threads of a member: one hears the team and never waits, the other has MPI and runs
 // what users wrote.
+
 import type { ToTeam } from "@acme/protocol";
+import type { ClusterAccess } from "@acme/runtime/task";
 import { mpiLimits } from "../limits.js";
 
 /** What functions may ask about their call; the same on all members. */
@@ -17,7 +19,7 @@ export interface ThreadData {
   /** Where the first member listens; it alone knows. */
   readonly address: string | null;
   /** What tasks get that connect to the cluster that runs them. */
-  readonly cluster: object;
+  readonly cluster: ClusterAccess;
   readonly waiting: SharedArrayBuffer;
 }
 

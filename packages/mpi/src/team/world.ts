@@ -63,7 +63,7 @@ export class NonMember {
   /** @param onFailed - MPI does not start here */
   constructor(launcher: Launcher, onFailed: (message: string) => void) {
     const waiting = new WaitingCell().memory;
-    const nothing = { team: null, address: null, cluster: {} };
+    const nothing = { team: null, address: null, cluster: { address: "" } };
     this.#thread = startMpiThread({ ...dataOf(launcher), ...nothing, waiting });
     this.#left = new Promise((resolve) => {
       this.#thread.on("message", (message: FromThread) => {

@@ -2,7 +2,7 @@
 // back while there is nothing to do, and has a limit. What it is used for is not known here.
 
 import { getHeapStatistics } from "node:v8";
-import { machineMemoryBytes } from "@acme/comm";
+import { machineMemoryBytes } from "@acme/runtime";
 import { shellLimits } from "./limits.js";
 
 type Block = SharedArrayBuffer;

@@ -3,8 +3,9 @@
 // users begin here, so that dask's configuration holds for each. Knows nothing of what a scheduler does.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
-import type { LogRecord } from "@acme/comm";
-import { AcmeError, tsxIn } from "@acme/protocol";
+import { AcmeError } from "@acme/protocol";
+import type { LogRecord } from "@acme/runtime";
+import { tsxIn } from "@acme/runtime/text";
 import { withSettings } from "../configured-settings.js";
 import { schedulerHeapMb } from "./memory.js";
 import { Restarts, tooOften } from "./restarts.js";

@@ -5,8 +5,6 @@ import {
   type CommLogEntry,
   type Connection,
   type Listener,
-  type Logger,
-  type LogRecord,
   limitRate,
   listenSomewhere,
   logComm,
@@ -18,6 +16,7 @@ import {
   TurnLoop,
   urlHost,
 } from "@acme/comm";
+import type { Logger, LogRecord } from "@acme/runtime";
 import {
   type LogEntry,
   newOutbox,

@@ -1,8 +1,8 @@
 // Entry of the thread that hosts a scheduler: starts it with the options of its maker and says
 // where it listens. The only room that talks to the parent thread.
 import { parentPort, workerData } from "node:worker_threads";
-import type { LogRecord } from "@acme/comm";
 import { schedulerPickles } from "@acme/python";
+import type { LogRecord } from "@acme/runtime";
 import { pythonGraphs } from "../python/python-graphs.js";
 import {
   type SchedulerServer,

@@ -194,7 +194,7 @@ export const cases = { "57 reference": () => task };
     mkdirSync(copy, { recursive: true });
     cpSync(join(own, "dist"), join(copy, "dist"), { recursive: true });
     cpSync(join(own, "package.json"), join(copy, "package.json"));
-    for (const name of ["acorn", "msgpackr", "@acme/protocol"]) {
+    for (const name of ["acorn", "msgpackr", "@acme/protocol", "@acme/runtime"]) {
       symlinkSync(join(own, "node_modules", name), join(folder, "node_modules", name));
     }
     cpSync(join(world.root, "load-all.mjs"), join(folder, "load-all.mjs"));

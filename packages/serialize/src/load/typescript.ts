@@ -1,6 +1,6 @@
 // Makes TypeScript importable in this thread: by node itself where it can, else with tsx, and with tsx
 // from the beginning for senders that run with it. Which modules are wanted is not known here.
-import { tsxIn } from "@acme/protocol";
+import { tsxIn } from "@acme/runtime/text";
 import { importFrom, importUrl, stripQuery } from "../modules/native-import.js";
 import { FunctionShipError } from "../ship-error.js";
 

@@ -8,15 +8,9 @@ import { statfs } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { isIP } from "node:net";
 import { availableParallelism, hostname, networkInterfaces } from "node:os";
-import {
-  addressTowards,
-  connect,
-  machineMemoryBytes,
-  parseAddress,
-  RpcPool,
-  type Security,
-} from "@acme/comm";
+import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
+import { machineMemoryBytes } from "@acme/runtime";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
 import { packageVersion } from "../shell/identity.js";

@@ -1,8 +1,9 @@
 // One executor, a thread or a child process, and the runs it has: hands them over in batches, takes
 // results out of cells and reports, takes runs back, and says what became of each when it ends. It
 // must not know which runs come next, nor what replaces it: that is the slot's.
-import type { Logger } from "@acme/comm";
+
 import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
+import type { Logger } from "@acme/runtime";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber, WorkerEvent } from "../core/events.js";
 import { OrderMap } from "../core/order-map.js";
 import type { ExecLimits } from "../limits.js";

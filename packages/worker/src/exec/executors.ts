@@ -6,7 +6,6 @@
 // `apply` after every step (after `out.store`), and after a step that saw an `ok` outcome calls
 // `takeResult(orderId)` once, for the store to keep or for nobody.
 import { availableParallelism } from "node:os";
-import { type Logger, machineMemoryBytes } from "@acme/comm";
 import {
   assert,
   assertNever,
@@ -15,6 +14,7 @@ import {
   type TaskKey,
   type WireKey,
 } from "@acme/protocol";
+import { type Logger, machineMemoryBytes } from "@acme/runtime";
 import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
 import { OrderMap } from "../core/order-map.js";
 import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";

@@ -2,7 +2,7 @@
 // which GPUs they see. Threads and processes always run compiled files, also when this package runs
 // from its sources.
 import { Worker, type WorkerOptions } from "node:worker_threads";
-import { tsxIn } from "@acme/protocol";
+import { tsxIn } from "@acme/runtime/text";
 
 /** The compiled programs of executors. */
 export const entryFiles = Object.freeze({

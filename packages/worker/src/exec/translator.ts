@@ -1,8 +1,8 @@
 // Puts values of our own kind into Python's form for peers that are Python's, in a thread of its
 // own: the control thread opens no value. Large buffers are shared with that thread, never copied.
 import type { Worker } from "node:worker_threads";
-import type { Logger } from "@acme/comm";
 import { Serialized, type TaskKey } from "@acme/protocol";
+import type { Logger } from "@acme/runtime";
 import type { StoredValue } from "../store/spill-files.js";
 import { type FormedValue, payloadOf, shareFrame } from "./messages.js";
 import { entryFiles, startThread } from "./start.js";

@@ -1,7 +1,7 @@
 // The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides;
 // how much memory it takes, `process-tree.ts` finds out.
 import { type ChildProcess, fork } from "node:child_process";
-import { tsxIn } from "@acme/protocol";
+import { tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";
 import { mallocVariables } from "../shell/freed-memory.js";
 import type {

@@ -1,7 +1,7 @@
 // What a program needs that keeps workers in processes of their own: nannies, and nothing that a
 // worker itself would load.
 
-export { machineMemoryBytes } from "@acme/comm";
+export { machineMemoryBytes } from "@acme/runtime";
 export {
   claimWorkFolder,
   defaultWorkFolder,

@@ -7,8 +7,6 @@ import {
   type Connection,
   connect,
   type Listener,
-  type Logger,
-  type LogRecord,
   limitRate,
   listenSomewhere,
   logComm,
@@ -20,6 +18,7 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, nannyRequest, WireFormatError, type WireMap } from "@acme/protocol";
+import type { Logger, LogRecord } from "@acme/runtime";
 import { nannyLimits, shellLimits } from "../limits.js";
 import { makeLogger } from "../shell/log.js";
 import type { FromWorkerProcess, WorkerServerOptions } from "../shell/worker-options.js";

@@ -1,5 +1,5 @@
 // What a worker tells of its log to who asks: the latest lines, as dask's workers write them.
-import { recordLogger } from "@acme/comm";
+import { recordLogger } from "@acme/runtime";
 import { expect, it } from "vitest";
 import { shellLimits } from "../limits.js";
 import { LatestLines } from "./log.js";

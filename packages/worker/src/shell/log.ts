@@ -1,7 +1,7 @@
 // Where the worker's log lines go: pino, to stderr, since stdout belongs to the user's program.
 // Also turns the entries of comm into lines.
 import { createRequire } from "node:module";
-import { type Logger, type LogRecord, processLogger } from "@acme/comm";
+import { type Logger, type LogRecord, processLogger } from "@acme/runtime";
 import { shellLimits } from "../limits.js";
 
 const require = createRequire(import.meta.url);

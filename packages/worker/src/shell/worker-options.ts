@@ -1,6 +1,7 @@
 // How to run one worker, and what a nanny and the process of its worker tell each other. Plain data:
 // where it comes from (flags, configuration, a cluster) is left to others.
-import type { LogRecord, Security } from "@acme/comm";
+import type { Security } from "@acme/comm";
+import type { LogRecord } from "@acme/runtime";
 
 export interface WorkerServerOptions {
   /** Address of the scheduler. What is told it later gets all else ready meanwhile. */

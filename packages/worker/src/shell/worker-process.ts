@@ -1,6 +1,6 @@
 // Entry of the process in which a nanny runs one worker. Takes its options over the channel to
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
-import { type LogRecord, leaveLostFolder } from "@acme/comm";
+import { type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { endsForMemory } from "../exec/process-executor.js";
 import { allowLateCompiling } from "../exec/tiny-tasks.js";
 import { exitCodes, shellLimits } from "../limits.js";

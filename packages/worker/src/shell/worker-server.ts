@@ -5,8 +5,6 @@ import {
   type CommLogEntry,
   type Connection,
   type Listener,
-  type Logger,
-  type LogRecord,
   limitRate,
   listenSomewhere,
   logComm,
@@ -16,6 +14,7 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, workerAddress } from "@acme/protocol";
+import type { Logger, LogRecord } from "@acme/runtime";
 import * as core from "../core/index.js";
 import { Executors } from "../exec/executors.js";
 import { GarbageWatch } from "../exec/garbage.js";

@@ -1,13 +1,14 @@
 // The call that runs, for the function that is called: each chain of promises sees its own, also
 // when a call that took too long still goes on beside the next one. What it prints becomes its log.
-import { AsyncLocalStorage } from "node:async_hooks";
+
 import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
-import { isInTask, runningTask } from "../../in-task.js";
+import { callStorage, runningTask } from "@acme/runtime/task";
+import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
 import { seed31Of, seedOf } from "../../seeds.js";
 import type { ProgramContext } from "../../task-context.js";
@@ -26,10 +27,6 @@ interface CallFacts {
   readonly attempt: number;
   readonly timeLimitMs: number | undefined;
 }
-
-const callKey = Symbol.for("acme.call");
-
-const shared = globalThis as { [callKey]?: AsyncLocalStorage<CurrentCall> };
 
 /** One call; what costs something is made only when it is asked for. */
 export class CurrentCall implements ProgramContext {
@@ -126,9 +123,8 @@ export class CurrentCall implements ProgramContext {
 
   /** Runs code as part of this call. */
   run<T>(code: () => T): T {
-    shared[callKey] ??= new AsyncLocalStorage<CurrentCall>();
-    captureOnce(shared[callKey]);
-    return shared[callKey].run(this, code);
+    captureOnce();
+    return callStorage<CurrentCall>().run(this, code);
   }
 
   /** What its timers print later still goes into its log, but keeps no file open. */
@@ -141,11 +137,11 @@ export class CurrentCall implements ProgramContext {
 let isCaptured = false;
 
 /** In an executor, what a call prints is its own; a process of the user's prints as it always does. */
-function captureOnce(calls: AsyncLocalStorage<CurrentCall>): void {
+function captureOnce(): void {
   if (isCaptured || !isInTask()) return;
   isCaptured = true;
   captureOutput((data) => {
-    const call = calls.getStore();
+    const call = callStorage<CurrentCall>().getStore();
     call?.write(data);
     return call !== undefined;
   });

@@ -4,6 +4,7 @@
 import { hostname } from "node:os";
 import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
+import { runningTask } from "@acme/runtime/task";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import {
   checkProducts,
@@ -12,7 +13,6 @@ import {
   watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
-import { runningTask } from "../../in-task.js";
 import { ResultValueError } from "../map-errors.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type ResultLayout, resultArrays, tuple } from "./result-values.js";

@@ -1,10 +1,12 @@
 // Who is working on a run. Owners are numbered tokens in its records, the highest of which counts. A number
 // is made once, by a hard link that succeeds for one process only, and never again, so that of two who
 // find a dead owner one wins.
+
 import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
+import { processStat } from "@acme/runtime";
 import { recordLimits } from "../../limits.js";
 import { RunFolderLostError, RunInUseError, systemCodeOf } from "../map-errors.js";
 
@@ -186,14 +188,9 @@ async function spokeLately(folder: string, path: string): Promise<boolean> {
 
 /** When a process and its machine were started; empty where the system does not tell. */
 async function birthOf(pid: number): Promise<string> {
-  try {
-    const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8");
-    const line = await readFile(`/proc/${pid}/stat`, "utf8");
-    const fields = line.slice(line.lastIndexOf(")") + 2).split(" ");
-    return `${boot.trim()} ${fields[19]}`;
-  } catch {
-    return "";
-  }
+  const boot = await readFile("/proc/sys/kernel/random/boot_id", "utf8").catch(() => undefined);
+  const stat = processStat(pid);
+  return boot === undefined || stat === undefined ? "" : `${boot.trim()} ${stat.startTicks}`;
 }
 
 /**

@@ -1,5 +1,7 @@
 // Compares the arguments of a map with those of the run in its folder, and says in words how they
 // differ. Keys are made only if the checksums of the two differ.
+
+import { counted } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import type { MapPlan } from "../compute-options.js";
 import { type EncodedInputs, type KnownRun, restoreInputs } from "../folder/run-description.js";
@@ -8,7 +10,6 @@ import { InputsChangedError } from "../map-errors.js";
 import { range } from "../markers.js";
 import { callKeys } from "./call-keys.js";
 import { type MatchedCalls, matchCalls } from "./match-calls.js";
-import { counted } from "./plan-text.js";
 import type { Move } from "./project-move.js";
 
 export interface InputsComparison extends MatchedCalls {

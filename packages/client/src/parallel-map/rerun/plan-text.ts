@@ -1,5 +1,3 @@
-// Says how a map differs from the run in its folder: as a plan, and as the reason for a refusal.
-// Pure: it is told the differences, and finds none itself.
 import { mapLimits } from "../../limits.js";
 import type { ComputeMapOptions } from "../compute-options.js";
 
@@ -39,9 +37,6 @@ export function firstOf(all: readonly (string | number)[], separator: string): s
   const more = all.length - mapLimits.failuresTold;
   return more > 0 ? `${shown} and ${more} more` : shown;
 }
-
-export const counted = (count: number, what: string): string =>
-  `${count} ${what}${count === 1 ? "" : "s"}`;
 
 /** The ways on after a refusal. @param isCode - the code is all that differs */
 export function updateText(reader: ComputeMapOptions["advice"], isCode: boolean): string {

@@ -1,8 +1,10 @@
 // Runs tasks one after the other inside an executor, thread or child process alike. The one place
 // where user code is called, and what that code may ask about the task it runs in. Knows neither
 // what carries its messages nor the scheduler.
+
 import { isDeepStrictEqual } from "node:util";
 import { AcmeError, isAcmeError } from "@acme/protocol";
+import { provideRunningTask, type RunningTask } from "@acme/runtime/task";
 import { decodeCall, isPromise } from "@acme/serialize";
 import type { ExecLimits } from "../../limits.js";
 import {
@@ -98,8 +100,7 @@ export class TaskRunner {
 
   constructor(port: RunnerPort) {
     this.#port = port;
-    const get = () => this.#running && this.#currentTask(this.#running);
-    Object.defineProperty(globalThis, currentTaskSymbol, { get, configurable: true });
+    provideRunningTask(() => this.#running && this.#currentTask(this.#running));
   }
 
   /** Takes a batch of commands; runs in it start at once if nothing is under way. */
@@ -340,12 +341,6 @@ export class TaskRunner {
 
 const noValues: ReadonlyMap<string, unknown> = new Map();
 
-/**
- * Where the global object holds the current task: a registered symbol, so that other packages read
- * it without importing this one.
- */
-const currentTaskSymbol = Symbol.for("acme.task");
-
 /** Thrown by `reschedule()`; a task that throws it has neither failed nor finished. */
 class RescheduleError extends AcmeError {
   readonly code = "RESCHEDULE";
@@ -363,12 +358,9 @@ interface TaskHooks {
 }
 
 /** The task that user code is running in. */
-class CurrentTask {
-  /** The key of the task. */
+class CurrentTask implements RunningTask {
   readonly key: string;
-  /** The address of the worker; empty if it has none yet. */
   readonly workerAddress: string;
-  /** The share of one slot in the memory of the worker. */
   readonly slotBytes: number;
   readonly #hooks: TaskHooks;
   #controller: AbortController | undefined;
@@ -380,51 +372,38 @@ class CurrentTask {
     this.#hooks = hooks;
   }
 
-  /** Aborts when the task is cancelled; soon after, the executor is killed. */
   get signal(): AbortSignal {
     this.#controller ??= new AbortController();
     if (this.isCancelled) this.abort();
     return this.#controller.signal;
   }
 
-  /** The same for code that never waits: true at once, in the middle of a loop. */
   get isCancelled(): boolean {
     return this.#hooks.isCancelled();
   }
 
-  /** The name of a signal to the whole job that may have cut its work short; for before it stores any. */
   interruption(): ReturnType<JobSignals["during"]> {
     return this.#hooks.interruption();
   }
 
-  /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
   cleansUp(ms: number): void {
     this.#hooks.cleansUp(ms);
   }
 
-  /** A task of a map says which call it is at, so that the dashboard can name one that hangs. */
   beginCall(index: number): void {
     this.#hooks.beginCall(index);
   }
 
-  /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
   secede(): void {
     this.#hooks.secede();
   }
 
-  /**
-   * Something is open, such as a client: if it still is when a task that has seceded ends, its executor
-   * ends too instead of running others.
-   *
-   * @returns to be called once, when it is closed
-   */
   hold(): () => void {
     const { hold } = this.#hooks;
     hold(1);
     return hold.bind(undefined, -1);
   }
 
-  /** Whereabouts and certificates of the cluster that runs it, for a client of its own. */
   cluster(): Promise<ClusterContact> {
     return this.#hooks.cluster();
   }

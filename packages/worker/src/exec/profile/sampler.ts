@@ -2,8 +2,8 @@
 // question keeps it on for a while, and then nothing of it is left. Which calls they show is not its
 // business. Corresponds to trigger_profile of dask's Worker, which never rests.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Logger } from "@acme/comm";
 import { keySplit } from "@acme/protocol";
+import type { Logger } from "@acme/runtime";
 import type { ExecLimits } from "../../limits.js";
 import type { Executor } from "../executor.js";
 import { type Inspected, ThreadInspector } from "./inspection.js";

@@ -1,7 +1,9 @@
 // Who does what only Python can do: a worker of the client's release, or the process beside the
 // scheduler; another one when the first could not, and nobody when all have failed. What is done with
 // the answers is not known here.
+
 import { assert } from "@acme/protocol";
+import { formatBytes } from "@acme/runtime/text";
 import type { WorkerState } from "../../engine/model.js";
 import { log, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { heartbeatIntervalS } from "../../engine/workers.js";
@@ -359,7 +361,7 @@ function whyNot({ state }: Turn, question: Question): string {
     "Send large data ahead (`client.scatter`), or start the scheduler with `--python " +
     "<executable>` of a Python that has the client's dask, which then unfolds graphs";
   if (failures === 0 && state.questions.workers.size > 0) {
-    const size = sizeText(bytesFor(question));
+    const size = formatBytes(bytesFor(question), "short");
     return `No Python worker has the memory to unfold this graph of ${size}. ${hint}`;
   }
   if (failures > 0) {
@@ -384,8 +386,6 @@ function isTooRisky({ state }: Turn, question: Question): boolean {
   const allowed = Math.max(coreLimits.questionWorkers, state.settings.allowedFailures + 1);
   return question.failed.size >= (isLarge(question) ? 1 : allowed);
 }
-
-const sizeText = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** @throws ProgramError if somebody is at work that is not known, or the other way round */
 export function validateQuestions({ questions, workers, clients }: Turn["state"]): void {

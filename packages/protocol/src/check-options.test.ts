@@ -1,6 +1,8 @@
 // What is said of an option that nobody knows.
+
+import { unknownOption } from "@acme/runtime/text";
 import { expect, test } from "vitest";
-import { checkOptions, unknownOption } from "./option-names.js";
+import { checkOptions } from "./check-options.js";
 
 const known = ["nWorkers", "memPerWorker", "timeoutMs", "key"];
 

@@ -1,6 +1,6 @@
 // What a person reads of a log line; what is no log line is passed on as it is.
 import { expect, it } from "vitest";
-import { textLine } from "./logger.js";
+import { textLine } from "./terminal-lines.js";
 
 it("tells who says what, and how bad it is", () => {
   const line = JSON.stringify({ level: 40, time: 1, name: "local-0", msg: "memory runs low" });

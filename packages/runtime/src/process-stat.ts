@@ -1,0 +1,31 @@
+// Reads /proc/PID/stat of Linux, whose fields proc(5) describes.
+import { readFileSync } from "node:fs";
+
+interface ProcessStat {
+  readonly name: string;
+  /** One letter; `Z` is a zombie. */
+  readonly state: string;
+  readonly group: number;
+  readonly hasTerminal: boolean;
+  /** Clock ticks from the boot of the machine to the start of the process. */
+  readonly startTicks: number;
+}
+
+/** Undefined if the process has ended or is hidden, and on systems without /proc. */
+export function processStat(pid: number | string): ProcessStat | undefined {
+  try {
+    const line = readFileSync(`/proc/${pid}/stat`, "utf8");
+    // The name may contain blanks and parentheses.
+    const nameEnd = line.lastIndexOf(")");
+    const fields = line.slice(nameEnd + 2).split(" ");
+    return {
+      name: line.slice(line.indexOf("(") + 1, nameEnd),
+      state: fields[0] ?? "",
+      group: Number(fields[2]),
+      hasTerminal: fields[4] !== "0",
+      startTicks: Number(fields[19]),
+    };
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,56 @@
+// The task and the call that the current code runs in. Both hang on the global object under registered
+// symbols, so that every copy and version of this package finds them: the keys must never change.
+import { AsyncLocalStorage } from "node:async_hooks";
+
+/** Where a cluster is, and the credentials that let its own tasks in. */
+export interface ClusterAccess {
+  readonly address: string;
+  readonly security?: { readonly [pem in "ca" | "cert" | "key"]?: string | undefined } | undefined;
+}
+
+/** A task as its executor shows it. Members of an MPI team lack the optional parts. */
+export interface RunningTask {
+  readonly key: string;
+  /** Empty if the worker has no address yet. */
+  readonly workerAddress: string;
+  /** The share of one slot in the memory of the worker. */
+  readonly slotBytes?: number;
+  /** Aborts when the task is cancelled; soon after, the executor is killed. */
+  readonly signal: AbortSignal;
+  /** The same for code that never waits: true at once, in the middle of a loop. */
+  readonly isCancelled: boolean;
+  /** A task of a map says which call it is at, so that the dashboard can name one that hangs. */
+  beginCall?(index: number): void;
+  /** The name of a signal to the whole job that may have cut the task's work short. */
+  interruption?(): Promise<string | undefined> | string | undefined;
+  /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
+  cleansUp?(ms: number): void;
+  /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
+  secede(): void;
+  /**
+   * Says that something is open, such as a client. If it still is when a task that has seceded ends,
+   * the executor ends too instead of running other tasks.
+   *
+   * @returns to be called once, when it is closed
+   */
+  hold?(): () => void;
+  cluster(): Promise<ClusterAccess>;
+}
+
+const taskKey = Symbol.for("acme.task");
+const callKey = Symbol.for("acme.call");
+const shared = globalThis as { [taskKey]?: RunningTask; [callKey]?: AsyncLocalStorage<unknown> };
+
+/** Undefined outside of tasks. */
+export const runningTask = (): RunningTask | undefined => shared[taskKey];
+
+/** For executors: `get` answers {@link runningTask} in this thread from now on. */
+export function provideRunningTask(get: () => RunningTask | undefined): void {
+  Object.defineProperty(globalThis, taskKey, { get, configurable: true });
+}
+
+/** Holds the context of the call that runs, for each chain of promises. */
+export function callStorage<Context>(): AsyncLocalStorage<Context> {
+  shared[callKey] ??= new AsyncLocalStorage();
+  return shared[callKey] as AsyncLocalStorage<Context>;
+}
