@@ -20,9 +20,8 @@ const endToEnd = {
 
 /** They look at what their process has done or holds, so each has one of its own. */
 const inFreshProcess = [
-  "packages/client/src/shell/garbage.test.ts",
+  "packages/client/src/shell/dropped-futures.test.ts",
   "packages/protocol/src/key.test.ts",
-  "packages/serialize/src/functions/get-ready.test.ts",
   "packages/scheduler/src/shell/frame-memory.test.ts",
   "packages/serialize/src/calls/get-ready.test.ts",
   "packages/worker/src/exec/garbage.test.ts",

@@ -239,10 +239,7 @@ async function bundle({
     write: false,
     logLevel: "warning",
   });
-  const files = outputFiles.map(({ path, text }) => [
-    basename(path),
-    inAscii(withClassNames(text)),
-  ]);
+  const files = outputFiles.map(({ path, text }) => [basename(path), withClassNames(text)]);
   const notices = noticesOf(root, Object.keys(metafile.inputs));
   if (notices !== "") files.push([`${entries[0][0]}.third-party.txt`, notices]);
   return files;
@@ -303,15 +300,6 @@ function withClassNames(text) {
     (all, name) => all.replaceAll(new RegExp(`\\b_${name}\\b`, "g"), name),
     text,
   );
-}
-
-/**
- * One "…" in a comment, and V8 keeps two bytes for each character of the file. esbuild escapes such signs
- * elsewhere, but for tagged templates, whose text an escape would change.
- */
-function inAscii(text) {
-  const escaped = (sign) => `\\u${sign.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return text.replace(/^ *(?:\/[/*]|\*).*/gm, (comment) => comment.replace(/[^ -~]/g, escaped));
 }
 
 /** Never half a file under its name: programs may be starting. */

@@ -1,6 +1,6 @@
 // What every package.json says: enough to be published, or nothing that would publish it; and
 // what its bundles are made of.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { expectNone } from "./offences.js";
@@ -63,18 +63,4 @@ it("the root is private, has no version, and floats on any pnpm of a major versi
   expect(root.private).toBe(true);
   expect(root.version).toBeUndefined();
   expect(root.packageManager).toBeUndefined();
-});
-
-it("no bundle has a sign for which V8 would keep all its text at twice the size", () => {
-  const bundles = packages
-    .map(({ folder }) => join(folder, "dist/bundle"))
-    .filter((folder) => existsSync(join(repositoryRoot, folder)))
-    .flatMap((folder) =>
-      readdirSync(join(repositoryRoot, folder)).map((name) => join(folder, name)),
-    )
-    .filter((file) => /\.c?js$/.test(file));
-  expect(bundles.length).toBeGreaterThan(30);
-  const isWide = (file: string) =>
-    /[\u0100-\uffff]/.test(readFileSync(join(repositoryRoot, file), "utf8"));
-  expectNone(bundles.filter(isWide), "Escape what is beyond Latin-1 in the sources of:");
 });

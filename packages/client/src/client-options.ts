@@ -38,6 +38,12 @@ export interface ConnectOptions {
    * unfinished; default: never.
    */
   readonly maxPending?: number | undefined;
+  /**
+   * true: collects garbage now and then to find futures that the program has dropped, which pauses it
+   * briefly. false: their values stay until they are released, or V8 collects by itself. Default: the
+   * setting `client.collect-garbage` (`ACME_CLIENT__COLLECT_GARBAGE`), else true.
+   */
+  readonly collectGarbage?: boolean | undefined;
 }
 
 export interface SubmitOptions extends TaskOptions, CallLimits {
@@ -81,6 +87,7 @@ const connectNames = Object.keys({
   onLog: true,
   reconnectMs: true,
   maxPending: true,
+  collectGarbage: true,
 } satisfies All<ConnectOptions>);
 
 /** @throws ArgumentError */
@@ -90,6 +97,10 @@ export function checkConnectOptions(options: ConnectOptions): void {
   const reconnectMs = options.reconnectMs ?? 0;
   if (typeof reconnectMs !== "number" || Number.isNaN(reconnectMs)) {
     throw wrongArgument("the option reconnectMs", reconnectMs, "milliseconds, or Infinity");
+  }
+  const { collectGarbage = true } = options;
+  if (typeof collectGarbage !== "boolean") {
+    throw wrongArgument("the option collectGarbage", collectGarbage, "true or false");
   }
 }
 

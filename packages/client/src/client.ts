@@ -3,7 +3,6 @@
 import { displayAs } from "@acme/cluster";
 import { checkOptions, expectKind, type TaskKey, taskKey } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
-import { getReadyToPack } from "@acme/serialize";
 import {
   type ComputeOptions,
   type ConnectOptions,
@@ -110,8 +109,6 @@ export class Client {
         ...options,
         ...found,
       });
-      // Unless the program has something to send at once, it waits for an answer now.
-      setImmediate(() => void getReadyToPack());
       return new Client(session, owned ?? (options.closesCluster ? handleOf(target) : undefined));
     } catch (error) {
       await owned?.close();

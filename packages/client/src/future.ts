@@ -7,14 +7,14 @@ import type { FutureStatus } from "./core/index.js";
 import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
+import { droppedFutures, type Ticket } from "./shell/dropped-futures.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { forgotten, type Ticket } from "./shell/garbage.js";
 import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
 import { failureOf, openValue, valueOfRecord } from "./values.js";
 
-/** What a future holds on to; shared with the registry that releases forgotten futures. */
+/** What a future holds on to; shared with the registry that releases dropped futures. */
 class Hold {
   readonly session: Session;
   readonly submission: Submission;
@@ -42,13 +42,13 @@ class Hold {
   }
 
   /** The program has the future no more. */
-  forget(wasSearchedFor: boolean): void {
+  onDropped(wasForced: boolean): void {
     const release = (): void => {
       this.release();
-      this.session.noteForgotten();
+      this.session.noteDropped();
     };
-    // A search is for memory: it must not end a task, such as one that saves a checkpoint.
-    if (wasSearchedFor) this.whenDone(() => queueMicrotask(release), false);
+    // Our collection is for memory: it must not end a task, such as one that saves a checkpoint.
+    if (wasForced) this.whenDone(() => queueMicrotask(release), false);
     else release();
   }
 
@@ -134,7 +134,7 @@ export class Future<T = unknown> extends RemoteValue {
   constructor(session: Session, submission: Submission, index: number) {
     super();
     this.#hold = new Hold(session, submission, index);
-    forgotten.register(this, this.#hold.ticket, session);
+    droppedFutures.register(this, this.#hold.ticket, session);
   }
 
   /**

@@ -47,17 +47,14 @@ export const clientLimits = Object.freeze({
   workerLookMs: 2_000,
   /** Values on their way to or from a worker are given up when no byte has moved for so long. */
   transferMs: 300_000,
-  /** Young garbage is collected each time so many bytes went to or came from workers. */
-  youngGarbageBytes: 16 * MiB,
-  /** Forgotten futures are searched for when their bytes on workers or their tasks have grown by so much, … */
-  heldGrowthBytes: 128 * MiB,
-  heldGrowthTasks: 20_000,
+  /** Garbage is collected to find dropped futures when what futures retain has grown by so much … */
+  gcGrowthBytes: 128 * MiB,
   /** … and by this share. */
-  heldGrowthShare: 0.5,
-  /** Searches for the sake of bytes take this share of the time at most. */
-  searchTimeShare: 0.05,
-  /** Tasks are not worth a search through a heap that has more than this for each. */
-  searchedBytesPerTask: 8 * KiB,
+  gcGrowthShare: 0.5,
+  /** Such collections wait until they take this share of the time, unless the program submits more. */
+  gcTimeShare: 0.05,
+  /** What a finished task counts as there, beside its value. */
+  gcTaskBytes: 8 * KiB,
   /** Gathers of one key that may fail before its value is given up. */
   failedGathers: 10,
   /** Wait before a failed gather is repeated; doubles up to the maximum. */

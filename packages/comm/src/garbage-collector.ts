@@ -3,7 +3,7 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** Collects garbage in this thread: all of it, or with `minor` what is young. */
+/** Collects garbage in this thread: all of it, or with `minor` the young generation. */
 export type GarbageCollector = (options?: { readonly type: "major" | "minor" }) => void;
 
 let collector: GarbageCollector | undefined;
@@ -11,15 +11,18 @@ let collector: GarbageCollector | undefined;
 const triesMax = 1_000;
 
 /**
+ * The collector of `--expose-gc`. In a process without that flag, it is set for as long as it takes to
+ * get the function.
+ *
  * @throws where the engine is not V8, or keeps it to itself
  * @example
  * ```ts
- * garbageCollector()({ type: "minor" });
+ * garbageCollector()();
  * ```
  */
 export function garbageCollector(): GarbageCollector {
   // If it is there, the flag is the user's, however it was given, and stays.
-  collector ??= exposedCollector();
+  collector ??= (globalThis.gc as GarbageCollector | undefined) ?? exposedCollector();
   for (let tries = 0; collector === undefined; tries++) {
     if (tries === triesMax) throw new Error("this engine gives its collector of garbage to nobody");
     setFlagsFromString("--expose-gc");

@@ -10,7 +10,6 @@ import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { command, type Flags } from "./cli-flags.js";
 import { deathTimeoutMs, lifetimeMs, workersOf } from "./cli-options.js";
-import { allowLateCompiling } from "./exec/tiny-tasks.js";
 import { type FoundScheduler, findScheduler } from "./find-scheduler.js";
 import { exitCodes, shellLimits } from "./limits.js";
 import { runWithNannies } from "./nanny/nanny-server.js";
@@ -123,7 +122,6 @@ try {
 
 /** @returns the exit code */
 async function runAlone(options: WorkerServerOptions, leave: AbortSignal): Promise<number> {
-  allowLateCompiling();
   let worker: WorkerServer;
   try {
     worker = await startWorker(options, { signal: leave });

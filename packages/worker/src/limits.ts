@@ -161,10 +161,6 @@ export const execLimits = Object.freeze({
   shortMs,
   /** The control thread looks by itself after this, should one of them take long. */
   lookMs: knownMs,
-  /** With this many tasks at a time V8 compiles later than usual, … */
-  manyRuns: 8,
-  /** … until they have taken this much longer than quick ones. */
-  longMs: 100,
   /** What a dead child process may still have in its pipes is awaited this long. */
   drainMs: 200,
   /** First pause after an executor that never became ready; doubled up to the second. */

@@ -1,5 +1,5 @@
 // The client core as a whole, for its shell and for the simulator.
-export { HeldValues, nextSearchMs } from "./held-values.js";
+export { GcTrigger } from "./gc-trigger.js";
 export {
   type ClientEvent,
   type ClientLogEntry,

@@ -1,10 +1,10 @@
 // What the shell knows of the futures of this client: the status of each as the core last told it,
 // and who waits. Futures of one key have a record each, so that one of them can be given up while
 // others go on. A cancelled record is final.
+import { getHeapStatistics } from "node:v8";
 import type { Serialized, TaskKey } from "@acme/protocol";
-import { type FutureStatus, HeldValues, type RemoteBytes, type Settled } from "../core/index.js";
+import { type FutureStatus, GcTrigger, type RemoteBytes, type Settled } from "../core/index.js";
 import { clientLimits } from "../limits.js";
-import { heapBytes, searchAtOnce, searchSoon } from "./garbage.js";
 
 /** A value as it came. */
 export interface DeliveredValue {
@@ -124,6 +124,8 @@ export class FutureRecord {
   }
 }
 
+const heapBytes = (): number => getHeapStatistics().used_heap_size;
+
 /** All records of one client that are not cancelled, by key. */
 export class FutureRecords {
   readonly #first = new Map<TaskKey, FutureRecord>();
@@ -131,15 +133,25 @@ export class FutureRecords {
   pending = 0;
   /** Of all records that are not released, cancelled ones too. */
   #tasks = 0;
-  readonly #held = new HeldValues();
+  /** What futures retain: their values on workers, and their finished tasks at the last submit. */
+  #valueBytes = 0;
+  #taskBytes = 0;
+  readonly #gcTrigger = new GcTrigger();
+  readonly #onGcDue: (mayWait: boolean) => void;
+
+  /** @param onGcDue - called when it is time to look for futures that the program has dropped */
+  constructor(onGcDue: (mayWait: boolean) => void) {
+    this.#onGcDue = onGcDue;
+  }
 
   has(key: TaskKey): boolean {
     return this.#first.has(key);
   }
 
-  /** The program makes more futures: once for all of a map, whose first tasks may end before the last are added. */
+  /** The program makes more futures. Tasks are counted only now, so that one large map pays nothing. */
   expectMore(): void {
-    if (this.#held.adding(this.#tasks - this.pending, heapBytes)) searchAtOnce();
+    this.#countTasks();
+    if (this.#isGcDue()) this.#onGcDue(false);
   }
 
   /** A record for one more future of a key; it knows what others of that key know. */
@@ -158,9 +170,10 @@ export class FutureRecords {
     return record;
   }
 
-  /** One was released because the program had forgotten it. */
-  noteForgotten(): void {
-    this.#held.forgotten(this.#tasks - this.pending);
+  /** One was released because the program had dropped it. */
+  noteDropped(): void {
+    this.#countTasks();
+    this.#gcTrigger.shrankTo(this.#valueBytes + this.#taskBytes);
   }
 
   /** Whether no other future of this client wants the same task. */
@@ -221,8 +234,17 @@ export class FutureRecords {
 
   #weigh(record: FutureRecord, nbytes: number): void {
     if (nbytes === record.nbytes) return;
-    if (this.#held.change(nbytes - record.nbytes)) searchSoon();
+    this.#valueBytes += nbytes - record.nbytes;
     record.nbytes = nbytes;
+    if (this.#isGcDue()) this.#onGcDue(true);
+  }
+
+  #countTasks(): void {
+    this.#taskBytes = (this.#tasks - this.pending) * clientLimits.gcTaskBytes;
+  }
+
+  #isGcDue(): boolean {
+    return this.#gcTrigger.isDue(this.#valueBytes + this.#taskBytes, heapBytes);
   }
 
   /** A list of its own, since whoever is told may release. */

@@ -10,6 +10,7 @@ import {
   type RpcRequest,
   type Security,
 } from "@acme/comm";
+import { loadConfig } from "@acme/config";
 import { type Dashboard, dashboardLink } from "@acme/credentials/dashboard-link";
 import {
   type ClientId,
@@ -26,8 +27,8 @@ import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/pack-python.js";
+import { collectSoon, droppedFutures } from "./dropped-futures.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
-import { forgotten } from "./garbage.js";
 import { GraphQueue, StepLoop } from "./graph-queue.js";
 import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
@@ -54,6 +55,8 @@ interface SessionOptions {
   readonly onLog?: ((entry: ClientLogEntry) => void) | undefined;
   /** Unfinished calls above which new ones are refused; default: any number. */
   readonly maxPending?: number | undefined;
+  /** Whether it may collect garbage to find dropped futures; default: the configuration says. */
+  readonly collectGarbage?: boolean | undefined;
   /** How long a lost scheduler is sought; default `clientLimits.reconnectMs`. */
   readonly reconnectMs?: number | undefined;
   /** Its dashboard, where that is known before it is asked. */
@@ -96,7 +99,7 @@ export class Session {
   readonly lines: Lines = new Lines();
   readonly scatterLines: Lines = new Lines(clientLimits.scatteringBytes);
   readonly #loop: StepLoop;
-  readonly #records = new FutureRecords();
+  readonly #records = new FutureRecords((mayWait) => this.#collectGarbage(mayWait));
   readonly #warned = new Set<string>();
   readonly #closing = new AbortController();
   readonly #leaveExecutor = holdExecutor();
@@ -109,11 +112,13 @@ export class Session {
   #isDask = false;
   #closedBecause: string | undefined;
   #address: string;
+  #mayCollect: boolean | undefined;
 
   private constructor(options: SessionOptions) {
     this.#address = options.address;
     this.maxPending = options.maxPending ?? Number.POSITIVE_INFINITY;
     this.#options = options;
+    this.#mayCollect = options.collectGarbage;
     this.#sharesBytes = options.address.startsWith("inproc:");
     this.#pool = new RpcPool({ security: options.security });
     const limits = { poolConnections: clientLimits.waitingConnections };
@@ -256,9 +261,9 @@ export class Session {
     this.#records.release(record);
   }
 
-  /** A future was released because the program has forgotten it. */
-  noteForgotten(): void {
-    this.#records.noteForgotten();
+  /** A future was released because the program has dropped it. */
+  noteDropped(): void {
+    this.#records.noteDropped();
   }
 
   /**
@@ -344,7 +349,7 @@ export class Session {
       this.#closing.abort(new ClientClosedError(reason));
       this.#loop.now({ type: "closed", reason });
       this.#loop.stop();
-      forgotten.unregister(this);
+      droppedFutures.unregister(this);
       this.#awake?.stop();
       this.#leaveExecutor?.();
     }
@@ -440,6 +445,18 @@ export class Session {
   async #end(level: ClientLogEntry["level"], reason: string): Promise<void> {
     this.#log(level, "closed", `this client is closed: ${reason}`);
     await this.close(reason);
+  }
+
+  /** The configuration is read only now: most clients never get here, and tasks open many. */
+  #collectGarbage(mayWait: boolean): void {
+    try {
+      this.#mayCollect ??= loadConfig().getBoolean("client.collect-garbage", true);
+    } catch (error) {
+      if (!isAcmeError(error)) throw error;
+      this.#log("warn", "configuration", error.message);
+      this.#mayCollect = true;
+    }
+    if (this.#mayCollect) collectSoon(mayWait);
   }
 
   #isAwaited(): boolean {

@@ -11,7 +11,6 @@ import {
 } from "@acme/protocol";
 import type { ClientEvent, GatherOrder } from "../core/index.js";
 import { clientLimits } from "../limits.js";
-import { YoungGarbage } from "./garbage.js";
 
 type Values = ReadonlyMap<TaskKey, Serialized>;
 
@@ -20,7 +19,6 @@ type StillThere = (addresses: string[]) => Promise<{ has(address: string): boole
 
 export class WorkerPeers {
   readonly #pool: RpcPool;
-  readonly #garbage = new YoungGarbage();
   /** When each worker that did not answer may be asked again. */
   readonly #silentUntilMs = new Map<string, number>();
   /** How many calls are under way to each worker. */
@@ -54,7 +52,6 @@ export class WorkerPeers {
     for (const [key, value] of data as Map<never, unknown>) {
       if (value instanceof Serialized) found.set(taskKey(key), value);
     }
-    this.#garbage.moved(bytesOf(found));
     return found;
   }
 
@@ -63,7 +60,6 @@ export class WorkerPeers {
     const data = new Map(Array.from(values, ([key, value]) => [wireKey(key), value] as const));
     const request = { op: "update_data", data };
     const reply = await this.#call(address, request, false);
-    this.#garbage.moved(bytesOf(values));
     return reply instanceof Map && reply.get("status") === "OK";
   }
 

@@ -79,7 +79,7 @@ export function inspectFunction(target: object): InspectedFunction {
     };
   } finally {
     delete held[slot];
-    if (hasInspected()) ask("Runtime.releaseObjectGroup", { objectGroup: group });
+    if (session !== undefined) ask("Runtime.releaseObjectGroup", { objectGroup: group });
   }
 }
 
@@ -293,9 +293,6 @@ const announced = new Map<string, ParsedScript>();
 let session: inspector.Session | undefined;
 let isDebugging = false;
 let lingering: NodeJS.Timeout | undefined;
-
-/** Whether a function of this process was looked at; the first one costs far more than others. */
-export const hasInspected = (): boolean => session !== undefined;
 
 /**
  * Sends one command and gives its answer: a session on its own thread is answered at once.

@@ -33,7 +33,6 @@ import {
 } from "./run.js";
 import { Slot, SpareProcess } from "./slot.js";
 import { slotEnvironments } from "./start.js";
-import { TinyTasks } from "./tiny-tasks.js";
 
 export interface ExecutorsOptions {
   /** One thread each. */
@@ -79,7 +78,6 @@ export class Executors {
   readonly #templates = new Map<string, KnownTemplate>();
   readonly #results = new Map<OrderId, StoredValue>();
   readonly #touched = new Set<Slot>();
-  readonly #tinyTasks: TinyTasks;
   readonly #sampler: Sampler;
   #nextTemplate = 1;
 
@@ -88,7 +86,6 @@ export class Executors {
     const context = this.#newContext();
     this.#context = context;
     this.#spares = new SpareProcess(context);
-    this.#tinyTasks = new TinyTasks(this.#runs, context.limits);
     const executors = () => this.#slots.flatMap((slot) => slot.executors);
     this.#sampler = new Sampler(executors, context.limits, options.logger);
     const environments = [...slotEnvironments(options.gpus, options.nthreads)];
@@ -109,7 +106,6 @@ export class Executors {
     for (const order of orders) this.#apply(order);
     for (const slot of this.#touched) slot.flush();
     this.#touched.clear();
-    if (this.#runs.size > 0) this.#tinyTasks.began();
   }
 
   /**
@@ -237,7 +233,6 @@ export class Executors {
 
   #end({ orderId }: ExecuteOrder, outcome: Outcome, value?: StoredValue): void {
     this.#runs.delete(orderId);
-    if (outcome.type === "ok") this.#tinyTasks.ended(outcome.stopMs - outcome.startMs);
     if (value !== undefined) this.#results.set(orderId, value);
     this.#options.onEvent({ type: "executed", orderId, outcome });
   }

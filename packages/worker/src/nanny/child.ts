@@ -3,7 +3,7 @@
 import { type ChildProcess, fork } from "node:child_process";
 import { tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";
-import { mallocVariables } from "../shell/freed-memory.js";
+import { mallocVariables } from "../shell/process-memory.js";
 import type {
   FromWorkerProcess,
   ToWorkerProcess,

@@ -2,7 +2,6 @@
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
 import { type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { endsForMemory } from "../exec/process-executor.js";
-import { allowLateCompiling } from "../exec/tiny-tasks.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
@@ -57,7 +56,6 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
 
 // Options of node that only executors need, which take them from there.
 process.execArgv.push(...process.argv.splice(2));
-allowLateCompiling();
 // What tasks print goes there. Its reader may leave, and a disk may be full: no reason to lose them.
 process.stderr.on("error", () => {});
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const) {

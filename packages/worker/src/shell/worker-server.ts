@@ -17,16 +17,15 @@ import { isAcmeError, workerAddress } from "@acme/protocol";
 import type { Logger, LogRecord } from "@acme/runtime";
 import * as core from "../core/index.js";
 import { Executors } from "../exec/executors.js";
-import { GarbageWatch } from "../exec/garbage.js";
 import type { JobSignal } from "../exec/messages.js";
 import { Translator } from "../exec/translator.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { ValueStore } from "../store/value-store.js";
-import { FreedMemory } from "./freed-memory.js";
 import * as identity from "./identity.js";
 import { LatestLines, makeLogger } from "./log.js";
 import { claimWorkFolder } from "./machine.js";
 import { fetchValues, PeerServer, type ProfileRequest } from "./peers.js";
+import { ProcessMemory } from "./process-memory.js";
 import { runSampleTask } from "./sample-task.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import type { WorkerServerOptions } from "./worker-options.js";
@@ -95,8 +94,7 @@ class RunningWorker implements WorkerServer {
   readonly #logger: Logger;
   readonly #latestLines = new LatestLines();
   readonly #pool: RpcPool;
-  readonly #garbage: GarbageWatch;
-  readonly #freed: FreedMemory;
+  readonly #memory: ProcessMemory;
   readonly #translator: Translator;
   readonly #replies = new ParkedReplies();
   readonly #connections = new Set<Connection>();
@@ -123,8 +121,7 @@ class RunningWorker implements WorkerServer {
     this.#hooks = hooks;
     this.#logger = this.#latestLines.of(makeLogger(options.name, options.logLevel, hooks.onLog));
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
-    this.#garbage = new GarbageWatch(options.memoryLimitBytes ?? undefined);
-    this.#freed = new FreedMemory(options.memoryLimitBytes, options.nthreads);
+    this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
     this.ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -171,13 +168,13 @@ class RunningWorker implements WorkerServer {
 
   /** Arguments of tasks stay in no store, but their memory is garbage once the tasks have ended. */
   readonly #allocate = (bytes: number): Uint8Array => {
-    this.#garbage.moved(bytes);
+    this.#memory.moved(bytes);
     return allocateShared(bytes);
   };
 
   #measureMemory(): void {
     const cpuPercent = this.#processor.percent();
-    const processBytes = this.#freed.measure();
+    const processBytes = this.#memory.measure();
     if (processBytes === null) this.#post({ type: "out-of-files" });
     else this.#post({ type: "memory", processBytes, cpuPercent });
   }
@@ -266,7 +263,7 @@ class RunningWorker implements WorkerServer {
       onEvent: this.#post,
       serve: (requestId, values) => this.#peers.serve(requestId, values),
       onMoved: (bytes) => {
-        if (this.#garbage.moved(bytes)) this.#measureMemory();
+        if (this.#memory.moved(bytes)) this.#measureMemory();
       },
       onProblem: (error) => this.#logger.error({ err: error }, error.message),
     });
@@ -321,7 +318,7 @@ class RunningWorker implements WorkerServer {
     for (const call of out.calls) void this.#heartbeat(call);
     this.#forgetUnkept(events);
     if (out.collectGarbage) {
-      this.#garbage.collect();
+      this.#memory.collect();
       this.#executors.collectGarbage();
     }
     if (out.stuck !== null) this.#endStuck(out.stuck);

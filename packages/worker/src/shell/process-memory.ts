@@ -1,10 +1,10 @@
-// What glibc's malloc does with the memory that a worker has freed. Left to itself it keeps it, and a
-// worker that has spilled looks as full as before. Told to keep none, it takes new pages for every block
-// of 128 KiB or more, which costs several times what it takes to fill them. So a worker starts with the
-// second; where that turns out to cost, it lets malloc keep memory, and has it given back now and then.
+// Gives a worker's unused memory back to the system: V8 has to collect it, and malloc has to return it.
+// Left to itself glibc keeps freed memory, and a worker that has spilled looks as full as before. Told to
+// keep none, it takes new pages for every block of 128 KiB or more, which is slow. So a worker starts with
+// the second; where that turns out to cost, it lets malloc keep memory, and trims it now and then.
 import { createRequire } from "node:module";
 import { totalmem } from "node:os";
-import { residentBytes } from "../exec/garbage.js";
+import { GarbageWatch, residentBytes } from "../exec/garbage.js";
 import { mallocLimits } from "../limits.js";
 
 /** Says that the threshold is ours, not the user's. */
@@ -16,8 +16,8 @@ export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}`, [ourMark]: "1" };
 }
 
-/** Has malloc use freed memory again, and give back what stays unused. */
-export class FreedMemory {
+/** The control thread's {@link GarbageWatch}, which also looks after malloc for the whole process. */
+export class ProcessMemory extends GarbageWatch {
   readonly #limitBytes: number;
   readonly #keptBytes: number;
   /** The thresholds of this process are not the user's. */
@@ -34,6 +34,7 @@ export class FreedMemory {
    * @param limitBytes - memory limit of the process; null: that of the machine
    */
   constructor(limitBytes: number | null, nthreads: number) {
+    super(limitBytes ?? undefined);
     const { env } = process;
     this.#limitBytes = limitBytes ?? totalmem();
     const shareBytes = (this.#limitBytes * mallocLimits.keptFraction) / (nthreads + 1);

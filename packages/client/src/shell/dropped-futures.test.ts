@@ -2,16 +2,16 @@
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { expect, it, vi } from "vitest";
 import { withOwnBuffers } from "../graph/references.js";
-import { forgotten, searchSoon } from "./garbage.js";
+import { collectSoon, droppedFutures } from "./dropped-futures.js";
 
-it("tells the finds of a search from V8's own, however late they are reported", async () => {
+it("tells the finds of our collection from V8's own, however late they are reported", async () => {
   const told: boolean[] = [];
   const drop = () => {
     for (let i = 0; i < 1_000; i++)
-      forgotten.register({}, { held: { forget: (was) => told.push(was) } });
+      droppedFutures.register({}, { held: { onDropped: (was) => told.push(was) } });
   };
-  searchSoon();
-  // The program computes between the search and its report.
+  collectSoon(true);
+  // The program computes between the collection and its report.
   setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100), 0);
   drop();
   await vi.waitFor(() => expect(told).toEqual(Array(1_000).fill(true)), 10_000);

@@ -1,0 +1,28 @@
+// All that a client does to the user's process can be avoided in the ways that the manual names. Method: a
+// program that watches V8's flags, the inspector and forced collections while it drops large futures.
+import { execa } from "execa";
+import { expect, it } from "vitest";
+
+const program = `${import.meta.dirname}/fixtures/watches-process.mjs`;
+const off = { ACME_CLIENT__COLLECT_GARBAGE: "false" };
+
+it.for([
+  {
+    flags: [],
+    options: {},
+    env: {},
+    seen: ["--allow-natives-syntax", "--expose-gc", "collection", "inspector"],
+  },
+  { flags: [], options: { named: true, collectGarbage: false }, env: {}, seen: [] },
+  { flags: [], options: { named: true }, env: off, seen: [] },
+  {
+    flags: ["--expose-gc", "--allow-natives-syntax"],
+    options: { collectGarbage: true },
+    env: off,
+    seen: ["collection", "inspector"],
+  },
+])("does $seen with $flags $options $env", async ({ flags, options, env, seen }) => {
+  const args = [...flags, program, JSON.stringify(options)];
+  const { stdout } = await execa(process.execPath, args, { env });
+  expect(JSON.parse(stdout)).toEqual(seen);
+});
