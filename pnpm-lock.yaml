@@ -272,16 +272,12 @@ importers:
       commander:
         specifier: 'catalog:'
         version: 14.0.3
-      tar-stream:
+      execa:
         specifier: 'catalog:'
-        version: 3.1.7
+        version: 9.6.1
       tinyglobby:
         specifier: 'catalog:'
         version: 0.2.17
-    devDependencies:
-      '@types/tar-stream':
-        specifier: 'catalog:'
-        version: 3.1.5
 
   packages/backend:
     dependencies:
@@ -494,9 +490,19 @@ importers:
       '@rgrove/parse-xml':
         specifier: 'catalog:'
         version: 4.2.3
+      commander:
+        specifier: 'catalog:'
+        version: 14.0.3
       execa:
         specifier: 'catalog:'
         version: 9.6.1
+      tar-stream:
+        specifier: 'catalog:'
+        version: 3.1.7
+    devDependencies:
+      '@types/tar-stream':
+        specifier: 'catalog:'
+        version: 3.1.5
 
   packages/mpi:
     dependencies:

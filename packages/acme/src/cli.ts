@@ -1,14 +1,15 @@
 // The command `acme`. What it tells people goes to stderr; stdout has only what shells and programs
 // read. The only file of this package that may use signals and process exit.
+
 import { createRequire } from "node:module";
 import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { isAcmeError } from "@acme/protocol";
 import { isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { DashboardReader } from "./dashboard-reader.js";
-import { emrRender } from "./emr.js";
 import { cleanJobs, jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
@@ -22,11 +23,8 @@ import {
   openRunningCluster,
   pythonEnvironment,
 } from "./running-cluster.js";
-import { sparkLauncher } from "./spark-command.js";
-import { sparkPack } from "./spark-pack.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
-import { openTunnel } from "./tunnel.js";
 
 const tell = (text: string): void => void process.stderr.write(text);
 
@@ -104,6 +102,8 @@ const actions: Actions = {
     for (const one of [name, localName]) checkClusterName(one);
     const stop = stoppedBySignals();
     const { signal } = stop;
+    // It loads execa, which would slow down the start of every other command.
+    const { openTunnel } = await import("./tunnel.js");
     const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
     tell(
       `The cluster ${name} of ${target} is here now, as ${localName}, at ${tunnel.address}.\n` +
@@ -132,12 +132,7 @@ const actions: Actions = {
     if (!wasDone) process.exitCode = 1;
   },
 
-  sparkLauncher,
-  sparkPack: (archive, flags) => sparkPack(archive, flags, tell),
-
-  async emrRender(flags) {
-    emrRender(flags, (text) => process.stdout.write(text), tell);
-  },
+  ...sparkActions,
 };
 
 const require = createRequire(import.meta.url);

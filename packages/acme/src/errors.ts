@@ -55,8 +55,3 @@ export class NoQueueError extends AcmeError {
     );
   }
 }
-
-/** The archive for machines without node could not be made. */
-export class PackError extends AcmeError {
-  readonly code = "PACK_FAILED";
-}

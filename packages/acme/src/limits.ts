@@ -39,8 +39,4 @@ export const commandLimits = Object.freeze({
   sshAliveS: 15,
   /** A folder without a socket, older than this, is no session's that is just beginning. */
   sshFolderAgeMs: 60_000,
-  /** Of a program's own modules in an archive: more are those of something else. */
-  programModules: 10_000,
-  /** A larger one is data. */
-  programModuleBytes: 16 * 2 ** 20,
 });

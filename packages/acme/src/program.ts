@@ -1,14 +1,13 @@
 // The command line of `acme`: which commands there are and what their words mean. What they do is
 // told from outside, so that parsing can be tested without doing it.
+
 import { defaultClusterName } from "@acme/credentials";
+import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-commands";
 import { Command } from "commander";
-import { addEmrRender, type EmrRenderAction } from "./emr.js";
 import { addMapCommands, type MapActions } from "./map-options.js";
-import { addSparkLauncher, type SparkLauncherAction } from "./spark-command.js";
-import { addSparkPack, type SparkPackAction } from "./spark-pack.js";
 
 /** What each command does. */
-export interface Actions extends MapActions, SparkLauncherAction, SparkPackAction, EmrRenderAction {
+export interface Actions extends MapActions, SparkActions {
   env(name: string): Promise<void>;
   list(options: { json?: boolean }): Promise<void>;
   status(name: string, options: { json?: boolean }): Promise<void>;
@@ -60,11 +59,7 @@ export function program(actions: Actions, version: string): Command {
     .option("--ssh-config <file>", "instead of your own ssh configuration")
     .action((target: string, name: string, options) => actions.connect(target, name, options));
   addJobs(acme, actions);
-  const spark = acme.command("spark").description("prepare for clusters on Apache Spark");
-  addSparkLauncher(spark, actions);
-  addSparkPack(spark, actions);
-  const emr = acme.command("emr").description("prepare for clusters on Amazon EMR");
-  addEmrRender(emr, actions);
+  addSparkCommands(acme, actions);
   return acme;
 }
 

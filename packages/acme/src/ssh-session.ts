@@ -1,15 +1,15 @@
 // One ssh connection: a shell that prints a cluster directory, and forwards that are added to it,
 // so that the user is asked for a password once. It ends with its standard input, thus with this
 // process however that ends. Nothing secret is in a command line.
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+
 import { randomBytes } from "node:crypto";
 import { mkdtempSync, readdirSync, rmdirSync, rmSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Readable } from "node:stream";
 import { urlHost } from "@acme/comm";
 import { UsageError } from "@acme/protocol";
+import { execa } from "execa";
 import { TunnelError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 import {
@@ -45,14 +45,16 @@ export interface SshOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+const startSsh = (words: readonly string[]) =>
+  execa("ssh", words, { stderr: "inherit", buffer: false, reject: false });
+
 export class SshSession {
   /** Resolves when ssh has ended, with its exit code. */
   readonly ended: Promise<number | null>;
   readonly #options: SshOptions;
   /** For the socket through which forwards are added. */
   readonly #folder: string;
-  readonly #process: ChildProcess;
-  #spawnError: Error | undefined;
+  readonly #process: ReturnType<typeof startSsh>;
 
   /** @throws UsageError */
   constructor(options: SshOptions) {
@@ -63,35 +65,24 @@ export class SshSession {
     removeLeftFolders();
     this.#folder = mkdtempSync(join(tmpdir(), folderPrefix));
     const alive = ["-o", `ServerAliveInterval=${commandLimits.sshAliveS}`];
-    this.#process = spawn(
-      "ssh",
-      [...this.#shared(), "-M", "-T", ...alive, "-o", "ControlPersist=no", "--", options.target]
-        // What it is to do comes through its standard input.
-        .concat("sh", "-s"),
-      { stdio: ["pipe", "pipe", "inherit"] },
-    );
+    const master = ["-M", "-T", ...alive, "-o", "ControlPersist=no"];
+    // What the shell is to do comes through its standard input.
+    const words = [...this.#shared(), ...master, "--", options.target, "sh", "-s"];
+    this.#process = startSsh(words);
     options.signal?.addEventListener("abort", () => this.#process.kill());
-    this.ended = new Promise((resolve) => {
-      this.#process.on("error", (error) => {
-        this.#spawnError = error;
-      });
-      this.#process.on("close", (code) => {
-        rmSync(this.#folder, { recursive: true, force: true });
-        resolve(code);
-      });
+    this.ended = this.#process.then(({ exitCode = null }) => {
+      rmSync(this.#folder, { recursive: true, force: true });
+      return exitCode;
     });
-    // Writing to one that ended says less than how it ended.
-    this.#process.stdin?.on("error", () => {});
   }
 
   /** @throws TunnelError */
   async readCluster(name: string): Promise<RemoteCluster> {
     const mark = `acme-${randomBytes(12).toString("hex")}`;
-    this.#process.stdin?.write(readingScript(name, mark));
-    const output = this.#process.stdout as Readable;
+    this.#process.stdin.write(readingScript(name, mark));
     let text = "";
     // The connection must outlast what is read here.
-    for await (const piece of output.iterator({ destroyOnReturn: false })) {
+    for await (const piece of this.#process.stdout.iterator({ destroyOnReturn: false })) {
       text += String(piece);
       if (isComplete(text, mark)) return parseRemoteCluster(text, mark, name);
       if (text.length > commandLimits.remoteBytes) break;
@@ -101,8 +92,8 @@ export class SshSession {
         `${this.#options.target} sends too much: that is no cluster directory.`,
       );
     }
-    const code = await this.ended;
-    const why = this.#spawnError?.message ?? `it ended with code ${code}`;
+    const { originalMessage, exitCode = null } = await this.#process;
+    const why = originalMessage || `it ended with code ${exitCode}`;
     throw new TunnelError(`ssh to ${this.#options.target} failed: ${why}.`);
   }
 
@@ -118,14 +109,16 @@ export class SshSession {
     for (let attempt = 0; attempt < commandLimits.portTries; attempt++) {
       const here = await freePort(attempt === 0 ? port : 0);
       const args = ["-O", "forward", "-L", `127.0.0.1:${here}:${there}`];
-      why = await run("ssh", [...this.#shared(), ...args, "--", this.#options.target]);
-      if (why === "") return here;
+      const words = [...this.#shared(), ...args, "--", this.#options.target];
+      const { failed, stderr, shortMessage } = await execa("ssh", words, { reject: false });
+      if (!failed) return here;
+      why = stderr.trim() || String(shortMessage);
     }
     throw new TunnelError(`ssh cannot forward a port to ${there}: ${why}`);
   }
 
   async close(): Promise<void> {
-    this.#process.stdin?.end();
+    this.#process.stdin.end();
     const timer = setTimeout(() => this.#process.kill(), commandLimits.sshCloseMs);
     await this.ended;
     clearTimeout(timer);
@@ -136,15 +129,6 @@ export class SshSession {
     const control = ["-S", join(this.#folder, "control")];
     return configFile === undefined ? control : ["-F", configFile, ...control];
   }
-}
-
-/** What went wrong; empty if nothing. */
-function run(command: string, args: readonly string[]): Promise<string> {
-  return new Promise((resolve) => {
-    execFile(command, args, (error, _, stderr) => {
-      resolve(error === null ? "" : stderr.trim() || error.message);
-    });
-  });
 }
 
 /** @param wished - taken if it is free; 0: any */

@@ -106,19 +106,6 @@ export class DetachError extends AcmeError {
   readonly code = "DETACH";
 }
 
-/** There is no Spark application for the workers. */
-export class SparkStartError extends AcmeError {
-  readonly code = "SPARK_START";
-  /** The file with Spark's own output; null: it is that of the program. */
-  readonly log: string | null;
-
-  constructor(why: string, log: string | null, cause?: unknown) {
-    const more = log === null ? "" : `; all that Spark has said is in ${log}`;
-    super(`Spark was not started: ${why}${more}`, { cause });
-    this.log = log;
-  }
-}
-
 /** The cluster is closed, or being closed. */
 export class ClusterClosedError extends AcmeError {
   readonly code = "CLUSTER_CLOSED";

@@ -2,7 +2,7 @@
 // reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
 import { registerClusterProvider } from "@acme/client";
 import { slurmProvider } from "./sites/slurm-provider.js";
-import { sparkProvider } from "./sites/spark-provider.js";
+import { sparkProvider } from "./spark/spark-provider.js";
 
 export { attachCluster } from "./attach-cluster.js";
 export {
@@ -29,7 +29,6 @@ export {
   RunnerTimeoutError,
   SchedulerAwayError,
   SchedulerJobError,
-  SparkStartError,
   SubmitError,
   WorkersNotStartedError,
   WorldTooSmallError,
@@ -44,7 +43,6 @@ export type { JobOptions } from "./options/job-options.js";
 export { cancelJobs, type QueuedJobs, queuedJobs } from "./queued-jobs.js";
 export { type RunnerMain, SLURMRunner } from "./runner/slurm-runner.js";
 export type { RunnerOptions, RunnerWorld } from "./runner/world.js";
-
 export type { ClusterContact } from "./scheduler/detached-file.js";
 export type { SchedulerInJob, SchedulerOption } from "./scheduler/scheduler-option.js";
 export type { ClusterEvent } from "./shell/event-queue.js";
@@ -57,6 +55,7 @@ export {
 } from "./sites/define-site.js";
 export type { SetupOptions } from "./sites/setup-options.js";
 export type { Site } from "./sites/site.js";
+export { SparkStartError } from "./spark/errors.js";
 export { sparkLauncherPath } from "./spark/launch-spark.js";
 export { SparkCluster } from "./spark/spark-cluster.js";
 export type { SparkOptions } from "./spark/spark-options.js";

@@ -1,5 +1,7 @@
 // The batch systems that we know, by name.
 // Must not know what is special about any of them.
+
+import { spark } from "../spark/spark-driver.js";
 import type { BatchDriver, BatchSystem } from "./driver.js";
 import { htcondor } from "./htcondor.js";
 import { local } from "./local.js";
@@ -9,7 +11,6 @@ import { oar } from "./oar.js";
 import { pbs } from "./pbs.js";
 import { sge } from "./sge.js";
 import { slurm } from "./slurm.js";
-import { spark } from "./spark.js";
 
 export const drivers: Readonly<Record<BatchSystem, BatchDriver>> = {
   slurm,

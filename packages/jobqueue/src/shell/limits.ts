@@ -53,10 +53,6 @@ export const shellLimits = Object.freeze({
   closeMs: 60_000,
   /** The same on top of the time for draining. */
   closeExtraMs: 30_000,
-  /** Between two looks whether the driver of a Spark application listens. */
-  sparkLookMs: 100,
-  /** For a Spark application to end by itself. */
-  sparkStopMs: 8_000,
   /** Between two looks at the queue after the client has died. */
   watchdogPollMs: 5_000,
   /** Between two looks whether a cluster without its client is still there. */

@@ -1,14 +1,13 @@
 // Gets a program its Spark application: that which runs it, if it was handed to spark-submit, or one of its
 // own, whose output goes to a file. Must not know what is done with it.
-import { type ChildProcess, spawn } from "node:child_process";
-import { once } from "node:events";
+
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { SparkStartError } from "../errors.js";
-import { shellLimits } from "../shell/limits.js";
+import { SparkStartError } from "./errors.js";
+import { sparkLimits } from "./limits.js";
 import type { SparkOptions } from "./spark-options.js";
 import { SparkSession } from "./spark-session.js";
 import { javaOptions } from "./spark-settings.js";
@@ -57,25 +56,32 @@ export async function openSpark(options: SparkOptions, log: string): Promise<Spa
 }
 
 async function launchSpark(options: SparkOptions, log: string): Promise<SparkApplication> {
+  // Not before it is needed: it takes longer to load than all the rest of this package.
+  const { execa } = await import("execa");
   const folder = mkdtempSync(join(tmpdir(), "acme-spark-"));
   const control = join(folder, "control");
   const { SPARK_SUBMIT_OPTS = "" } = process.env;
   const output = openSync(log, "a", 0o600);
-  const child = spawn(submitCommand(options), submitArguments(options, control), {
+  const child = execa(submitCommand(options), submitArguments(options, control), {
     // Ctrl-C is for the program, which decides what becomes of its cluster.
     detached: true,
-    stdio: ["ignore", output, output],
-    env: { ...process.env, SPARK_SUBMIT_OPTS: `${SPARK_SUBMIT_OPTS} ${javaOptions}`.trim() },
+    // execa passes on any descriptor, although its types name only the first ten.
+    stdio: ["ignore", output as 9, output as 9],
+    env: { SPARK_SUBMIT_OPTS: `${SPARK_SUBMIT_OPTS} ${javaOptions}`.trim() },
+    reject: false,
   });
   closeSync(output);
-  const ended = endOf(child);
+  const ended = child.then(
+    ({ code, signal, exitCode }) =>
+      code ?? (signal === undefined ? `exit code ${exitCode}` : `signal ${signal}`),
+  );
   try {
     const session = await firstAnswer(control, ended, log);
     // Nobody else is to find it, and the connection needs no name.
     rmSync(folder, { recursive: true, force: true });
     const close = async () => {
       session.close();
-      const late = setTimeout(() => child.kill("SIGKILL"), shellLimits.sparkStopMs);
+      const late = setTimeout(() => child.kill("SIGKILL"), sparkLimits.stopMs);
       await ended;
       clearTimeout(late);
     };
@@ -111,16 +117,6 @@ export function submitArguments({ master, conf = {} }: SparkOptions, control: st
   ];
 }
 
-/** How the process ended, in words; it is never rejected. */
-async function endOf(child: ChildProcess): Promise<string> {
-  try {
-    const [code, signal] = await once(child, "exit");
-    return signal === null ? `exit code ${code}` : `signal ${signal}`;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code ?? "unknown";
-  }
-}
-
 async function firstAnswer(control: string, ended: Promise<string>, log: string) {
   let end: string | undefined;
   void ended.then((how) => {
@@ -129,7 +125,7 @@ async function firstAnswer(control: string, ended: Promise<string>, log: string)
   while (end === undefined) {
     const session = await SparkSession.connect(control).catch(() => null);
     if (session !== null) return session;
-    await sleep(shellLimits.sparkLookMs);
+    await sleep(sparkLimits.lookMs);
   }
   if (end !== "ENOENT") {
     const said = complaintIn(readFileSync(log, "utf8"));

@@ -5,7 +5,7 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { spark } from "../drivers/spark.js";
+import { spark } from "./spark-driver.js";
 import { SparkSession } from "./spark-session.js";
 
 const folder = mkdtempSync(join(tmpdir(), "acme-session-"));

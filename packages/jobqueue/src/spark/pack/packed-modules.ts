@@ -1,10 +1,11 @@
 // What a program has installed, and its own modules, as the files of an archive: every link of a package
 // manager leads to its target there too, also where that lies elsewhere on this machine. Must not know how it is
 // written.
+
 import { existsSync, readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, join, posix, relative, sep } from "node:path";
-import { PackError } from "./errors.js";
-import { commandLimits } from "./limits.js";
+import { PackError } from "../errors.js";
+import { sparkLimits } from "../limits.js";
 
 /** A file of this machine, or a link to another place in the archive. */
 export type PackedEntry =
@@ -51,16 +52,16 @@ export function programModules(folder: string): PackedEntry[] {
         found.push({ path: `program${file.split(sep).join("/")}`, file });
       }
     }
-    if (found.length <= commandLimits.programModules) continue;
+    if (found.length <= sparkLimits.programModules) continue;
     throw new PackError(
-      `${folder} has more than ${commandLimits.programModules} modules: name the program's own folder ` +
+      `${folder} has more than ${sparkLimits.programModules} modules: name the program's own folder ` +
         "with --from FOLDER",
     );
   }
   return found;
 }
 
-const isSmall = (file: string): boolean => statSync(file).size <= commandLimits.programModuleBytes;
+const isSmall = (file: string): boolean => statSync(file).size <= sparkLimits.programModuleBytes;
 
 /** The nearest `node_modules` from a folder upwards that has a package; null: there is none. */
 export function modulesWith(name: string, folder: string): string | null {

@@ -4,7 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { checkEmrFlags, type EmrPlan, emrScripts } from "./emr.js";
+import { checkEmrFlags } from "./flags.js";
+import { type EmrPlan, emrScripts } from "./scripts.js";
 
 const usual = {
   bucket: "my-bucket",

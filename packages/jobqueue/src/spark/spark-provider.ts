@@ -2,10 +2,10 @@
 // package is imported. How workers are started is not known here.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
-import { isUnderSpark } from "../spark/launch-spark.js";
-import { SparkCluster } from "../spark/spark-cluster.js";
-import { awaitWorkers, StatusLine } from "./setup.js";
-import { mostUnasked } from "./slurm-provider.js";
+import { awaitWorkers, StatusLine } from "../sites/setup.js";
+import { mostUnasked } from "../sites/slurm-provider.js";
+import { isUnderSpark } from "./launch-spark.js";
+import { SparkCluster } from "./spark-cluster.js";
 
 /** Until it is said that it goes on with those that are there. */
 const waitMs = 60_000;

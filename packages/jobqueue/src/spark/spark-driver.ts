@@ -1,9 +1,10 @@
 // Spark: a job is a task of an application that holds one worker. The commands are carried out by the
 // application's own driver (texts/acme_spark.py), which answers in lines of JSON.
 // Must not know how it is reached.
+
+import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";
+import { scriptText } from "../drivers/script-text.js";
 import { BatchOutputError } from "../errors.js";
-import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "./driver.js";
-import { scriptText } from "./script-text.js";
 
 /** What the Spark driver says of one task; all but the first two belong to one that is over. */
 interface TaskReport {

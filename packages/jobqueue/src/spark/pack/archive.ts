@@ -13,29 +13,14 @@ import { createRequire } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip } from "node:zlib";
-import type { Command } from "commander";
-import type { Pack } from "tar-stream";
-import { PackError } from "./errors.js";
+import { type Pack, pack } from "tar-stream";
+import { PackError } from "../errors.js";
 import { modulesWith, type PackedEntry, packedModules, programModules } from "./packed-modules.js";
 import { type PackedNode, withNode } from "./packed-node.js";
 
 export interface SparkPackFlags {
   from: string;
   node?: string;
-}
-
-export interface SparkPackAction {
-  sparkPack(archive: string, flags: SparkPackFlags): Promise<void>;
-}
-
-export function addSparkPack(spark: Command, actions: SparkPackAction): void {
-  spark
-    .command("pack")
-    .description("put node, a program's modules and packages in an archive for machines without")
-    .argument("<archive>", "to write, as acme-node.tar.gz")
-    .option("--from <folder>", "of the program", ".")
-    .option("--node <which>", "a path, an archive of nodejs.org, or a version (default: this one)")
-    .action((archive: string, flags: SparkPackFlags) => actions.sparkPack(archive, flags));
 }
 
 /** @throws PackError */
@@ -96,8 +81,7 @@ function packagesOfAcme(modules: string): Map<string, string> {
 async function write(archive: string, entries: readonly PackedEntry[]): Promise<void> {
   // Nobody finds half an archive under its name.
   const part = `${archive}.part`;
-  // Only this command needs it.
-  const files = (await import("tar-stream")).pack();
+  const files = pack();
   const gzip = createGzip({ level: constants.Z_DEFAULT_COMPRESSION });
   try {
     await Promise.all([

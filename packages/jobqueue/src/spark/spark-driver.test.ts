@@ -1,6 +1,6 @@
 // What Spark's answers mean for jobs; the texts are Spark's own.
 import { expect, it } from "vitest";
-import { spark } from "./spark.js";
+import { spark } from "./spark-driver.js";
 
 const read = (report: object) => {
   const [status] = spark.parsePoll(JSON.stringify({ id: "spark-1", ...report }));

@@ -1,13 +1,11 @@
 // Chooses the node that goes into an archive for machines without one, and says where it runs. It asks
 // the program itself, or reads its header if it is for other machines. Must not know of the archive.
-import { execFile } from "node:child_process";
+
 import { closeSync, mkdtempSync, openSync, readdirSync, readSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { promisify } from "node:util";
-import { PackError } from "./errors.js";
-
-const run = promisify(execFile);
+import { execa } from "execa";
+import { PackError } from "../errors.js";
 
 export interface PackedNode {
   readonly file: string;
@@ -79,7 +77,7 @@ async function findNode(wanted: string, folder: string): Promise<string> {
 async function downloadNode(version: string, folder: string): Promise<string> {
   const name = `node-linux-${process.arch}@${version}`;
   try {
-    await run("npm", ["pack", name, "--pack-destination", folder]);
+    await execa("npm", ["pack", name, "--pack-destination", folder]);
   } catch (cause) {
     throw new PackError(`npm cannot get ${name}: ${complaintOf(cause)}`, { cause });
   }
@@ -89,10 +87,10 @@ async function downloadNode(version: string, folder: string): Promise<string> {
 
 async function unpackNode(archive: string, folder: string): Promise<string> {
   try {
-    const { stdout } = await run("tar", ["-tf", archive], { maxBuffer: Number.POSITIVE_INFINITY });
+    const { stdout } = await execa("tar", ["-tf", archive]);
     const path = stdout.split("\n").find((line) => /(^|\/)bin\/node$/.test(line));
     if (path === undefined) throw new PackError(`there is no bin/node in ${archive}`);
-    await run("tar", ["-xf", archive, "-C", folder, path]);
+    await execa("tar", ["-xf", archive, "-C", folder, path]);
     return join(folder, path);
   } catch (cause) {
     if (cause instanceof PackError) throw cause;
@@ -108,7 +106,7 @@ function complaintOf(error: unknown): string {
 
 async function describeNode(file: string): Promise<PackedNode> {
   try {
-    const { stdout } = await run(file, ["-e", factsProgram], { env: {} });
+    const { stdout } = await execa(file, ["-e", factsProgram], { extendEnv: false, env: {} });
     return judgeNode(file, JSON.parse(stdout));
   } catch (cause) {
     const arch = archOf(file);

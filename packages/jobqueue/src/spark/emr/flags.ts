@@ -1,0 +1,83 @@
+// What `acme emr render` is told, and what of it AWS would refuse, so that nobody learns it from a cluster
+// that does not start. Must not know what is made of it.
+import { ArgumentError } from "@acme/protocol";
+
+/** The newest whose contents AWS's release guide lists, with Spark 3.5.6. */
+export const newestRelease = "emr-7.13.0";
+
+export interface EmrFlags {
+  bucket: string;
+  prefix: string;
+  key?: string;
+  subnet?: string;
+  release: string;
+  masterType: string;
+  coreType: string;
+  coreNodes: number;
+  region?: string;
+  program: string;
+  archive: string;
+  output?: string;
+}
+
+/** Rules of S3 for names of buckets. */
+const bucketRules: readonly (readonly [RegExp, string])[] = [
+  [/^.{3,63}$/, "has 3 to 63 characters"],
+  [/^[a-z0-9.-]+$/, "has only lowercase letters, digits, dots and hyphens"],
+  [/^[a-z0-9].*[a-z0-9]$/, "begins and ends with a letter or digit"],
+  [/^(?!.*\.\.)/, "has no two dots in a row"],
+  [/^(?!\d+\.\d+\.\d+\.\d+$)/, "is no IP address"],
+  [/^(?!xn--|sthree-|amzn-s3-demo-)/, "does not begin with xn--, sthree- or amzn-s3-demo-"],
+  [
+    /(?<!-s3alias|--ol-s3|\.mrap|--x-s3|--table-s3)$/,
+    "does not end like names that S3 gives itself",
+  ],
+];
+
+/** Names of objects have at most 1,024 bytes, of which ours need some. */
+const prefixBytes = 900;
+
+/** @throws ArgumentError */
+export function checkEmrFlags(flags: EmrFlags): void {
+  const { bucket, prefix, key, subnet, release, masterType, coreType, coreNodes, region } = flags;
+  const broken = bucketRules.find(([rule]) => !rule.test(bucket));
+  if (broken !== undefined) refuse("bucket", bucket, `a name that S3 accepts: it ${broken[1]}`);
+  const parts = prefix.split("/");
+  const isPath = parts.every((part) => part !== "" && part !== "." && part !== "..");
+  if (!isPath || isControl.test(prefix) || Buffer.byteLength(prefix) > prefixBytes) {
+    refuse("prefix", prefix, "a folder in the bucket, as projects/acme");
+  }
+  if (key !== undefined && !/^(?! )[ -~]{1,255}(?<! )$/.test(key)) {
+    refuse("key", key, "the name of a key pair of EC2: aws ec2 describe-key-pairs");
+  }
+  if (subnet !== undefined && !/^subnet-[0-9a-f]+$/.test(subnet)) {
+    refuse("subnet", subnet, "the id of a subnet: aws ec2 describe-subnets");
+  }
+  if (!/^emr-7\.\d+\.\d+$/.test(release)) {
+    refuse("release", release, "one of Amazon EMR 7, as emr-7.13.0: aws emr list-release-labels");
+  }
+  for (const [name, type] of Object.entries({ "master-type": masterType, "core-type": coreType })) {
+    if (!instanceType.test(type)) refuse(name, type, "a type of EC2 instances, as m5.xlarge");
+  }
+  if (isArm(masterType) !== isArm(coreType)) {
+    throw new ArgumentError(
+      `${masterType} and ${coreType} have processors of two kinds, and the archive has one node: give ` +
+        "--master-type and --core-type both with or both without Graviton",
+    );
+  }
+  if (coreNodes < 1) refuse("core-nodes", String(coreNodes), "1 or more");
+  if (region !== undefined && !/^[a-z]{2,}(-[a-z]+)+-\d+$/.test(region)) {
+    refuse("region", region, "a region of AWS, as eu-central-1");
+  }
+}
+
+const instanceType = /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/;
+/** What would not even be shown. */
+const isControl = /\p{Cc}/u;
+
+/** Families with Graviton have a g behind their generation. */
+const isArm = (type: string): boolean => /^[a-z]+\d+[a-z]*g[a-z]*\./.test(type);
+
+function refuse(name: string, given: string, wanted: string): never {
+  throw new ArgumentError(`--${name} ${JSON.stringify(given)}: give ${wanted}`);
+}

@@ -1,0 +1,48 @@
+// `acme emr render`: prints the scripts that run a program on Amazon EMR, or writes them into a folder.
+// Starts nothing there, and needs no account.
+
+import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { basename, dirname, join, relative, resolve } from "node:path";
+import { ArgumentError } from "@acme/protocol";
+import { checkEmrFlags, type EmrFlags } from "./flags.js";
+import { emrScripts } from "./scripts.js";
+
+/**
+ * @param print - gets the scripts where no folder is named
+ * @param tell - gets what people should know
+ * @throws ArgumentError
+ */
+export function emrRender(
+  flags: EmrFlags,
+  print: (text: string) => void,
+  tell: (text: string) => void,
+): void {
+  checkEmrFlags(flags);
+  const { output, ...rest } = flags;
+  const program = resolve(flags.program);
+  const folder = dirname(program);
+  const archive = resolve(flags.archive);
+  const own = relative(folder, resolve(output ?? "/"));
+  const scripts = emrScripts({
+    ...{ ...rest, folder, program: basename(program), archive },
+    scripts: own.startsWith("..") ? null : own,
+  });
+  if (!existsSync(program)) tell(`There is no ${program} yet.\n`);
+  if (!existsSync(archive)) {
+    tell(`There is no ${archive} yet: npx acme spark pack ${basename(archive)}\n`);
+  }
+  if (output === undefined) {
+    for (const [name, text] of scripts) print(`# ==== ${name} ====\n${text}\n`);
+    return;
+  }
+  mkdirSync(output, { recursive: true });
+  const other = readdirSync(output).find((name) => scripts.has(name));
+  if (other !== undefined) {
+    throw new ArgumentError(`--output ${output}: ${other} is there already, perhaps of a cluster`);
+  }
+  for (const [name, text] of scripts) writeFileSync(join(output, name), text, { mode: 0o755 });
+  tell(
+    `${output}/start.sh starts the cluster, run.sh runs all that is in ${folder}, status.sh fetches ` +
+      "results, end.sh ends it. From the start on it costs money.\n",
+  );
+}

@@ -1,0 +1,20 @@
+// What can go wrong with Spark, beyond the errors of every cluster of jobs.
+import { AcmeError } from "@acme/protocol";
+
+/** There is no Spark application for the workers. */
+export class SparkStartError extends AcmeError {
+  readonly code = "SPARK_START";
+  /** The file with Spark's own output; null: it is that of the program. */
+  readonly log: string | null;
+
+  constructor(why: string, log: string | null, cause?: unknown) {
+    const more = log === null ? "" : `; all that Spark has said is in ${log}`;
+    super(`Spark was not started: ${why}${more}`, { cause });
+    this.log = log;
+  }
+}
+
+/** The archive for machines without node could not be made. */
+export class PackError extends AcmeError {
+  readonly code = "PACK_FAILED";
+}
