@@ -22,7 +22,6 @@ const endToEnd = {
 const inFreshProcess = [
   "packages/client/src/shell/dropped-futures.test.ts",
   "packages/protocol/src/key.test.ts",
-  "packages/scheduler/src/shell/frame-memory.test.ts",
   "packages/serialize/src/calls/get-ready.test.ts",
   "packages/worker/src/exec/garbage.test.ts",
 ];

@@ -1,6 +1,7 @@
 // A scheduler ends when nothing happened for long enough, and not while there is work.
 import { expect, it } from "vitest";
-import { startScheduler, watchIdleness } from "./scheduler-server.js";
+import { watchIdleness } from "./idle-watch.js";
+import { startScheduler } from "./scheduler-server.js";
 
 it("waits for the work that is left, then for the whole time", async () => {
   const startedMs = performance.now();

@@ -23,13 +23,6 @@ export const shellLimits = Object.freeze({
   transferStallMs: 300_000,
   /** For a request that is passed on to workers (`broadcast`, `proxy`); one that is gone ends it at once. */
   forwardTimeoutMs: 24 * 3_600_000,
-  /** Frames from this size on get memory that was used before, if there is some ... */
-  reusedFrameBytes: 2 * MiB,
-  /** ... of which so much is kept, for so long after the last of it came back. */
-  freeFrameBytes: 512 * MiB,
-  freeFrameMs: 10_000,
-  /** Such memory that may be in use, or garbage, before V8 is to look for garbage. */
-  uncountedFrameBytes: 256 * MiB,
   /** Time that replies about very many tasks take of each turn, whoever waits for them. */
   longRepliesPerTurnMs: 5,
   /** A reply about fewer tasks is written at once. */
@@ -70,8 +63,8 @@ export const shellLimits = Object.freeze({
   httpConnections: 640,
   /** Between two times that the core is told how busy it was. */
   measureMs: 500,
-  /** An answer over HTTP that is longer is packed for who can unpack it. */
-  packedBytes: 8 * 1024,
+  /** An answer over HTTP that is longer is compressed for clients that accept gzip. */
+  gzipBytes: 8 * 1024,
   /** A status younger than this is shown again, so that many readers cost what one does. */
   statusAgeMs: 250,
   /** One that took long to make is shown for longer, so that it takes no more than this share of the time. */

@@ -7,7 +7,7 @@ import { AcmeError } from "@acme/protocol";
 import type { LogRecord } from "@acme/runtime";
 import { tsxIn } from "@acme/runtime/text";
 import { withSettings } from "../configured-settings.js";
-import { schedulerHeapMb } from "./memory.js";
+import { schedulerHeapMb } from "./heap-size.js";
 import { Restarts, tooOften } from "./restarts.js";
 import type { SchedulerEnd, SchedulerServer, SchedulerServerOptions } from "./scheduler-server.js";
 import type {

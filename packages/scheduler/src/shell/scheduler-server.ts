@@ -33,10 +33,10 @@ import { profileOf } from "./detail-pages.js";
 import { pythonWorkers } from "./forward.js";
 import { Scattered } from "./gather.js";
 import { type HttpServer, listenForHttp } from "./http-door.js";
+import { watchIdleness } from "./idle-watch.js";
 import { shellLimits } from "./limits.js";
 import { Links, whyUnreachable } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
-import { FrameMemory } from "./memory.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
 import { errorEncoder } from "./python-replies.js";
 import type { MakePythonSide, PythonPickles, PythonSide } from "./python-side.js";
@@ -162,7 +162,6 @@ class RunningScheduler implements SchedulerServer {
   readonly #state: SchedulerState;
   readonly #loop: TurnLoop<SchedulerEvent, Outbox>;
   readonly #links: Links;
-  readonly #frames = new FrameMemory();
   readonly #pool: RpcPool;
   readonly #replies = new ParkedReplies();
   readonly #scattered: Scattered;
@@ -202,10 +201,7 @@ class RunningScheduler implements SchedulerServer {
     });
     const startedMs = performance.timeOrigin + performance.now();
     const versions = ownVersions();
-    this.#pool = new RpcPool({
-      security: options.security,
-      allocate: this.#frames.allocate,
-    });
+    this.#pool = new RpcPool({ security: options.security });
     this.#foreign = pythonSide?.({
       pool: this.#pool,
       uploads: this.#uploads,
@@ -278,10 +274,9 @@ class RunningScheduler implements SchedulerServer {
       void serve(connection, handlers, { onLog, encodeError });
     };
     const { security, movesIfTaken = false } = this.#options;
-    const { allocate } = this.#frames;
     for (const address of this.#options.listen ?? [anywhere]) {
       const choices = movesIfTaken ? [address, address.replace(/\d+$/, "0")] : address;
-      const options = { security, allocate, onLog, onConnection, keepsFloats: true };
+      const options = { security, onLog, onConnection, keepsFloats: true };
       this.#listeners.push(await listenSomewhere(choices, options));
     }
     await this.#startHttp(shell);
@@ -426,36 +421,4 @@ class RunningScheduler implements SchedulerServer {
     this.#logger.info({ reason }, "scheduler ended");
     this.#end({ ...end, locksAreHeld });
   }
-}
-
-// Ends a scheduler that nobody uses: dask's --idle-timeout. Looks a few times per timeout, so that
-// it ends soon after the time is up and never before.
-
-interface IdleWatchOptions {
-  idleTimeoutMs: number;
-  /** A number that differs whenever something happened in between. */
-  activity: () => number;
-  /** Tasks are waiting or running: quiet, but not idle. */
-  hasWork: () => boolean;
-  onIdle: () => void;
-}
-
-/** @returns how to stop watching */
-export function watchIdleness(options: IdleWatchOptions): () => void {
-  const { idleTimeoutMs, activity, hasWork, onIdle } = options;
-  let seen = activity();
-  /** When it was first seen to be quiet; when exactly work ended between two looks is unknown. */
-  let sinceMs: number | null = null;
-  const look = () => {
-    const nowMs = performance.now();
-    const quiet = activity() === seen && !hasWork();
-    seen = activity();
-    sinceMs = quiet ? (sinceMs ?? nowMs) : null;
-    if (sinceMs === null || nowMs - sinceMs < idleTimeoutMs) return;
-    clearInterval(timer);
-    onIdle();
-  };
-  const everyMs = Math.min(idleTimeoutMs / 4, shellLimits.idleLookMaxMs);
-  const timer = setInterval(look, everyMs);
-  return () => clearInterval(timer);
 }
