@@ -1,4 +1,4 @@
-// Maps that leave in parts, and what programs do while only some parts have left.
+// Large maps, and what programs do just after they have submitted one.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Client, fireAndForget, LocalCluster, wait } from "@acme/client";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -21,19 +21,9 @@ async function connect(options = {}) {
   return client;
 }
 
-/** A program that computes between its turns, so that results come while parts are left. */
-function slowTurns() {
-  const pause = () => {
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
-    turn = setImmediate(pause);
-  };
-  let turn = setImmediate(pause);
-  return { [Symbol.dispose]: () => clearImmediate(turn) };
-}
-
 const twoTurns = () => nextTurn().then(() => nextTurn());
 
-test("calls of the same content in different parts are one task", async () => {
+test("calls of the same content are one task", async () => {
   await using client = await connect();
   const inputs = numbers.map((i) => i % 3_000);
   const futures = client.map(double, [inputs], { pure: true });
@@ -43,7 +33,7 @@ test("calls of the same content in different parts are one task", async () => {
   expect(await futures[3_001]!.result()).toBe(2);
 });
 
-test("a task may need calls that have left and calls that have not", async () => {
+test("a task may need the first and the last calls", async () => {
   await using client = await connect();
   const futures = client.map(double, [numbers]);
   await twoTurns();
@@ -65,13 +55,12 @@ test("calls count once for maxPending", async () => {
   expect(() => client.map(double, [[...numbers, 1, 2]])).toThrow(/maxPending/);
 });
 
-test("a fired call is heard of that fails before the last part has left", async () => {
+test("a fired call is heard of that fails at once", async () => {
   const onLog = vi.fn();
   await using client = await connect({ onLog });
   const checked = (x: number) => {
     if (x === 0) throw new RangeError("nothing to do for 0");
   };
-  using _ = slowTurns();
   fireAndForget(client.map(checked, [numbers])[0]!);
   const warning = expect.objectContaining({ message: expect.stringContaining("to do for 0") });
   await vi.waitFor(() => expect(onLog).toHaveBeenCalledWith(warning), 20_000);

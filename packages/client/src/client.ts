@@ -13,7 +13,6 @@ import {
   submitNames,
 } from "./client-options.js";
 import { clusterOfStarter, startLocalCluster } from "./cluster-provider.js";
-import { refuseCommandCalls } from "./command/command.js";
 import { computeGraph } from "./compute-graph.js";
 import type {
   ArgumentLists,
@@ -37,6 +36,7 @@ import {
 } from "./future.js";
 import { type GatherOptions, gather } from "./gather.js";
 import { assertFunction, functionName, mapKeys, uniqueKey, zip } from "./graph/call-keys.js";
+import { packerOf } from "./graph/packers.js";
 import type { TaskGraph } from "./graph/task-graph.js";
 import { clusterOfTask } from "./in-task.js";
 import * as inspection from "./inspection.js";
@@ -222,9 +222,11 @@ export class Client {
     if (rows.length === 0) return [];
     const keys = mapKeys(fn, rows.length, options);
     const calls = { fn, rows, shared: (options.args ?? []) as readonly unknown[] };
-    const argumentsOf = (i: number) => [...(rows[i] as unknown[]), ...calls.shared];
-    const areNumbered = keys !== null && !Array.isArray(options.key);
-    refuseCommandCalls(fn, { count: rows.length, argumentsOf, areNumbered });
+    packerOf(fn).checkMap?.({
+      count: rows.length,
+      argumentsOf: (index) => [...(rows[index] as unknown[]), ...calls.shared],
+      areNumbered: keys !== null && !Array.isArray(options.key),
+    });
     const submission = submitCalls(this.#session, calls, keys, options);
     return rows.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
   }

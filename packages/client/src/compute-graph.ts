@@ -5,7 +5,7 @@ import { type ComputeOptions, computeNames } from "./client-options.js";
 import { Delayed } from "./delayed.js";
 import { Future } from "./future.js";
 import { freshKeys } from "./graph/call-keys.js";
-import type { NameRemote } from "./graph/references.js";
+import type { PackContext } from "./graph/pack.js";
 import { packDelayed, packTaskGraph, type TaskGraph } from "./graph/task-graph.js";
 import { isPlainObject } from "./plain-object.js";
 import type { Session } from "./shell/session.js";
@@ -30,8 +30,8 @@ export function computeGraph(
   const wanted = options.keys ?? Object.keys(graph);
   const desired = new Set(wanted.map(taskKey));
   const keys = wanted.map((key) => onCluster(taskKey(key)));
-  const futures = submitGraph(session, keys, options, (name) =>
-    packTaskGraph(graph, desired, name, { ...options, onCluster }),
+  const futures = submitGraph(session, keys, options, (context) =>
+    packTaskGraph(graph, desired, context, { ...options, onCluster }),
   );
   return Object.fromEntries(wanted.map((key, index) => [key, futures[index] as Future]));
 }
@@ -48,7 +48,7 @@ function computeCalls(
   }
   const onCluster = keysOnCluster(options);
   const keys = roots.map((root) => onCluster(root.key));
-  return submitGraph(session, keys, options, (name) => packDelayed(roots, name, onCluster));
+  return submitGraph(session, keys, options, (context) => packDelayed(roots, context, onCluster));
 }
 
 const keysOnCluster = ({ pure }: ComputeOptions): ((key: TaskKey) => TaskKey) =>
@@ -58,7 +58,7 @@ function submitGraph(
   session: Session,
   keys: readonly TaskKey[],
   options: ComputeOptions,
-  pack: (name: NameRemote) => ReturnType<typeof packDelayed>,
+  pack: (context: PackContext) => ReturnType<typeof packDelayed>,
 ): Future[] {
   if (keys.length === 0) return [];
   const submission = submitBatches(session, keys.length, keys, options, pack);

@@ -269,7 +269,7 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /** @internal Its key for use as an argument, or what has to end before it has one. */
-  keyFor(session: Session, loans?: Loans): string | Promise<void> {
+  override keyFor(session: Session, loans?: Loans): string | Promise<void> {
     const { submission, released } = this.#hold;
     if (this.#hold.session !== session) {
       throw new FutureUseError(`${this.describe()} belongs to another client: gather it first`);

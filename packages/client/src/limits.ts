@@ -13,10 +13,6 @@ export const clientLimits = Object.freeze({
   slabTasksMin: 64,
   /** Tasks in one graph update; a larger graph goes as several. */
   graphUpdateTasks: 25_000,
-  /** Calls of a map that leave in one turn of the event loop, if they need no other task … */
-  mapPartTasks: 2_500,
-  /** … and their function with what they share, which goes with each part, is no larger than this. */
-  mapPartTemplateBytes: 64 * KiB,
   /** Keys that one message desires or releases, and that leave in one document. */
   keysPerMessage: 25_000,
   /** Bytes of items and buffers that further calls add to the first of a graph update. */
@@ -27,7 +23,7 @@ export const clientLimits = Object.freeze({
   queuedBytes: 2 ** 40,
   /** Bytes of graphs kept for a scheduler that takes the place of another; older ones are dropped. */
   recipeBytes: 1024 * MiB,
-  /** From this size on these graphs have one copy of a template between them. */
+  /** From this size on these graphs share one copy of a template, and a map sends it only once. */
   sharedTemplateBytes: 4 * KiB,
   /** What a key of theirs counts as. */
   keyBytes: 64,

@@ -69,7 +69,7 @@ async function scatterValues(
     expectKind(["the option workers", workers], "texts", '{ workers: ["name"] }');
   if (session.isDask) return scatterToDask(session, values, options);
   // As they are, without copies of large buffers: nobody waits for them once this has ended.
-  const { refOf } = new ReferenceNames(refuseRemote);
+  const { refOf } = new ReferenceNames({ name: refuseRemote });
   const encoded = await encodeValues(values, { refOf });
   const keys = options.hash
     ? contentKeys({ id: "", name: "data", frames: [], refs: [] }, encoded)

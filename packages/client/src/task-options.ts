@@ -3,8 +3,10 @@
 import { inspect } from "node:util";
 import type { ConstraintSpec } from "@acme/protocol";
 import { ArgumentError } from "./errors.js";
-import type { BatchOptions } from "./graph/call-batch.js";
+import type { AnyFunction, BatchOptions } from "./graph/call-batch.js";
+import { type Packer, packerOf } from "./graph/packers.js";
 import type { All } from "./known-options.js";
+import { teamPacker } from "./mpi/pack-for-team.js";
 
 /** Options of tasks, with dask's meaning where dask has them. */
 export interface TaskOptions {
@@ -130,3 +132,7 @@ function constraintOf(options: TaskOptions): ConstraintSpec | null {
   const given = fields.filter(([, value]) => value !== undefined);
   return given.length === 0 ? null : (Object.fromEntries(given) as ConstraintSpec);
 }
+
+/** The packer that the options ask for, else that of the function. */
+export const packerFor = (fn: AnyFunction, { ranks }: TaskOptions): Packer =>
+  ranks === undefined ? packerOf(fn) : teamPacker(ranks);

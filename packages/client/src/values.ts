@@ -6,7 +6,7 @@ import { decodeError, decodeValue, isPromise } from "@acme/serialize";
 import type { RemoteBytes } from "./core/index.js";
 import { CancelledError, KilledWorker, LostDataError, TaskError } from "./errors.js";
 import { clientLimits } from "./limits.js";
-import { inflate } from "./python/pack-python.js";
+import { inflate } from "./python/inflate.js";
 import type { DeliveredValue, FutureRecord, ValueWaiter } from "./shell/future-record.js";
 import type { IfGivenUp } from "./shell/limited.js";
 

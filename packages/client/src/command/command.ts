@@ -3,15 +3,12 @@
 import { basename } from "node:path";
 import { checkOptions } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
+import { packCalls } from "../graph/pack.js";
+import { registerPacker } from "../graph/packers.js";
 import type { All } from "../known-options.js";
 import { programLimits } from "./command-errors.js";
 import { type DeclaredFilesOptions, readDeclared } from "./declared-files.js";
-import {
-  type ProgramCalls,
-  refuseProgramCalls,
-  sharedOutput,
-  templatesOf,
-} from "./program-calls.js";
+import { refuseProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
 import {
   type CommandOutput,
   type CommandSpec,
@@ -134,6 +131,13 @@ const specs = new WeakMap<object, CommandSpec>();
 export function commandOf(spec: CommandSpec, name: string): CommandFunction<unknown> {
   const fn = Object.defineProperty(runCommand.bind(null, spec), "name", { value: name });
   specs.set(fn, spec);
+  registerPacker(fn, {
+    pack: packCalls,
+    checkMap: (calls) => refuseProgramCalls(spec, calls),
+    whyNoRanks: (ranks) =>
+      `every rank would start the program ${name}: give ranks to command(), as in ` +
+      `command("./model", [], { ranks: ${ranks} })`,
+  });
   return fn;
 }
 
@@ -144,16 +148,6 @@ export const commandSpec = (fn: object): CommandSpec | undefined => specs.get(fn
 export function commandInputs(fn: object): number | undefined {
   const spec = specs.get(fn);
   return spec === undefined ? undefined : inputsNeeded(templatesOf(spec));
-}
-
-/**
- * For functions made by {@link command}: refuses what cannot go well before anything is started.
- *
- * @throws ArgumentError
- */
-export function refuseCommandCalls(fn: object, calls: ProgramCalls): void {
-  const spec = specs.get(fn);
-  if (spec !== undefined) refuseProgramCalls(spec, calls);
 }
 
 /** What a person should know of a program's calls before they are made. */

@@ -1,6 +1,7 @@
 // What can be seen of a program's calls before any of them is made: places that nothing fills, and
 // one log for several calls, whose words would be mixed, or lost between machines.
 import { ArgumentError } from "../errors.js";
+import type { MapCalls } from "../graph/packers.js";
 import { isPlainObject } from "../plain-object.js";
 import { CommandInputError } from "./command-errors.js";
 import type { CommandSpec } from "./program-result.js";
@@ -13,16 +14,6 @@ import {
   templateText,
 } from "./template.js";
 
-/** Calls that are made together. */
-export interface ProgramCalls {
-  /** Each has a `{taskId}` of its own, as in a map. */
-  readonly areNumbered: boolean;
-  /** Infinity: as many as come. */
-  readonly count: number;
-  /** Undefined where inputs come only when they are read. */
-  readonly argumentsOf: ((index: number) => readonly unknown[]) | undefined;
-}
-
 export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec): Template[] => [
   program,
   ...args,
@@ -31,7 +22,7 @@ export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec
 ];
 
 /** @throws ArgumentError */
-export function refuseProgramCalls(spec: CommandSpec, calls: ProgramCalls): void {
+export function refuseProgramCalls(spec: CommandSpec, calls: MapCalls): void {
   const { count, argumentsOf } = calls;
   if (count === 0) return;
   if (argumentsOf !== undefined) refuseUnfilled(spec, count, argumentsOf);
@@ -89,7 +80,7 @@ const factsOf = (taskId: number): CallFacts => ({
   outputDir: "",
 });
 
-function refuseSharedLog(log: Template, cwd: Template, calls: ProgramCalls): void {
+function refuseSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
   const { count, argumentsOf, areNumbered } = calls;
   const places = [...cwd, ...log].filter((part) => typeof part !== "string");
   const isOwn = ({ text }: { text: string }) => /^\{(?:taskId|seed|seed31)\}$/.test(text);

@@ -5,7 +5,8 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "no
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { type CommandOptions, command, commandNotes, refuseCommandCalls } from "./command.js";
+import { packerOf } from "../graph/packers.js";
+import { type CommandOptions, command, commandNotes } from "./command.js";
 import { guardProgram, isGroupThere } from "./process-group.js";
 import type { CommandOutput } from "./program-result.js";
 
@@ -81,7 +82,7 @@ it("refuses a log that calls would write at once, and places that nothing fills"
   const refusal = (log: string, rows: unknown[], areNumbered = true) => {
     const argumentsOf = (i: number) => [rows[i]];
     const calls = { count: rows.length, argumentsOf, areNumbered };
-    return () => refuseCommandCalls(command("fit", ["{0}"], { log }), calls);
+    return () => packerOf(command("fit", ["{0}"], { log })).checkMap?.(calls);
   };
   const ids = ["a", "b"];
   expect(refusal("all.log", ids)).toThrow(

@@ -108,5 +108,5 @@ test("graphs have one copy of a large template, until the last of them goes", ()
   expect(bodies[0]).toBe(bodies[1]);
   core.says(acknowledge(1), acknowledge(2));
   core.run({ type: "released", keys: keysOf("y", "z") });
-  expect(core.state.bodies.size).toBe(0);
+  expect(core.state.templates.size).toBe(0);
 });

@@ -5,12 +5,12 @@ import {
   type ClientToScheduler,
   type NativeGraph,
   type TaskKey,
-  type TaskTemplate,
   taskKey,
   wireKey,
 } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, SentGraph, Turn } from "./state.js";
+import { addTemplates, dropTemplates, releaseTemplate } from "./templates.js";
 
 /** A graph that is about to be sent, with what it needs of earlier ones. */
 export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
@@ -22,30 +22,8 @@ export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   }
   for (const one of needs) one.users += 1;
   const sequence = state.lastSequence;
-  const kept = graph.templates.some(isLarge) ? withSharedBodies(state, graph) : graph;
+  const kept = addTemplates(state, graph);
   return { sequence, graph: kept, bytes: 0, users: 0, needs: [...needs], isAgain: false };
-}
-
-const isLarge = ({ body }: TaskTemplate): boolean =>
-  body !== null && body.nbytes >= clientLimits.sharedTemplateBytes;
-
-/** A function that captures data is packed anew for each call, mostly to the same bytes. */
-function withSharedBodies({ bodies }: ClientState, graph: NativeGraph): NativeGraph {
-  const templates = graph.templates.map((template) => {
-    if (!isLarge(template)) return template;
-    const shared = bodies.get(template.id) ?? { body: template.body, graphs: 0 };
-    shared.graphs += 1;
-    bodies.set(template.id, shared);
-    return { ...template, body: shared.body };
-  });
-  return { ...graph, templates };
-}
-
-function leaveBodies({ bodies }: ClientState, { templates }: NativeGraph): void {
-  for (const template of templates) {
-    const shared = isLarge(template) ? bodies.get(template.id) : undefined;
-    if (shared !== undefined && --shared.graphs === 0) bodies.delete(template.id);
-  }
 }
 
 /** From now on this graph makes the key of a future; null: none does. */
@@ -53,6 +31,7 @@ export function setOrigin(state: ClientState, entry: FutureEntry, origin: SentGr
   const before = entry.origin;
   if (origin !== null) origin.users += 1;
   entry.origin = origin;
+  releaseTemplate(entry);
   if (before !== null) leave(state, before);
 }
 
@@ -66,7 +45,7 @@ function drop(state: ClientState, first: SentGraph): void {
   const stack = [first];
   for (let sent = stack.pop(); sent !== undefined; sent = stack.pop()) {
     if (state.recipes.delete(sent.sequence)) state.recipeBytes -= sent.bytes;
-    if (sent.graph !== null) leaveBodies(state, sent.graph);
+    if (sent.graph !== null) dropTemplates(state, sent.graph);
     sent.graph = null;
     for (const needed of sent.needs) {
       needed.users -= 1;
@@ -175,11 +154,4 @@ export function graphUpdate(
 ): Extract<ClientToScheduler, { op: "update-graph" }> {
   const by = submittingTask === null ? {} : { submitting_task: submittingTask };
   return { op: "update-graph", graph, sequence, keys: [], ...by };
-}
-
-export function withoutBodies(graph: NativeGraph, known: ReadonlySet<string>): NativeGraph {
-  const templates = graph.templates.map((one) =>
-    known.has(one.id) ? { ...one, body: null } : one,
-  );
-  return { ...graph, templates };
 }

@@ -24,6 +24,8 @@ export interface FutureEntry {
    * scheduler has acknowledged that one.
    */
   origin: SentGraph | null;
+  /** The scheduler of this connection keeps it for the sake of this task; null: not counted. */
+  template: KeptTemplate | null;
   /** How many handles want it; the entry goes when none is left. */
   desires: number;
   /** The value, when it came inline; then nothing but a cancel takes it away. */
@@ -37,6 +39,15 @@ export interface FutureEntry {
   gatherId: number;
   /** Gathers that did not bring the value. */
   failedGathers: number;
+}
+
+/** A large template; see `templates.ts`. */
+interface KeptTemplate {
+  readonly body: Serialized | null;
+  /** Kept graphs that have it. */
+  graphs: number;
+  /** Futures whose `template` it is. */
+  tasks: number;
 }
 
 /** A graph update, and who may still need what it makes. */
@@ -67,8 +78,8 @@ export interface ClientState {
   /** Acknowledged ones that a new scheduler would have to know, by sequence, ascending. */
   recipes: Map<number, SentGraph>;
   recipeBytes: number;
-  /** Of the large templates in all these graphs, by id. */
-  readonly bodies: Map<string, { readonly body: Serialized | null; graphs: number }>;
+  /** The large templates in all these graphs, by id. */
+  readonly templates: Map<string, KeptTemplate>;
   /** Some were dropped because they took too much, and that was said. */
   hasDroppedRecipes: boolean;
   /** Graph updates count from 0. */
@@ -101,7 +112,7 @@ export function newState(
     unacknowledged: new Map(),
     recipes: new Map(),
     recipeBytes: 0,
-    bodies: new Map(),
+    templates: new Map(),
     hasDroppedRecipes: false,
     lastSequence: -1,
     receivedSequence: -1,
@@ -121,6 +132,7 @@ export function newEntry(key: TaskKey): FutureEntry {
     key,
     status: "pending",
     origin: null,
+    template: null,
     desires: 0,
     value: null,
     failure: null,
@@ -151,13 +163,13 @@ export type Link = number;
 export type ClientEvent =
   /**
    * A graph to run. `desired` are the keys that `graph.desired` names; each counts one desire.
-   * `known` are ids of templates that the scheduler of this connection has: their names will do.
+   * `reusable` are ids of templates that are left out if the scheduler has them.
    */
   | {
       type: "submitted";
       graph: NativeGraph;
       desired: readonly TaskKey[];
-      known?: ReadonlySet<string>;
+      reusable?: ReadonlySet<string>;
     }
   /** One more desire for each key; a key unknown so far is asked for at the scheduler. */
   | { type: "desired"; keys: readonly TaskKey[] }

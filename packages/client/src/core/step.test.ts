@@ -267,18 +267,23 @@ describe("connections", () => {
     ]);
   });
 
-  test("a template that the scheduler has goes by its name, and in full over a new connection", () => {
+  test("a large template is left out while the scheduler of this connection has a task of it", () => {
     const core = startConnected();
-    const body = payloadOf("a function");
-    const template = { id: "f-1", name: "f", body, dependencies: [] };
-    const graph = { ...graphOf("x"), templates: [template] };
-    const known = new Set(["f-1"]);
-    const out = core.run({ type: "submitted", graph, desired: keysOf("x"), known });
-    const short = { ...graph, templates: [{ ...template, body: null }] };
-    expect(out.toScheduler).toEqual([{ op: "update-graph", sequence: 0, keys: [], graph: short }]);
+    const body = payloadOf("f".repeat(5_000));
+    const templates = [{ id: "f-1", name: "f", body, dependencies: [] }];
+    const bodiesIn = ({ toScheduler }: ReturnType<typeof core.run>) =>
+      toScheduler.flatMap((one) => ("graph" in one ? [one.graph!.templates[0]!.body] : []));
+    const submit = (key: string, reusable = new Set(["f-1"])) => {
+      const graph = { ...graphOf(key), templates };
+      return bodiesIn(core.run({ type: "submitted", graph, desired: keysOf(key), reusable }));
+    };
+    expect([submit("a"), submit("b"), submit("own", new Set())]).toEqual([[body], [null], [body]]);
+    core.run({ type: "released", keys: keysOf("a") });
+    core.run({ type: "cancelled", keys: keysOf("b"), force: false });
+    expect([submit("c"), submit("d")]).toEqual([[body], [null]]);
     core.run({ type: "disconnected", link: 1 });
-    const again = core.run({ type: "connected", link: 2 });
-    expect(again.toScheduler[0]).toEqual({ op: "update-graph", sequence: 0, keys: [], graph });
+    expect(bodiesIn(core.run({ type: "connected", link: 2 }))).toEqual(Array(5).fill(body));
+    expect([submit("e"), submit("f")]).toEqual([[body], [null]]);
   });
 
   test("a forced cancel without connection is owed, a plain one is a desire less", () => {

@@ -21,14 +21,7 @@ import {
   unwanted,
   wanted,
 } from "./gather.js";
-import {
-  addGraph,
-  graphReceived,
-  graphUpdate,
-  sendAgain,
-  setOrigin,
-  withoutBodies,
-} from "./recipes.js";
+import { addGraph, graphReceived, graphUpdate, sendAgain, setOrigin } from "./recipes.js";
 import {
   type ClientEvent,
   type ClientLogEntry,
@@ -39,6 +32,7 @@ import {
   newEntry,
   type Turn,
 } from "./state.js";
+import { omitSentTemplates, releaseTemplate } from "./templates.js";
 
 /**
  * Applies events to the state and says in `out` what to do about it. Synchronous; the same state,
@@ -108,7 +102,7 @@ function nextWake(state: ClientState): number {
 
 function submitted(
   turn: Turn,
-  { graph, desired: keys, known }: Extract<ClientEvent, { type: "submitted" }>,
+  { graph, desired: keys, reusable }: Extract<ClientEvent, { type: "submitted" }>,
 ): void {
   const { state, out } = turn;
   const sent = addGraph(state, graph);
@@ -129,7 +123,7 @@ function submitted(
     return;
   }
   if (state.link !== null) {
-    const short = known === undefined ? graph : withoutBodies(graph, known);
+    const short = reusable?.size ? omitSentTemplates(state, graph, reusable) : graph;
     out.toScheduler.push(graphUpdate(state, sent.sequence, short));
   }
 }
@@ -252,6 +246,7 @@ function connected(turn: Turn, link: Link, isNew: boolean): void {
   out.toScheduler.push({ op: "client-desires-keys", keys: allDesires(turn), all: true });
   for (const message of state.owedMessages.splice(0)) out.toScheduler.push(message);
   for (const entry of state.futures.values()) {
+    releaseTemplate(entry);
     if (entry.wanted && entry.status === "finished") deliverOrGather(turn, entry);
   }
 }
@@ -293,7 +288,7 @@ function closed(turn: Turn, reason: string): void {
   }
   state.unacknowledged.clear();
   state.recipes.clear();
-  state.bodies.clear();
+  state.templates.clear();
   state.recipeBytes = 0;
   state.owedCancels = [];
   state.owedReleases = [];

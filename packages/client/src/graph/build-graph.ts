@@ -10,13 +10,7 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
-import {
-  type CallBatch,
-  itemBytes,
-  type PackedTemplate,
-  type PackedValue,
-  packedBytes,
-} from "./call-batch.js";
+import { type CallBatch, itemBytes, type PackedTemplate, type PackedValue } from "./call-batch.js";
 import { SharedBuffers } from "./references.js";
 
 /**
@@ -184,33 +178,6 @@ function cut(batches: readonly CallBatch[]): CallBatch[][] {
       for (let at = 1; at < item.frames.length; at++) buffers.add(item.frames[at] as Uint8Array);
     }
     parts.at(-1)?.push(...slice(batch, start, batch.items.length));
-  }
-  return parts;
-}
-
-/**
- * The calls of a large map in parts that lose nothing by being graphs of their own: no call needs another
- * task, and nothing large would be sent with each part.
- *
- * @param keys - those that get a future, in order
- * @returns undefined for all other calls
- */
-export function separateParts(
-  batches: readonly CallBatch[],
-  keys: readonly TaskKey[],
-): CallBatch[] | undefined {
-  const { mapPartTasks, mapPartTemplateBytes } = clientLimits;
-  const [batch] = batches;
-  if (keys.length <= mapPartTasks || batch === undefined || batches.length > 1) return undefined;
-  const { template, items } = batch;
-  if (items.length !== keys.length || keys.some((key, at) => key !== batch.keys[at])) {
-    return undefined;
-  }
-  if (template.refs.length > 0 || packedBytes(template) > mapPartTemplateBytes) return undefined;
-  if (items.some(({ refs, frames }) => refs.length > 0 || frames.length > 1)) return undefined;
-  const parts: CallBatch[] = [];
-  for (let start = 0; start < keys.length; start += mapPartTasks) {
-    parts.push(...slice(batch, start, start + mapPartTasks));
   }
   return parts;
 }

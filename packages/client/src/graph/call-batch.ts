@@ -13,8 +13,6 @@ export interface PackedValue {
 export interface PackedTemplate extends PackedValue {
   readonly id: string;
   readonly name: string;
-  /** The scheduler has it, by a task that this client still desires: its name will do. */
-  readonly isThere?: boolean | undefined;
   /**
    * The frames are head and tail of a pickle, and memory beside it: for workers of Python, or on a
    * scheduler of dask's own for workers of ours.
@@ -38,6 +36,8 @@ export interface CallBatch {
   /** Whether the client wants these results; others live as long as somebody needs them. */
   readonly desired: boolean;
   readonly options: BatchOptions;
+  /** Its keys are new, and its template need not be sent while the scheduler has an earlier task of it. */
+  readonly reusesTemplate?: boolean;
 }
 
 export const itemBytes = (item: PackedValue): number => (item.frames[0] as Uint8Array).byteLength;
@@ -54,8 +54,6 @@ export interface CallsToPack {
   readonly rows: readonly (readonly unknown[])[];
   /** Arguments that all calls share, after their own. */
   readonly shared: readonly unknown[];
-  /** MPI processes that make each call together; undefined: one that is no such process. */
-  readonly ranks?: number | undefined;
 }
 
 export interface PackedCalls {

@@ -7,6 +7,7 @@ import { buildGraph, planUpdates } from "./build-graph.js";
 import type { CallBatch } from "./call-batch.js";
 import { contentKeys } from "./call-keys.js";
 import { packCalls } from "./pack.js";
+import { packerOf } from "./packers.js";
 import { type NameRemote, ref, refuseRemote } from "./references.js";
 import { packDelayed, packTaskGraph } from "./task-graph.js";
 
@@ -20,7 +21,10 @@ const call = async ({ template, items }: Pick<CallBatch, "template" | "items">, 
 
 describe("packing calls", () => {
   test("own and shared arguments meet again where the task runs", async () => {
-    const packed = await packCalls({ fn: add, rows: [[1], [2]], shared: [10] }, refuseRemote);
+    const packed = await packCalls(
+      { fn: add, rows: [[1], [2]], shared: [10] },
+      { name: refuseRemote },
+    );
     expect(await call(packed, 1)).toBe(12);
   });
 
@@ -36,7 +40,7 @@ describe("packing calls", () => {
     };
     const join = (x: { deep: unknown[] }, y: unknown) => JSON.stringify([x, y]);
     const calls = { fn: join, rows: [[{ deep: [ref("a")] }]], shared: [ref("b")] };
-    const packed = await packCalls(calls as never, name);
+    const packed = await packCalls(calls as never, { name });
     expect(attempts).toBe(4);
     expect([packed.template.refs, packed.items[0]?.refs]).toEqual([["k-1"], ["k-1"]]);
     expect(await call(packed)).toBe('[{"deep":["<k-1>"]},"<k-1>"]');
@@ -44,7 +48,10 @@ describe("packing calls", () => {
 
   test("the same call has the same key, another function or argument another", async () => {
     const keyOf = async (fn: (...args: never[]) => unknown, ...row: unknown[]) => {
-      const { template, items } = await packCalls({ fn, rows: [row], shared: [] }, refuseRemote);
+      const { template, items } = await packCalls(
+        { fn, rows: [row], shared: [] },
+        { name: refuseRemote },
+      );
       return contentKeys(template, items)[0];
     };
     const key = await keyOf(add, 1, 2);
@@ -62,7 +69,7 @@ describe("packing calls", () => {
     const addK = (x: number) => x + k;
     const packed = [];
     for (k = 1; k <= 5; k++) {
-      packed.push(await packCalls({ fn: addK, rows: [[10]], shared: [] }, refuseRemote));
+      packed.push(await packCalls({ fn: addK, rows: [[10]], shared: [] }, { name: refuseRemote }));
     }
     const results = await Promise.all(packed.map((each) => call(each)));
     expect(results).toEqual([11, 12, 13, 14, 15]);
@@ -80,7 +87,7 @@ describe("packing calls", () => {
       captured.table.fill(10 * i);
       own.fill(100 * i);
       shared.offset = 1_000 * i;
-      packing.push(packCalls({ fn, rows: [[own]], shared: [shared] }, refuseRemote));
+      packing.push(packCalls({ fn, rows: [[own]], shared: [shared] }, { name: refuseRemote }));
     }
     const results = await Promise.all(packing.map(async (packed) => call(await packed)));
     expect(results).toEqual(["1,10,100,1000", "2,20,200,2000", "3,30,300,3000"]);
@@ -96,7 +103,7 @@ describe("packing calls", () => {
     };
     const named = { unit: "before" };
     const fn = python("m:f").with({ named, later: ref("a") });
-    const packing = packCalls({ fn, rows: [[]], shared: [] }, name);
+    const packing = packerOf(fn).pack({ fn, rows: [[]], shared: [] }, { name });
     named.unit = "after";
     const { frames } = (await packing).template;
     expect(Buffer.concat(frames).toString("latin1")).toMatch(/unit.*before/s);
@@ -104,9 +111,13 @@ describe("packing calls", () => {
 
   test("what cannot travel is refused with its path", async () => {
     const calls = { fn: add, rows: [[{ inner: new WeakMap() }]], shared: [] };
-    await expect(packCalls(calls as never, refuseRemote)).rejects.toThrow(FunctionShipError);
+    await expect(packCalls(calls as never, { name: refuseRemote })).rejects.toThrow(
+      FunctionShipError,
+    );
     const remote = { fn: add, rows: [[ref("x"), 1]], shared: [] };
-    await expect(packCalls(remote as never, refuseRemote)).rejects.toThrow(/cannot stand here/);
+    await expect(packCalls(remote as never, { name: refuseRemote })).rejects.toThrow(
+      /cannot stand here/,
+    );
   });
 });
 
@@ -173,7 +184,7 @@ test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a
   const times: number[] = [];
   for (let round = 0; round < 3; round++) {
     const start = performance.now();
-    const packed = await packCalls({ fn: add, rows, shared: [] }, refuseRemote);
+    const packed = await packCalls({ fn: add, rows, shared: [] }, { name: refuseRemote });
     const packedMs = performance.now() - start;
     const keys = contentKeys(packed.template, packed.items);
     const keysMs = performance.now() - start - packedMs;

@@ -10,6 +10,13 @@ import type { PackedValue } from "./call-batch.js";
 export abstract class RemoteValue {
   /** Text for messages. */
   abstract describe(): string;
+
+  /** @internal Its key among the arguments of a client's calls, or what has to end before it has one. */
+  keyFor(_session: unknown, _loans?: unknown): string | Promise<void> {
+    throw new FutureUseError(
+      `${this.describe()} has no meaning here: compute it with the graph it belongs to`,
+    );
+  }
 }
 
 /** The result of another task of the same graph; made by {@link ref}. */
@@ -45,13 +52,7 @@ export function ref(key: string): KeyReference {
 }
 
 /** Names a remote value, or gives what has to end before it can be named. */
-export interface NameRemote {
-  (value: RemoteValue): string | Promise<void>;
-  /** The tasks are for a scheduler of dask's own. */
-  readonly isDask?: boolean;
-  /** The values were taken earlier, with what functions had captured then. */
-  readonly snapshot?: Snapshot | undefined;
-}
+export type NameRemote = (value: RemoteValue) => string | Promise<void>;
 
 /**
  * One attempt to pack values: `refOf` for the packer, and what the attempt has to wait for. With
@@ -63,9 +64,9 @@ export class ReferenceNames {
   readonly #name: NameRemote;
   readonly #copies = new StretchMap<Uint8Array>();
 
-  constructor(name: NameRemote) {
+  constructor({ name, snapshot }: { name: NameRemote; snapshot?: Snapshot | undefined }) {
     this.#name = name;
-    this.snapshot = name.snapshot;
+    this.snapshot = snapshot;
   }
 
   readonly refOf = (value: object): string | undefined => {

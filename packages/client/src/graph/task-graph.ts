@@ -3,10 +3,10 @@
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { Delayed } from "../delayed.js";
 import { ArgumentError } from "../errors.js";
-import { batchOptions, type TaskOptions } from "../task-options.js";
+import { batchOptions, packerFor, type TaskOptions } from "../task-options.js";
 import type { AnyFunction, CallBatch, PackedValue } from "./call-batch.js";
-import { type MakeTemplate, packCalls, templatesOfGraph } from "./pack.js";
-import { KeyReference, type NameRemote, type RemoteValue } from "./references.js";
+import type { PackContext } from "./pack.js";
+import { KeyReference, type RemoteValue } from "./references.js";
 
 /** A task `[fn, ...args]` of an explicit graph, or a plain value. */
 export type GraphTask = readonly [AnyFunction, ...unknown[]] | unknown;
@@ -28,23 +28,22 @@ type KeyOnCluster = (key: TaskKey) => TaskKey;
 /** Everything below the given calls, and the calls themselves. */
 export async function packDelayed(
   roots: readonly Delayed[],
-  name: NameRemote,
+  context: PackContext,
   onCluster: KeyOnCluster,
 ): Promise<CallBatch[]> {
   const found = new Map<TaskKey, Delayed>(roots.map((root) => [root.key, root]));
   const desired = new Set(found.keys());
   const batches = new Map<TaskKey, CallBatch>();
-  const templates = templatesOfGraph();
   const fresh = [...found.values()];
-  const nameAll = (value: RemoteValue) => {
-    if (!(value instanceof Delayed)) return name(value);
+  const name = (value: RemoteValue) => {
+    if (!(value instanceof Delayed)) return context.name(value);
     if (!found.has(value.key)) {
       found.set(value.key, value);
       fresh.push(value);
     }
     return onCluster(value.key);
   };
-  const nameOne: NameRemote = Object.assign(nameAll, { isDask: name.isDask === true });
+  const ofGraph: PackContext = { ...context, name, templates: new Map() };
   const nodeOf = ({ fn, args, options, key }: Delayed): Node => ({
     fn,
     args,
@@ -58,7 +57,7 @@ export async function packDelayed(
     while (at < fresh.length) {
       const level = fresh.slice(at).map(nodeOf);
       at = fresh.length;
-      packing.push(packNodes(level, nameOne, templates));
+      packing.push(packNodes(level, ofGraph));
     }
     for (const batch of (await Promise.all(packing)).flat()) {
       batches.set(batch.keys[0] as TaskKey, batch);
@@ -75,26 +74,25 @@ export async function packDelayed(
 export async function packTaskGraph(
   graph: TaskGraph,
   desired: ReadonlySet<TaskKey>,
-  name: NameRemote,
+  context: PackContext,
   { onCluster, ...options }: TaskOptions & { readonly onCluster: KeyOnCluster },
 ): Promise<CallBatch[]> {
-  const nameOne = (value: RemoteValue) => {
-    if (!(value instanceof KeyReference)) return name(value);
+  const name = (value: RemoteValue) => {
+    if (!(value instanceof KeyReference)) return context.name(value);
     return Object.hasOwn(graph, value.key) ? onCluster(taskKey(value.key)) : value.key;
   };
-  const nameAll = Object.assign(nameOne, { isDask: name.isDask === true });
   const missing = [...desired].filter((key) => !Object.hasOwn(graph, key));
   if (missing.length > 0) {
     throw new ArgumentError(
       `the graph has no task ${missing.join(", ")}, but it is among \`keys\``,
     );
   }
-  const nodes = Object.entries(graph).map(([name, task]) => {
-    const key = taskKey(name);
+  const nodes = Object.entries(graph).map(([given, task]) => {
+    const key = taskKey(given);
     const { fn, args } = callOf(task);
     return { fn, args, options, key: onCluster(key), isDesired: desired.has(key) };
   });
-  const packed = await packNodes(nodes, nameAll, templatesOfGraph());
+  const packed = await packNodes(nodes, { ...context, name, templates: new Map() });
   return sortByNeed(new Map(packed.map((batch) => [batch.keys[0] as TaskKey, batch])));
 }
 
@@ -110,17 +108,13 @@ function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
  *
  * @returns a batch for each node, in their order
  */
-async function packNodes(
-  nodes: readonly Node[],
-  name: NameRemote,
-  templates: MakeTemplate,
-): Promise<CallBatch[]> {
+async function packNodes(nodes: readonly Node[], context: PackContext): Promise<CallBatch[]> {
   const batches = new Array<CallBatch>(nodes.length);
   const packing = likeCalls(nodes).map(async (places) => {
     const like = places.map((at) => nodes[at] as Node);
     const [{ fn, options }] = like as [Node];
-    const calls = { fn, rows: like.map(({ args }) => args), shared: [], ranks: options.ranks };
-    const { template, items } = await packCalls(calls, name, templates);
+    const calls = { fn, rows: like.map(({ args }) => args), shared: [] };
+    const { template, items } = await packerFor(fn, options).pack(calls, context);
     for (const [row, { key, options, isDesired }] of like.entries()) {
       batches[places[row] as number] = {
         template,

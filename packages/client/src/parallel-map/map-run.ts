@@ -4,8 +4,9 @@
 import { displayAs } from "@acme/cluster";
 import { standardError } from "@acme/runtime";
 import type { Client } from "../client.js";
-import { commandNotes, refuseCommandCalls } from "../command/command.js";
+import { commandNotes } from "../command/command.js";
 import { ArgumentError, InterruptedError } from "../errors.js";
+import { packerOf } from "../graph/packers.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
 import { stackValues } from "./calls/stacked-arrays.js";
@@ -101,7 +102,7 @@ export class MapRun<R, O extends Output = "files">
       this.#storage = storageRules(options);
       this.#rules = { ...mapRules(options), ...(isHere ? localRules : { alone: this.#isPython }) };
       if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
-      refuseCommandCalls(fn, { count: inputs.count, argumentsOf, areNumbered: true });
+      packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
       throw adviseReader(error, options.advice);
     }

@@ -13,12 +13,14 @@ import {
   type PackedValue,
   packedBytes,
 } from "../graph/call-batch.js";
-import { packCalls, templatesOfGraph } from "../graph/pack.js";
-import { KeyReference, type NameRemote, type RemoteValue } from "../graph/references.js";
+import { type PackContext, packCalls, type TemplateCache } from "../graph/pack.js";
+import { packerOf } from "../graph/packers.js";
+import { KeyReference, type RemoteValue } from "../graph/references.js";
 import { mapLimits } from "../limits.js";
+import { lookForTeams } from "../mpi/look-for-teams.js";
 import type { FutureRecord } from "../shell/future-record.js";
 import type { Session } from "../shell/session.js";
-import { lookForTeams, nameFutures } from "../shell/submit.js";
+import { packContext } from "../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../task-options.js";
 import { askForValue, failureOf, openValue } from "../values.js";
 import type { Row } from "./call-source.js";
@@ -54,11 +56,12 @@ export class TaskSender implements CallSender {
   readonly #faults: TaskFaults;
   readonly #over = new AbortController();
   /** All tasks see the captured values of one moment. */
-  readonly #templates = templatesOfGraph();
+  readonly #templates: TemplateCache = new Map();
   /** Undefined while a task is being packed. */
   readonly #records = new Map<TaskId, SentTask | undefined>();
-  /** While the scheduler has a task of a template, it has the template too. */
-  readonly #held = new Map<string, Held>();
+  #sentCount = 0;
+  /** The last task that ended stays while there is no other, so that the scheduler keeps their template. */
+  #kept: FutureRecord | undefined;
   #hasToldRemaining = false;
   /** Without the numbers of calls, so that a thousand equal ones are one line. */
   readonly #warnings = new Set<string>();
@@ -106,8 +109,7 @@ export class TaskSender implements CallSender {
     this.tellRemaining(noneHeldBack);
     this.#over.abort();
     this.cancel([...this.#records.keys()]);
-    for (const { kept } of this.#held.values()) if (kept !== null) this.#session.release(kept);
-    this.#held.clear();
+    this.#keep(undefined);
   }
 
   async #pack(
@@ -118,20 +120,19 @@ export class TaskSender implements CallSender {
     const { task, shared, python, idOf } = this.#task;
     const limits = memoryBytes === null ? {} : { memoryBytes };
     const options = { ...this.#task.options, ...limits };
-    const named = nameFutures(this.#session);
+    const context = packContext(this.#session);
     const before =
-      python && (await packPythonCalls(python, orders, { rowOf, idOf, options, name: named }));
+      python && (await packPythonCalls(python, orders, { rowOf, idOf, options, context }));
     const rows = orders.map((order): [SentCalls] => {
       const ownOf = (index: number) => before?.rowOf(order, index) ?? rowOf(index);
       const calls = order.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
       return [{ attempt: order.attempt, rows: calls }];
     });
-    const name = Object.assign(
-      (value: RemoteValue) => (value instanceof KeyReference ? value.key : named(value)),
-      { isDask: this.#session.isDask, snapshot: this.#task.snapshot },
-    );
+    const name = (value: RemoteValue) =>
+      value instanceof KeyReference ? value.key : context.name(value);
+    const ofMap = { ...context, name, snapshot: this.#task.snapshot, templates: this.#templates };
     const calls = { fn: task as (...args: never[]) => unknown, rows, shared };
-    const { template, items, warnings } = await packCalls(calls, name, this.#templates);
+    const { template, items, warnings } = await packCalls(calls, ofMap);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);
     this.#session.assertOpen();
     this.#warnOfSize(template);
@@ -148,19 +149,16 @@ export class TaskSender implements CallSender {
   #post(batch: PackedOrders, keys: readonly TaskKey[]): void {
     const { orders, template, items, before, options } = batch;
     const session = this.#session;
-    const rest = { keys, items, desired: true, options: batchOptions(options) };
+    const own = { template, keys, items, desired: true, options: batchOptions(options) };
     session.graphs.add({
-      batches: () => [
-        ...(before === undefined ? [] : [before]),
-        { template: { ...template, isThere: this.#heldOf(template.id) !== undefined }, ...rest },
-      ],
+      batches: [...(before === undefined ? [] : [before]), { ...own, reusesTemplate: true }],
       keys,
       onPosted: (records) => {
         const cancelled: TaskKey[] = [];
         for (let i = 0; i < orders.length; i++) {
           const { taskId } = orders[i] as TaskOrder;
           const record = records[i] as FutureRecord;
-          const sent = { record, templateId: template.id, connection: session.connectionChanges };
+          const sent = { record, connection: session.connectionChanges };
           if (this.#records.has(taskId)) this.#await(orders[i] as TaskOrder, sent);
           else {
             cancelled.push(record.key);
@@ -173,12 +171,10 @@ export class TaskSender implements CallSender {
   }
 
   #await({ taskId, indexes }: TaskOrder, sent: SentTask): void {
-    const { record, templateId, connection } = sent;
+    const { record, connection } = sent;
     this.#records.set(taskId, sent);
-    const tasks = (this.#heldOf(templateId)?.tasks ?? 0) + 1;
-    const kept = this.#held.get(templateId)?.kept ?? null;
-    this.#held.set(templateId, { tasks, kept: null, connection });
-    if (kept !== null) this.#session.release(kept);
+    this.#sentCount += 1;
+    this.#keep(undefined);
     const ended = (report: CallsReport) => {
       for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
       this.#warnOnce(indexes, report);
@@ -239,16 +235,8 @@ export class TaskSender implements CallSender {
     return error.reason === lostInputsReason && connection !== this.#session.connectionChanges;
   }
 
-  /** Undefined: its scheduler may never have heard of the template, or was told to forget it. */
-  #heldOf(templateId: string): Held | undefined {
-    const held = this.#held.get(templateId);
-    if (held?.connection !== this.#session.connectionChanges) return undefined;
-    return held.kept?.status === "cancelled" ? undefined : held;
-  }
-
   /**
-   * @param hasRun - the last one of a template stays until there is a newer one, so that what calls
-   *   share need not be sent again
+   * @param hasRun - so the scheduler has the task, and its template
    * @returns false if it was forgotten before
    */
   #forget(taskId: TaskId, hasRun: boolean): boolean {
@@ -256,16 +244,16 @@ export class TaskSender implements CallSender {
     const sent = this.#records.get(taskId);
     this.#records.delete(taskId);
     if (sent === undefined) return true;
-    const { record, templateId, connection } = sent;
-    const held = this.#held.get(templateId);
-    const tasks = (held?.tasks ?? 1) - 1;
-    const isOld = held?.connection !== connection;
-    const kept = hasRun && tasks === 0 && !isOld ? record : null;
-    if (kept === null) this.#session.release(record);
-    if (isOld) return true;
-    if (kept === null && tasks === 0) this.#held.delete(templateId);
-    else this.#held.set(templateId, { tasks, kept, connection });
+    this.#sentCount -= 1;
+    const isCurrent = sent.connection === this.#session.connectionChanges;
+    if (hasRun && isCurrent && this.#sentCount === 0) this.#keep(sent.record);
+    else this.#session.release(sent.record);
     return true;
+  }
+
+  #keep(record: FutureRecord | undefined): void {
+    if (this.#kept !== undefined) this.#session.release(this.#kept);
+    this.#kept = record;
   }
 
   /** It goes to the scheduler once, but to every worker from there. */
@@ -290,17 +278,7 @@ export class TaskSender implements CallSender {
 /** A task that the scheduler has, until it is released. */
 interface SentTask {
   readonly record: FutureRecord;
-  readonly templateId: string;
   /** Over which it was sent, as counted by the session. */
-  readonly connection: number;
-}
-
-interface Held {
-  /** Those that are not over. */
-  readonly tasks: number;
-  /** One that is, where there is no other. */
-  readonly kept: FutureRecord | null;
-  /** Over which they were sent. */
   readonly connection: number;
 }
 
@@ -345,17 +323,17 @@ async function packPythonCalls(
     readonly rowOf: (index: number) => Row;
     readonly idOf: (index: number) => number;
     readonly options: TaskOptions;
-    readonly name: NameRemote;
+    readonly context: PackContext;
   },
 ): Promise<PythonTasks> {
-  const { rowOf, idOf, name } = given;
+  const { rowOf, idOf, context } = given;
   const argumentsOf = (index: number) => assembleArguments(layout, [...rowOf(index), ...shared]);
   const { executor: _, ...options } = given.options;
   const keyOf = ({ taskId }: TaskOrder, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);
   const calls = orders.flatMap((order) => order.indexes.map((index) => ({ order, index })));
   const rows = calls.map(({ order, index }) => [idOf(index), order.attempt, ...argumentsOf(index)]);
-  const { template, items } = await packCalls({ fn, rows, shared: [] }, name);
+  const { template, items } = await packerOf(fn).pack({ fn, rows, shared: [] }, context);
   return {
     batch: {
       template,

@@ -6,28 +6,12 @@ import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readPythonFile } from "@acme/config";
 import { expectKind } from "@acme/protocol";
-import {
-  KeywordArguments,
-  type PythonCallRules,
-  type PythonImport,
-  type PythonSource,
-} from "@acme/python";
+import { KeywordArguments, type PythonCallRules, type PythonSource } from "@acme/python";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/call-batch.js";
-
-/** A function of Python by name, or in a text. */
-export type PythonTarget =
-  | ({ readonly type: "module" } & PythonImport)
-  | { readonly type: "source"; readonly source: PythonSource };
-
-/** What a {@link PythonFunction} stands for. */
-export interface PythonFacts {
-  readonly target: PythonTarget;
-  /** Keyword arguments of every call. */
-  readonly keywords: Readonly<Record<string, unknown>>;
-  /** Calls are made as those of a map. */
-  readonly rules?: PythonCallRules | undefined;
-}
+import { registerPacker } from "../graph/packers.js";
+import { pythonPacker } from "./pack-python.js";
+import type { PythonFacts, PythonTarget } from "./python-facts.js";
 
 type Untyped = (...args: unknown[]) => unknown;
 
@@ -171,6 +155,7 @@ function functionOf<F extends AnyFunction>(what: PythonFacts): PythonFunction<F>
   };
   Object.defineProperty(fn, "name", { value: name.slice(name.lastIndexOf(".") + 1) });
   facts.set(fn, what);
+  registerPacker(fn, pythonPacker(what));
   return Object.assign(fn as unknown as F, {
     with: (keywords: Readonly<Record<string, unknown>>) =>
       functionOf<F>({ ...what, keywords: { ...what.keywords, ...keywords } }),

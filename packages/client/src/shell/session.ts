@@ -26,13 +26,14 @@ import type { ClientOutbox, GatherOrder } from "../core/index.js";
 import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
-import { SessionSources } from "../python/pack-python.js";
+import { SessionSources } from "../python/session-sources.js";
 import { collectSoon, droppedFutures } from "./dropped-futures.js";
+import { FiredTasks } from "./fired-tasks.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
-import { GraphQueue, StepLoop } from "./graph-queue.js";
+import { GraphQueue } from "./graph-queue.js";
 import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
-import { FiredTasks } from "./submission.js";
+import { StepLoop } from "./step-loop.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
 
 /** One thing worth telling the user of a client. */
@@ -163,7 +164,7 @@ export class Session {
 
   /** Calls that have not ended. */
   get pending(): number {
-    return this.packing - this.graphs.earlyCount + this.#records.pending;
+    return this.packing + this.#records.pending;
   }
 
   get isOpen(): boolean {

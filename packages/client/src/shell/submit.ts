@@ -1,33 +1,26 @@
 // From calls to a submission: packs them, names them, and puts them in line for the next graph
 // update. What cannot be packed fails its submission, never the process.
 
-import { isAcmeError, type TaskKey } from "@acme/protocol";
+import type { TaskKey } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
-import { CallTimeoutError, FutureUseError, TooManyPendingError } from "../errors.js";
-import { Future, Loans } from "../future.js";
-import type { CallBatch, CallsToPack, PackedTemplate, PackedValue } from "../graph/call-batch.js";
+import { CallTimeoutError, TooManyPendingError } from "../errors.js";
+import { Loans } from "../future.js";
+import type { CallBatch, CallsToPack } from "../graph/call-batch.js";
 import { contentKeys } from "../graph/call-keys.js";
-import { packCalls } from "../graph/pack.js";
-import type { NameRemote, RemoteValue } from "../graph/references.js";
-import { schedulerInfo } from "../inspection.js";
-import { SourceReference } from "../python/pack-python.js";
-import { batchOptions, type CallLimits, type TaskOptions } from "../task-options.js";
+import type { PackContext } from "../graph/pack.js";
+import { lookForTeams } from "../mpi/look-for-teams.js";
+import { packByName } from "../python/pack-python.js";
+import { batchOptions, type CallLimits, packerFor, type TaskOptions } from "../task-options.js";
 import type { FutureRecord } from "./future-record.js";
 import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
-/** How futures inside arguments are named for tasks of this session. */
-export function nameFutures(session: Session, loans?: Loans): NameRemote {
-  const name = (value: RemoteValue) => {
-    if (value instanceof Future) return value.keyFor(session, loans);
-    if (value instanceof SourceReference) return session.sources.keyOf(value.facts);
-    throw new FutureUseError(
-      `${value.describe()} has no meaning here: compute it with the graph it belongs to`,
-    );
-  };
-  name.isDask = session.isDask;
-  return name;
-}
+/** For packing calls that this session is to send. */
+export const packContext = (session: Session, loans?: Loans): PackContext => ({
+  name: (value) => value.keyFor(session, loans),
+  packFunction: session.isDask ? packByName : undefined,
+  onRanks: (ranks) => void lookForTeams(session, ranks),
+});
 
 /** @param keys - null: named by content */
 export function submitCalls(
@@ -36,21 +29,13 @@ export function submitCalls(
   keys: readonly TaskKey[] | null,
   options: TaskOptions & CallLimits,
 ): Submission {
-  return submitBatches(session, calls.rows.length, keys, options, async (name) => {
-    void lookForTeams(session, options.ranks);
-    const made = options.ranks === undefined ? calls : { ...calls, ranks: options.ranks };
-    const { template, items, warnings } = await packCalls(made, name);
+  return submitBatches(session, calls.rows.length, keys, options, async (context) => {
+    const { template, items, warnings } = await packerFor(calls.fn, options).pack(calls, context);
     for (const { code, message } of warnings) session.warnOnce(code, message);
-    return [batchOf(template, items, keys ?? contentKeys(template, items), options)];
+    const named = keys ?? contentKeys(template, items);
+    return [{ template, keys: named, items, desired: true, options: batchOptions(options) }];
   });
 }
-
-const batchOf = (
-  template: PackedTemplate,
-  items: readonly PackedValue[],
-  keys: readonly TaskKey[],
-  options: TaskOptions,
-): CallBatch => ({ template, keys, items, desired: true, options: batchOptions(options) });
 
 /**
  * @param count - how many futures there will be
@@ -63,7 +48,7 @@ export function submitBatches(
   count: number,
   keys: readonly TaskKey[] | null,
   limits: CallLimits & Pick<TaskOptions, "signal">,
-  pack: (name: NameRemote) => Promise<readonly CallBatch[]>,
+  pack: (context: PackContext) => Promise<readonly CallBatch[]>,
 ): Submission {
   const { maxPending = session.maxPending } = limits;
   session.assertOpen();
@@ -79,7 +64,7 @@ export function submitBatches(
     loans.end();
   });
   endEarly(session, submission, limits);
-  pack(nameFutures(session, loans)).then(
+  pack(packContext(session, loans)).then(
     (batches) => {
       const named = keys ?? batches.flatMap((batch) => batch.keys);
       try {
@@ -150,34 +135,5 @@ function whenAll(
       open.delete(record);
       if (open.size === 0) callback();
     });
-  }
-}
-
-// Looks whether anybody can make calls of several MPI processes. They wait for a team all the same, since
-// one may still come; but whoever has forgotten to start any should not wait in silence.
-
-/** The largest number of ranks that was looked for. */
-const looked = new WeakMap<Session, number>();
-
-/** Asks once for each client, and again for larger teams. */
-export async function lookForTeams(session: Session, ranks: number | undefined): Promise<void> {
-  if (ranks === undefined || ranks <= (looked.get(session) ?? 0)) return;
-  looked.set(session, ranks);
-  try {
-    const workers = Object.values((await schedulerInfo(session)).workers);
-    const sizes = workers.map(({ resources }) =>
-      Number((resources as Map<string, number>).get("MPI") ?? 0),
-    );
-    const largest = Math.max(0, ...sizes);
-    if (workers.length === 0 || largest >= ranks) return;
-    const there = largest === 0 ? "there is none" : `the largest has ${largest}`;
-    session.warnOnce(
-      "no-team",
-      `calls on ${ranks} ranks wait for a team of as many MPI processes, and ${there}: start an MPICluster, ` +
-        "and connect this client to it",
-    );
-  } catch (error) {
-    // The calls themselves will tell what is wrong with the connection.
-    if (!isAcmeError(error)) throw error;
   }
 }

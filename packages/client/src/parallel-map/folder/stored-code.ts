@@ -17,12 +17,8 @@ import {
 import { commandOf, commandSpec } from "../../command/command.js";
 import type { CommandSpec } from "../../command/program-result.js";
 import type { AnyFunction } from "../../graph/call-batch.js";
-import {
-  type PythonFacts,
-  python,
-  pythonFacts,
-  pythonFromText,
-} from "../../python/python-function.js";
+import type { PythonFacts } from "../../python/python-facts.js";
+import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
 import { readFrames } from "../calls/result-files.js";
 import type { Move } from "../rerun/project-move.js";
 import { type KnownRun, refOf } from "./run-description.js";

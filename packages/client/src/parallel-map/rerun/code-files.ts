@@ -8,7 +8,8 @@ import { commandSpec } from "../../command/command.js";
 import type { CommandSpec } from "../../command/program-result.js";
 import type { Template } from "../../command/template.js";
 import type { AnyFunction } from "../../graph/call-batch.js";
-import { type PythonTarget, pythonFacts, sourceFile } from "../../python/python-function.js";
+import type { PythonTarget } from "../../python/python-facts.js";
+import { pythonFacts, sourceFile } from "../../python/python-function.js";
 import { stampOf } from "../calls/file-stamp.js";
 import { importedBy, moduleFiles, pythonPath, withImports } from "./python-imports.js";
 

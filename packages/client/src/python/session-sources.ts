@@ -1,0 +1,115 @@
+// The Python functions that a session has sent: each is one task, named by its content, which lives as
+// long as the session remembers it, so that a thousand calls ship their file once.
+import { internalKey, type TaskKey, taskKey } from "@acme/protocol";
+import { CallWriter, sourceCall } from "@acme/python";
+import type { PackedTemplate, PackedValue } from "../graph/call-batch.js";
+import { contentKeys } from "../graph/call-keys.js";
+import { clientLimits } from "../limits.js";
+import type { FutureRecord } from "../shell/future-record.js";
+import type { GraphQueue } from "../shell/graph-queue.js";
+import { namedIn, type PythonFacts } from "./python-facts.js";
+import { placeOf } from "./python-function.js";
+
+interface Owner {
+  readonly graphs: GraphQueue;
+  readonly connectionChanges: number;
+  readonly isOpen: boolean;
+  /** Calls that have not ended, those that are being packed too. */
+  readonly pending: number;
+  isLive(key: TaskKey): boolean;
+  release(record: FutureRecord): void;
+}
+
+interface Held {
+  /** Null until the scheduler is told. */
+  readonly record: FutureRecord | null;
+  /** As the owner counted when it was told. */
+  readonly connection: number;
+}
+
+export class SessionSources {
+  readonly #owner: Owner;
+  readonly #keys = new WeakMap<object, TaskKey>();
+  /** In the order of use. */
+  readonly #held = new Map<TaskKey, Held>();
+  #timer: NodeJS.Timeout | undefined;
+  #wasUsed = false;
+
+  constructor(owner: Owner) {
+    this.#owner = owner;
+  }
+
+  /** The key of the task that makes the function; it is sent if the scheduler may not have it. */
+  keyOf(facts: PythonFacts): TaskKey {
+    this.#wasUsed = true;
+    this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
+    // Keywords are those of calls.
+    const known = this.#keys.get(facts.rules ?? facts.target);
+    const held = known === undefined ? undefined : this.#held.get(known);
+    if (known === undefined || held === undefined || !this.#isThere(held)) {
+      return this.#send(facts);
+    }
+    this.#held.delete(known);
+    this.#held.set(known, held);
+    return known;
+  }
+
+  /** An adaptive cluster would keep a job for them. Workers keep the modules that they have made. */
+  #dropUnused(): void {
+    const owner = this.#owner;
+    const isNeeded = owner.isOpen && (this.#wasUsed || owner.pending > 0);
+    this.#wasUsed = false;
+    if (isNeeded) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
+    for (const { record } of this.#held.values()) {
+      if (record !== null && owner.isOpen) owner.release(record);
+    }
+    this.#held.clear();
+  }
+
+  #isThere({ record, connection }: Held): boolean {
+    return connection === this.#owner.connectionChanges && record?.status !== "cancelled";
+  }
+
+  #send(facts: PythonFacts): TaskKey {
+    const { template, items } = packSource(facts);
+    const key = contentKeys(template, items)[0] ?? taskKey(template.id);
+    this.#keys.set(facts.rules ?? facts.target, key);
+    const before = this.#held.get(key);
+    if (before !== undefined && this.#isThere(before)) return key;
+    const connection = this.#owner.connectionChanges;
+    this.#held.set(key, { record: before?.record ?? null, connection });
+    const options = { constraint: null, retries: 0, userPriority: 0 };
+    this.#owner.graphs.add({
+      batches: [{ template, keys: [key], items, desired: true, options }],
+      keys: [key],
+      isAgain: before !== undefined,
+      onPosted: ([record]) => this.#hold(key, { record: record as FutureRecord, connection }),
+    });
+    return key;
+  }
+
+  #hold(key: TaskKey, held: Held): void {
+    const before = this.#held.get(key)?.record ?? null;
+    this.#held.set(key, held);
+    if (before !== null) this.#owner.release(before);
+    if (this.#held.size <= clientLimits.pythonSources) return;
+    const [oldest, forgotten] = this.#held.entries().next().value as [TaskKey, Held];
+    this.#held.delete(oldest);
+    if (forgotten.record !== null) this.#owner.release(forgotten.record);
+  }
+}
+
+/** The task that makes a function. */
+function packSource(facts: PythonFacts): {
+  readonly template: PackedTemplate;
+  readonly items: readonly PackedValue[];
+} {
+  const source = namedIn(facts);
+  const called = { place: placeOf(facts.target), rules: facts.rules };
+  const { target, args } = sourceCall(source, called);
+  const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
+  const name = internalKey(`source-${source.name}`);
+  return { template: { ...writer.template, name, lang: "py" }, items: [writer.item([])] };
+}
