@@ -1,226 +1,120 @@
-// The tables of docs/benchmarks.md: a figure of each kind of work, from the records of all commands
-// that compare with others. All other figures are beside the records. Measures nothing.
+// The tables of docs/benchmarks.md: one figure of each kind of work, taken from the pages of all
+// figures in e2e/results. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
-import type { Measured } from "./python-overheads/figures.js";
-import type { Entry as Program } from "./python-programs/page.js";
-import type { BenchRecord, Entry } from "./record.js";
-import { alignedTable } from "./table.js";
-import { format } from "./verdict.js";
-import type { SystemName } from "./workload.js";
+import { join } from "node:path";
+import { factIn, repository } from "#e2e/harness/circumstances.js";
+import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
+import { programNames } from "#e2e/python/programs.js";
+import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
-const page = fileURLToPath(new URL("../../../docs/benchmarks.md", import.meta.url));
+const page = join(repository, "docs/benchmarks.md");
 const opening = "<!-- headlines: made by e2e/bench/headlines.ts -->";
 const closing = "<!-- end of headlines -->";
 
-interface Circumstances {
-  readonly date: string;
-  readonly machine: Readonly<Record<string, string | number>>;
-  readonly versions: Readonly<Record<string, string>>;
-}
+type Headline = readonly [what: string, workload: string, figure: string];
+type Sections = ReadonlyMap<string, string>;
 
-/** What is compared, with figures of which more is better in a rate, else less. */
-interface Headline {
-  readonly what: string;
-  readonly unit: string;
-  readonly isRate?: boolean;
-}
+const ofNode: readonly Headline[] = [
+  ["10,000 tiny tasks", "map-10k", "rate (tasks/s)"],
+  ["100,000 tiny tasks", "map-100k", "rate (tasks/s)"],
+  ["5,000 tiny tasks, a submit each", "submit-loop", "rate (tasks/s)"],
+  ["a task that waits for 4 others", "nested", "time per parent (ms)"],
+  ["one tiny task and its result", "latency", "p50 (ms)"],
+  ["one tiny task after a pause", "latency", "p50 after a pause (ms)"],
+  ["one tiny task after 10,000 others", "latency-warm", "p50 (ms)"],
+  ["a chain of tasks", "chain", "time (µs/task)"],
+  ["a tree of sums", "tree", "time (µs/task)"],
+  ["a shuffle of 100 by 100", "shuffle", "time (µs/task)"],
+  ...[1, 10, 100].flatMap((size): Headline[] => [
+    [`${size} MiB to a worker`, `data-${size}`, "scatter (MB/s)"],
+    [`${size} MiB from a worker`, `data-${size}`, "gather (MB/s)"],
+  ]),
+  ["200 tasks of 50 ms", "quality-even", "time (s)"],
+  ["800 tasks, one worker killed", "worker-loss", "time (s)"],
+  ["a new local cluster's first result", "cold-start", "first result (ms)"],
+  ["loading the library", "import", "import (ms)"],
+  ["memory of an idle scheduler", "idle", "scheduler (MB)"],
+  ["memory of an idle worker", "idle", "worker (MB)"],
+  ["a map with HDF5 files", "parallel-map", "time (ms/call)"],
+];
 
-interface OfWorkload extends Headline {
-  readonly workload: string;
-  readonly figure: string;
-}
-
-const perSecond = { figure: "tasksPerSecond", unit: "tasks/s", isRate: true };
-const perTask = { figure: "microsPerTask", unit: "µs/task" };
-const perProgram = { figure: "millisPerProgram", unit: "ms/program" };
-const toWorker = { figure: "scatterDirect", unit: "MB/s", isRate: true };
-const fromWorker = { figure: "gatherDirect", unit: "MB/s", isRate: true };
-
-const ofWorkloads: readonly OfWorkload[] = [
-  { workload: "map-10k", what: "10,000 tiny tasks", ...perSecond },
-  { workload: "map-100k", what: "100,000 tiny tasks", ...perSecond },
-  { workload: "submit-loop", what: "5,000 tiny tasks, a submit each", ...perSecond },
-  {
-    workload: "nested",
-    what: "a task that waits for 4 others",
-    figure: "millisPerParent",
-    unit: "ms",
-  },
-  { workload: "latency", what: "one tiny task and its result", figure: "p50", unit: "ms" },
-  { workload: "latency", what: "one tiny task after a pause", figure: "pausedP50", unit: "ms" },
-  {
-    workload: "latency-warm",
-    what: "one tiny task after 10,000 others",
-    figure: "p50",
-    unit: "ms",
-  },
-  { workload: "chain", what: "a chain of tasks", ...perTask },
-  { workload: "tree", what: "a tree of sums", ...perTask },
-  { workload: "shuffle", what: "a shuffle of 100 by 100", ...perTask },
-  { workload: "data-1", what: "1 MiB to a worker", ...toWorker },
-  { workload: "data-1", what: "1 MiB from a worker", ...fromWorker },
-  { workload: "data-10", what: "10 MiB to a worker", ...toWorker },
-  { workload: "data-10", what: "10 MiB from a worker", ...fromWorker },
-  { workload: "data-100", what: "100 MiB to a worker", ...toWorker },
-  { workload: "data-100", what: "100 MiB from a worker", ...fromWorker },
-  { workload: "quality-even", what: "200 tasks of 50 ms", figure: "seconds", unit: "s" },
-  { workload: "worker-loss", what: "800 tasks, one worker killed", figure: "seconds", unit: "s" },
-  {
-    workload: "cold-start",
-    what: "a new local cluster's first result",
-    figure: "milliseconds",
-    unit: "ms",
-  },
-  { workload: "import", what: "loading the library", figure: "milliseconds", unit: "ms" },
-  { workload: "idle", what: "memory of an idle scheduler", figure: "schedulerMB", unit: "MB" },
-  { workload: "idle", what: "memory of an idle worker", figure: "workerMB", unit: "MB" },
-  {
-    workload: "parallel-map",
-    what: "a map with HDF5 files",
-    figure: "millisPerCall",
-    unit: "ms/call",
-  },
+const ofPython: readonly Headline[] = [
+  ["10,000 tiny tasks", "python-10k", "time (s)"],
+  ["100,000 tiny tasks", "python-100k", "time (s)"],
+  ["array graph of 50,000", "python-graph", "time (s)"],
+  ["arguments of 40 MB", "python-40mb", "time (s)"],
+  ...programNames.map((name): Headline => [`program: ${name}`, `python-${name}`, "time (s)"]),
 ];
 
 /** Where others take part than Dask as it comes. */
-const besideOthers: readonly OfWorkload[] = [
-  ...ofWorkloads.filter(({ workload }) =>
+const besideOthers: readonly Headline[] = [
+  ...ofNode.filter(([, workload]) =>
     /^(map-10+k|submit-loop|latency|latency-warm|data-10|parallel-map)$/.test(workload),
   ),
-  { workload: "programs", what: "2,000 programs", ...perProgram },
-  { workload: "programs-logged", what: "2,000 programs, a log each", ...perProgram },
-  { workload: "programs-single", what: "2,000 programs, a task each", ...perProgram },
+  ["2,000 programs", "programs", "time (ms/program)"],
+  ["2,000 programs, a log each", "programs-logged", "time (ms/program)"],
+  ["2,000 programs, a task each", "programs-single", "time (ms/program)"],
 ];
 
-const otherNames: Readonly<Partial<Record<SystemName, string>>> = {
+const otherNames = {
   "dask-inf": "Dask at its best",
   ray: "Ray",
   hyperqueue: "HyperQueue",
   node: "bare Node",
 };
 
-/** Cases of the record of overheads. */
-const ofOverheads = [
-  "10,000 tiny tasks",
-  "100,000 tiny tasks",
-  "array graph of 50,000",
-  "arguments of 40 MB",
-];
-
-type Row = readonly [program: string, ...cells: string[]];
-
-function rowOf(program: string, headline: Headline, acme: number, other: number): Row {
-  const times = headline.isRate ? acme / other : other / acme;
-  const figures = [acme, other].map((value) => `${format(value)} ${headline.unit}`);
-  return [program, headline.what, ...figures, `${times.toFixed(1)}×`];
-}
-
-/** Encrypted, as clusters are, where that was measured. */
-function entryOf({ entries }: BenchRecord, workload: string): Entry | undefined {
-  const own = entries.filter((entry) => entry.workload === workload);
-  return own.find(({ scheme }) => scheme === "tls") ?? own[0];
-}
-
-function rowsOfWorkloads(record: BenchRecord): Row[] {
-  return ofWorkloads.flatMap((headline) => {
-    const { acme, dask } = entryOf(record, headline.workload)?.figures[headline.figure] ?? {};
-    if (acme === undefined || dask === undefined) return [];
-    return [rowOf("Node", headline, acme.median, dask.median)];
-  });
-}
-
-function rowsOfOthers(record: BenchRecord, names = otherNames): Row[] {
-  return besideOthers.flatMap((headline) => {
-    const figures = entryOf(record, headline.workload)?.figures[headline.figure] ?? {};
-    return Object.entries(names).flatMap(([system, name]) => {
-      const [ours, theirs] = [figures.acme, figures[system as SystemName]];
+/** A row for each headline and each of these systems that took part in it. */
+function rowsOf(
+  sections: Sections,
+  headlines: readonly Headline[],
+  labels: Readonly<Record<string, string>>,
+): string[][] {
+  return headlines.flatMap(([what, workload, figure]) =>
+    Object.entries(labels).flatMap(([system, label]) => {
+      const text = sections.get(workload) ?? "";
+      const [ours, theirs] = [medianIn(text, figure, "acme"), medianIn(text, figure, system)];
       if (ours === undefined || theirs === undefined) return [];
-      return [rowOf(name, headline, ours.median, theirs.median)];
-    });
-  });
-}
-
-function rowsOfPython(overheads: readonly Measured[], programs: readonly Program[]): Row[] {
-  const tasks = ofOverheads.flatMap((name) => {
-    const { acme, dask } = overheads.find((one) => one.name === name) ?? {};
-    if (acme === undefined || dask === undefined) return [];
-    return [rowOf("Python", { what: name, unit: "s" }, acme.seconds, dask.seconds)];
-  });
-  const sum = (parts: Readonly<Record<string, number>>) =>
-    Object.values(parts).reduce((all, one) => all + one, 0);
-  const whole = programs.map(({ program, seconds }) =>
-    rowOf(
-      "Python",
-      { what: `program: ${program}`, unit: "s" },
-      sum(seconds.acme),
-      sum(seconds.dask),
-    ),
+      const values = [ours, theirs].map((value) => `${format(value)} ${unitOf(figure)}`);
+      return [[label, what, ...values, `${timesBetter(figure, ours, theirs).toFixed(1)}×`]];
+    }),
   );
-  return [...tasks, ...whole];
 }
 
-function originOf(program: string, all: readonly Circumstances[]): string {
-  const days = all.map(({ date }) => date.slice(0, 10)).sort();
-  const [first, last] = [days[0], days.at(-1)];
-  const { machine, versions } = all.at(-1)!;
-  const processors = [...new Set(all.map((each) => each.machine.cpu))].join(" or ");
-  const dask = `distributed ${versions.distributed}, node ${versions.node}`;
-  const when = first === last ? first : `${first} to ${last}`;
-  return `- ${program}: ${when}, ${processors}, ${machine.cores} cores, ${dask}`;
+/** When and where the figures of some headlines were measured, and with which versions. */
+function originOf(label: string, sections: Sections, headlines: readonly Headline[]): string {
+  const texts = headlines.flatMap(([, workload]) => sections.get(workload) ?? []);
+  const distinct = (values: readonly string[]) => [...new Set(values)].sort();
+  const days = distinct(texts.map((text) => factIn(text, "date")));
+  const machines = distinct(texts.map((text) => factIn(text, "machine"))).join(" or ");
+  const versions = distinct(texts.flatMap((text) => factIn(text, "versions").split(", ")));
+  const named = versions.filter((version) => /^(distributed|node|python) [v\d]/.test(version));
+  const when = distinct([days[0]!, days.at(-1)!]).join(" to ");
+  return `- ${label}: ${when}; ${machines}; ${named.join(", ")}`;
 }
 
-type OfPython = Pick<Circumstances, "machine">;
-
-/** What the commands have left. */
-export interface Records {
-  readonly bench: BenchRecord;
-  readonly newest: BenchRecord;
-  readonly overheads: OfPython & { readonly entries: readonly (Measured & Circumstances)[] };
-  readonly programs: OfPython & { readonly programs: readonly (Program & Circumstances)[] };
+/** The tables, and where and when their figures were measured. */
+export function headlines(): string {
+  const usual = readSections(summaryPath("bench"));
+  const newest = readSections(summaryPath("bench-newest"));
+  const beside = ["beside", "what", "acme", "there", "ratio"];
+  return [
+    alignedTable([
+      ["program", "what", "acme", "Dask", "ratio"],
+      ...rowsOf(usual, ofNode, { dask: "Node" }),
+      ...rowsOf(usual, ofPython, { dask: "Python" }),
+    ]),
+    alignedTable([beside, ...rowsOf(usual, besideOthers, otherNames)]),
+    `${originOf("Node", usual, [...ofNode, ...besideOthers])}\n${originOf("Python", usual, ofPython)}`,
+    "With the newest Node for acme, and a recent Python for the others:",
+    alignedTable([beside, ...rowsOf(newest, besideOthers, { dask: "Dask", ...otherNames })]),
+    originOf("All", newest, besideOthers),
+  ].join("\n\n");
 }
 
-/** The tables, and where and when its figures were measured. */
-export function headlines({ bench, newest, overheads, programs }: Records): string {
-  const ofPython = [...overheads.entries, ...programs.programs].map((one) => ({
-    ...one,
-    machine: programs.machine,
-  }));
-  const table = alignedTable([
-    ["program", "what", "acme", "Dask", "ratio"],
-    ...rowsOfWorkloads(bench),
-    ...rowsOfPython(overheads.entries, programs.programs),
-  ]);
-  const others = alignedTable([
-    ["beside", "what", "acme", "there", "ratio"],
-    ...rowsOfOthers(bench),
-  ]);
-  const origins = [originOf("Node", bench.entries), originOf("Python", ofPython)].join("\n");
-  return `${table}\n\n${others}\n\n${origins}\n\n${onNewest(newest)}\n`;
-}
-
-function onNewest(record: BenchRecord): string {
-  const table = alignedTable([
-    ["beside", "what", "acme", "there", "ratio"],
-    ...rowsOfOthers(record, { dask: "Dask", ...otherNames }),
-  ]);
-  const { python } = record.entries.at(-1)!.versions;
-  const origin = `${originOf("All", record.entries)}, Python ${python}`;
-  return `With the newest Node for acme, and a recent Python for the others:\n\n${table}\n\n${origin}`;
-}
-
-/** Makes the tables of the page anew. @throws Error if the page has no place for it */
+/** Makes the tables of the page anew. @throws Error if the page has no place for them */
 export function writeHeadlines(): void {
-  const read = (name: string) =>
-    JSON.parse(readFileSync(new URL(`../../results/${name}.json`, import.meta.url), "utf8"));
-  const made = headlines({
-    bench: read("bench"),
-    newest: read("bench-newest"),
-    overheads: read("python-overheads"),
-    programs: read("python-programs"),
-  });
   const text = readFileSync(page, "utf8");
   const [from, to] = [text.indexOf(opening), text.indexOf(closing)];
   if (from < 0 || to < from) throw new Error(`${page} has no place for the table of headlines`);
-  writeFileSync(page, `${text.slice(0, from)}${opening}\n\n${made}\n${text.slice(to)}`);
+  writeFileSync(page, `${text.slice(0, from)}${opening}\n\n${headlines()}\n\n${text.slice(to)}`);
 }

@@ -1,66 +1,82 @@
-// The command of the benchmark: main.js [workload…] [--quick] [--reps N] [--scheme tcp|tls]
-// [--newest python]. Runs, prints, and leaves a record and a page, a quick run only prints.
-import { execFileSync } from "node:child_process";
-import { type Incumbent, install } from "./incumbent.js";
-import { parseOptions } from "./options.js";
-import { writePage } from "./page.js";
-import { atExit } from "./process.js";
-import { versionsOf, writeRecord } from "./record.js";
-import { type Result, runWorkload } from "./run-workload.js";
-import { makeSite } from "./site.js";
-import { notesOf, plainTable, rowsOf } from "./table.js";
-import type { SystemName } from "./workload.js";
-import { workloads } from "./workloads/index.js";
+// The one command of all benchmarks: `pnpm bench --help` says how it is used.
+// Runs workloads, prints their tables, and renews the pages that have them.
+import { circumstances, commitOf, repository } from "#e2e/harness/circumstances.js";
+import {
+  type EnvironmentName,
+  installShared,
+  type PythonEnvironment,
+} from "#e2e/harness/python-environments.js";
+import { renewSection, summaryPath } from "#e2e/harness/summary.js";
+import { writeHeadlines } from "./headlines.js";
+import { type Options, parseOptions, usage } from "./options.js";
+import { Repetition, type SystemName } from "./repetition.js";
+import { type Taken, takeTurns } from "./run-workload.js";
+import { format, tableOf } from "./table.js";
+import type { Workload } from "./workload.js";
 
-const say = (text: string) => void process.stdout.write(`${text}\n`);
-
-/** Some are not made for all systems. */
-function tryToInstall(
-  packages: readonly [string, ...string[]],
-  python?: string,
-): Incumbent | undefined {
-  try {
-    return install(packages[0], packages, python);
-  } catch (error) {
-    say(`${packages[0]} cannot be installed, so that nothing is compared with it: ${error}`);
-    return undefined;
-  }
+/** Repetitions by system. */
+function turnsOf(workload: Workload, options: Options): Map<SystemName, number> {
+  const turns = new Map<SystemName, number>([["acme", options.reps]]);
+  if (options.before !== undefined) turns.set("before", options.reps);
+  for (const system of workload.others) turns.set(system, options.otherReps);
+  return new Map([...turns].filter(([system]) => options.systems?.includes(system) ?? true));
 }
 
-async function main(): Promise<void> {
-  const options = parseOptions(process.argv.slice(2), workloads);
-  const { quick, repetitions, python } = options;
-  const date = new Date();
-  const dask = install("dask", ["dask", "distributed", "cryptography"], python);
-  const esiAcme = tryToInstall(["esi-acme", "dask"], python);
-  const takesPart = (name: SystemName) =>
-    options.workloads.some(({ systems }) => systems?.includes(name));
-  const ray = takesPart("ray") ? tryToInstall(["ray"], python) : undefined;
-  const hyperqueue = takesPart("hyperqueue") ? tryToInstall(["hyperqueue"], python) : undefined;
-  const [site, removeSite] = makeSite({ dask, esiAcme, ray, hyperqueue });
-  atExit(removeSite);
-  // Compiled once, before anything is timed.
-  execFileSync(dask.python, ["-c", "import distributed"]);
-  say(JSON.stringify(versionsOf(site)));
-  const name = python === undefined ? "bench" : "bench-newest";
-  const results: Result[] = [];
-  for (const workload of options.workloads) {
-    for (const scheme of options.schemes) {
-      if (workload.schemes?.includes(scheme) === false) continue;
-      say(`\n${workload.name}: ${workload.measures} (${scheme}://)`);
-      const result = await runWorkload(workload, scheme, { site, quick, repetitions });
-      results.push(result);
-      say(plainTable(rowsOf(workload, result)));
-      for (const note of notesOf(result)) say(`note: ${note}`);
-      if (result.failures.length > 0) process.exitCode = 1;
-      if (!quick) writePage(name, writeRecord(name, [result], site, date), workloads);
-    }
+async function run(workload: Workload, options: Options): Promise<void> {
+  const { quick, before, newest } = options;
+  const encrypted = !options.insecure && !workload.insecure;
+  const environments = new Map<EnvironmentName, PythonEnvironment>();
+  const pythonOf = (name: EnvironmentName) => {
+    if (!environments.has(name)) environments.set(name, installShared(name, newest));
+    return environments.get(name)!.python;
+  };
+  const runOnce = async (system: SystemName): Promise<Taken> => {
+    const checkout = system === "before" ? before! : repository;
+    const { environment } = workload;
+    const settings = { system, checkout, encrypted, quick, environment, pythonOf };
+    await using repetition = new Repetition(settings);
+    const sample = await workload.run(repetition);
+    const { foreignShare } = repetition;
+    const [name, value] = Object.entries(sample)[0]!;
+    const others = `others used ${Math.round(foreignShare * 100)} % of the machine`;
+    console.log(`  ${system.padEnd(10)} ${name}: ${format(value)}; ${others}`);
+    return { sample, foreignShare };
+  };
+
+  const measures = `${workload.measures}${encrypted ? "" : "; without TLS"}.`;
+  console.log(`\n${workload.name}: ${measures}`);
+  const result = await takeTurns(turnsOf(workload, options), runOnce, { repeatsDisturbed: !quick });
+  const table = tableOf(result);
+  const failures = result.failures.map((failure) => `a repetition failed: ${failure}`);
+  const notes = [...failures, ...result.notes].map((note) => `Note: ${note}.`);
+  console.log([table, ...notes].join("\n"));
+  if (failures.length > 0) process.exitCode = 1;
+
+  // Figures of a whole run are not replaced by those of a partial one.
+  if (quick || options.insecure || options.systems !== undefined || failures.length > 0) return;
+  const versions = Object.assign({}, ...[...environments.values()].map((one) => one.versions));
+  const origin = circumstances({ ...versions, ...(before && { before: commitOf(before) }) });
+  const page = summaryPath(newest === undefined ? "bench" : "bench-newest");
+  renewSection(page, workload.name, [measures, origin, table, ...notes]);
+  writeHeadlines();
+}
+
+function optionsOrExit(): Options {
+  try {
+    return parseOptions(process.argv.slice(2));
+  } catch (error) {
+    console.error(`${(error as Error).message}\nSee pnpm bench --help.`);
+    return process.exit(2);
   }
-  say(`\n${results.length} results in ${Math.round((Date.now() - date.getTime()) / 1000)} s`);
 }
 
 // Node reads these whenever it starts, which can take longer than all else; Python does not.
 delete process.env.NODE_EXTRA_CA_CERTS;
 // Python keeps what it compiled, as it does for users, instead of compiling it at each start.
 delete process.env.PYTHONDONTWRITEBYTECODE;
-await main();
+const options = optionsOrExit();
+if (options.help) console.log(usage);
+else {
+  for (const workload of options.workloads) await run(workload, options);
+  console.log(`\nDone in ${Math.round(process.uptime())} s`);
+}

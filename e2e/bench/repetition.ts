@@ -1,168 +1,170 @@
-// One repetition of a workload on one system: fresh processes, what they used while the program
-// worked, and their end. What the program does is not known here.
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+// One repetition of a workload on one system: fresh processes, the programs that use them, and what
+// all of them used while a program worked. What the programs do is not known here.
+import { cpSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import type { Commands } from "./commands.js";
-import { type CpuUse, measureCpu } from "./cpu-meter.js";
-import { BenchProcess, type Command } from "./process.js";
-import type { Site } from "./site.js";
-import type { SystemName } from "./workload.js";
+import { repository } from "#e2e/harness/circumstances.js";
+import { type Implementation, ProcessCluster } from "#e2e/harness/cluster.js";
+import { type CpuUse, measureCpu } from "#e2e/harness/cpu-meter.js";
+import type { Command, ManagedProcess } from "#e2e/harness/process.js";
+import type { EnvironmentName } from "#e2e/harness/python-environments.js";
 
-const startMs = 60_000;
-const workMs = 600_000;
+export const workMs = 900_000;
 
-export interface Cluster {
-  readonly address: string;
-  /** Undefined if the program starts a cluster of its own. */
-  readonly scheduler: BenchProcess | undefined;
-  readonly workers: readonly BenchProcess[];
+/**
+ * `before` is acme from another checkout; `dask-inf` is Dask with `worker-saturation: inf`; `node` is
+ * no scheduler, but the same work in plain Node.
+ */
+export type SystemName = "acme" | "before" | "dask-inf" | "node" | "piscina" | EnvironmentName;
+
+export interface RepetitionSettings {
+  readonly system: SystemName;
+  readonly checkout: string;
+  readonly encrypted: boolean;
+  /** Smaller sizes, so that a run over all workloads takes minutes. */
+  readonly quick: boolean;
+  readonly environment: EnvironmentName | undefined;
+  /** Installs an environment if need be, and gives its interpreter. */
+  readonly pythonOf: (environment: EnvironmentName) => string;
 }
 
-/** What a program found out, and what its work cost. */
+/** What a program found out, and the processor time that its work cost. */
 export interface Outcome {
   readonly figures: Readonly<Record<string, number>>;
-  readonly cpu: CpuUse;
   readonly clientSeconds: number;
   readonly schedulerSeconds: number;
   /** Of all workers together. */
   readonly workerSeconds: number;
 }
 
-export interface RepetitionOptions {
-  readonly site: Site;
-  readonly system: SystemName;
-  readonly commands: Commands;
-  readonly quick: boolean;
-}
+const pythonPrograms = join(repository, "e2e/bench/python");
 
-export class Repetition implements AsyncDisposable {
-  readonly site: Site;
+export class Repetition extends ProcessCluster {
   readonly system: SystemName;
-  readonly commands: Commands;
-  /** Fewer tasks, so that a run over all workloads takes minutes. */
   readonly quick: boolean;
-  readonly folder: string;
-  readonly #processes: BenchProcess[] = [];
-  /** The largest of all measured parts. */
+  /** It runs this build or the one before. */
+  readonly isOurs: boolean;
+  /** The largest share of the machine that other programs used during a measurement. */
   foreignShare = 0;
 
-  constructor({ site, system, commands, quick }: RepetitionOptions) {
-    this.site = site;
+  constructor(settings: RepetitionSettings) {
+    const { system, environment, pythonOf } = settings;
+    const own = system === "dask-inf" ? "dask" : (system as EnvironmentName);
+    super({ ...settings, python: () => pythonOf(environment ?? own) });
     this.system = system;
-    this.commands = commands;
-    this.quick = quick;
-    this.folder = mkdtempSync(join(site.folder, "run-"));
+    this.quick = settings.quick;
+    this.isOurs = system === "acme" || system === "before";
+    // The same programs for every build: a copy of them imports the packages of its checkout.
+    const programs = join(this.folder, "programs");
+    cpSync(new URL("programs", import.meta.url), programs, { recursive: true });
+    writeFileSync(join(programs, "package.json"), '{ "type": "module" }');
+    symlinkSync(join(this.checkout, "e2e/node_modules"), join(programs, "node_modules"));
   }
 
-  start(command: Command): BenchProcess {
-    const started = new BenchProcess(command);
-    this.#processes.push(started);
-    return started;
+  /** Whose scheduler runs; undefined for systems whose programs start what they need themselves. */
+  get implementation(): Implementation | undefined {
+    if (this.isOurs) return "acme";
+    return this.system === "dask" || this.system === "dask-inf" ? "dask" : undefined;
   }
 
-  /** A scheduler and workers of one thread each; workers may still be registering. */
-  async startCluster(workers: number): Promise<Cluster> {
-    if (this.commands.programStartsCluster) {
-      return { address: "", scheduler: undefined, workers: [] };
-    }
-    const cluster = await this.startScheduler();
-    const command = this.commands.worker(this.#schedulerFile, this.folder);
-    return { ...cluster, workers: Array.from({ length: workers }, () => this.start(command)) };
+  /** Functions are pickled by the names of their modules, which workers must find too. */
+  override startPython(command: Partial<Command> & Pick<Command, "args">): ManagedProcess {
+    const saturation = { DASK_DISTRIBUTED__SCHEDULER__WORKER_SATURATION: "inf" };
+    const env = { PYTHONPATH: pythonPrograms, ...(this.system === "dask-inf" && saturation) };
+    return super.startPython({ ...command, env: { ...env, ...command.env } });
   }
 
-  /** A scheduler alone. */
-  async startScheduler(): Promise<Cluster & { readonly scheduler: BenchProcess }> {
-    const scheduler = this.start(this.commands.scheduler(this.#schedulerFile));
-    const address = await addressIn(this.#schedulerFile, scheduler);
-    return { address, scheduler, workers: [] };
+  /** A scheduler and workers, which may still be registering. */
+  async startCluster(workers: number): Promise<void> {
+    if (this.implementation === undefined) return;
+    await this.startScheduler(this.implementation);
+    for (let i = 0; i < workers; i++) this.startWorker(this.implementation);
   }
 
-  /** A scheduler, and a process full of workers that finish each task at once. */
-  async startZeroCluster(count: number): Promise<Cluster & { readonly scheduler: BenchProcess }> {
-    const cluster = await this.startScheduler();
-    const fakes = this.start(this.commands.fakeWorkers(cluster.address, count));
-    await fakes.line("ready", startMs);
-    return { ...cluster, workers: [fakes] };
+  /** The command of a file in `programs/` or `python/`, which gets its parameters as JSON. */
+  command(file: string, parameters: object = {}): Command {
+    const { address, tls, folder, system } = this;
+    const shared = { address, tls, folder, system, scheme: tls ? "tls" : "tcp" };
+    const given = JSON.stringify({ ...shared, workers: this.workers.length, ...parameters });
+    return file.endsWith(".py")
+      ? { file: this.python, args: [join(pythonPrograms, file), given] }
+      : { file: process.execPath, args: [join(folder, "programs", file), given] };
   }
 
-  get #schedulerFile(): string {
-    return join(this.folder, "scheduler.json");
+  /** The same for the program that does the work of this name on this system. */
+  commandFor(program: string, parameters: object = {}): Command {
+    const files: Partial<Record<SystemName, string>> = {
+      node: "with-node.js",
+      ray: "with-ray.py",
+      hyperqueue: "with-hyperqueue.py",
+    };
+    const file = this.isOurs ? `${program}.js` : (files[this.system] ?? `${program}.py`);
+    return this.command(file, { program, ...parameters });
   }
 
-  /** Starts a program that uses a cluster; it has connected when this resolves. */
-  async connect(name: string, cluster: Cluster, parameters: object = {}): Promise<BenchProcess> {
-    const { address, workers } = cluster;
-    const given = { address, workers: workers.length, ...parameters };
-    const program = this.start(this.commands.program(name, given));
-    // It may do its work several times before.
+  startProgram(command: Command): ManagedProcess {
+    return command.args[0]?.endsWith(".py") ? this.startPython(command) : this.start(command);
+  }
+
+  /** Starts a program, and resolves when it is ready to work. */
+  async connect(name: string, parameters: object = {}): Promise<ManagedProcess> {
+    const program = this.startProgram(this.commandFor(name, parameters));
     await program.line("ready", workMs);
     return program;
   }
 
-  /**
-   * Lets a connected program work, and measures everybody meanwhile.
-   *
-   * @param meanwhile - what to do while it works
-   */
-  async work(
-    program: BenchProcess,
-    cluster: Cluster,
-    meanwhile?: () => Promise<void>,
-  ): Promise<Outcome> {
-    const { scheduler, workers } = cluster;
-    const parts = [program, ...workers, ...(scheduler === undefined ? [] : [scheduler])];
-    const end = measureCpu(parts.map(({ group }) => group));
-    program.send("go");
-    await meanwhile?.();
-    const figures = JSON.parse(await program.line("done", workMs));
-    const cpu = this.disturbedBy(end());
-    const of = ({ group }: BenchProcess) => cpu.secondsOf(group);
-    return {
-      figures,
-      cpu,
-      clientSeconds: of(program),
-      schedulerSeconds: scheduler === undefined ? 0 : of(scheduler),
-      workerSeconds: workers.reduce((seconds, worker) => seconds + of(worker), 0),
-    };
+  /** Has a program that is ready do its work, and measures all processes meanwhile. */
+  async work(program: ManagedProcess, order = "go"): Promise<Outcome> {
+    const [line, cpu] = await this.measure(() => {
+      program.send(order);
+      return program.line("done", workMs);
+    });
+    const clientSeconds = cpu.secondsOf(program.group);
+    return { figures: JSON.parse(line), clientSeconds, ...this.secondsOfCluster(cpu) };
   }
 
   /** Cluster, program, work: what most workloads are. */
   async runProgram(name: string, workers: number, parameters: object = {}): Promise<Outcome> {
-    const cluster = await this.startCluster(workers);
-    const program = await this.connect(name, cluster, parameters);
-    return this.work(program, cluster);
+    await this.startCluster(workers);
+    return this.work(await this.connect(name, parameters));
   }
 
-  /** Notes how much others disturbed a measured part. */
-  disturbedBy(cpu: CpuUse): CpuUse {
+  /** Runs a program that starts what it needs, and names its own figures. */
+  async figuresOf(command: Command): Promise<Record<string, number>> {
+    const program = this.start(command);
+    const [line] = await this.measure(() => program.line("done", workMs));
+    await program.end();
+    return JSON.parse(line);
+  }
+
+  /** Gives the result of some work and the processor time used meanwhile, and notes what others used. */
+  async measure<T>(work: () => Promise<T>): Promise<[T, CpuUse]> {
+    const end = measureCpu();
+    const result = await work();
+    const cpu = end();
     this.foreignShare = Math.max(this.foreignShare, cpu.foreignShare);
-    return cpu;
+    return [result, cpu];
   }
 
-  /** Ends all processes, so that another cluster can be started. */
-  async endAll(): Promise<void> {
-    // Programs first, so that nobody complains about who left before.
-    for (const each of this.#processes.splice(0).reverse()) {
-      // Only by itself does one end what it has started in groups of their own.
-      await (this.commands.programStartsCluster ? each.end() : each.kill());
-    }
-    rmSync(this.#schedulerFile, { force: true });
+  secondsOfCluster(cpu: CpuUse): Pick<Outcome, "schedulerSeconds" | "workerSeconds"> {
+    return {
+      schedulerSeconds: this.scheduler ? cpu.secondsOf(this.scheduler.group) : 0,
+      workerSeconds: this.workers.reduce((sum, { group }) => sum + cpu.secondsOf(group), 0),
+    };
   }
 
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.endAll();
+  /** Processor time per task of each part of a cluster; other systems are not divided like that. */
+  cpuPerTask(outcome: Outcome, tasks: number): Record<string, number> {
+    if (this.implementation === undefined) return {};
+    return {
+      "scheduler CPU (µs/task)": (outcome.schedulerSeconds * 1e6) / tasks,
+      "worker CPU (µs/task)": (outcome.workerSeconds * 1e6) / tasks,
+      "client CPU (µs/task)": (outcome.clientSeconds * 1e6) / tasks,
+    };
   }
-}
 
-async function addressIn(schedulerFile: string, scheduler: BenchProcess): Promise<string> {
-  const deadline = performance.now() + startMs;
-  while (performance.now() < deadline && !scheduler.hasEnded) {
-    try {
-      return JSON.parse(readFileSync(schedulerFile, "utf8")).address;
-    } catch {
-      await sleep(5);
-    }
+  override async stop(): Promise<void> {
+    // Only a program itself can end what it has started in process groups of their own.
+    if (this.implementation === undefined) for (const each of this.processes) await each.end();
+    await super.stop();
   }
-  throw scheduler.failure("wrote no contact file");
 }

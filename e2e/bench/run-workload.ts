@@ -1,121 +1,78 @@
 // Runs one workload: every system in turn, then every system again, until there are enough
-// repetitions that nobody disturbed. How figures are compared is not known here.
-import { Commands } from "./commands.js";
-import { Repetition } from "./repetition.js";
-import type { Site } from "./site.js";
-import { type Spread, spreadOf } from "./statistics.js";
-import type { Sample, Scheme, SystemName, Workload } from "./workload.js";
-
-const mostSystems: readonly SystemName[] = ["acme", "dask", "dask-inf"];
+// repetitions that nobody disturbed. How a repetition runs and how figures are compared is not known here.
+import { type Spread, spreadOf } from "#e2e/harness/statistics.js";
+import type { SystemName } from "./repetition.js";
+import type { Sample } from "./workload.js";
 
 /** Above this share of the machine, what others did is part of the figure. */
 const foreignShareLimit = 0.2;
 /** How many repetitions are tried for each that is wanted, before disturbed ones are taken. */
 const triesPerRepetition = 2;
 
-export interface RunOptions {
-  readonly site: Site;
-  readonly quick: boolean;
-  readonly repetitions: number;
-}
-
-export type Spreads = Readonly<Partial<Record<SystemName, Spread>>>;
-
-export interface Result {
-  readonly workload: string;
-  readonly scheme: Scheme;
-  /** By figure, then by system. */
-  readonly figures: Readonly<Record<string, Spreads>>;
-  /** Repetitions whose figures count, and those that others disturbed; by system. */
-  readonly counts: Readonly<Partial<Record<SystemName, Counts>>>;
-  readonly failures: readonly string[];
-}
-
-export interface Counts {
-  readonly clean: number;
-  readonly disturbed: number;
-  /** Too few were clean, so that disturbed ones are among the figures. */
-  readonly usesDisturbed: boolean;
-}
-
-interface Taken {
+export interface Taken {
   readonly sample: Sample;
   readonly foreignShare: number;
 }
 
-/** Prints a line per repetition. */
-export async function runWorkload(
-  workload: Workload,
-  scheme: Scheme,
-  options: RunOptions,
+export interface Result {
+  readonly systems: readonly SystemName[];
+  /** By figure, then by system. */
+  readonly figures: Record<string, Partial<Record<SystemName, Spread>>>;
+  readonly failures: readonly string[];
+  /** Says where disturbed repetitions are among the figures. */
+  readonly notes: readonly string[];
+}
+
+const isClean = ({ foreignShare }: Taken): boolean => foreignShare <= foreignShareLimit;
+
+/** @param wanted - repetitions by system */
+export async function takeTurns(
+  wanted: ReadonlyMap<SystemName, number>,
+  runOnce: (system: SystemName) => Promise<Taken>,
+  { repeatsDisturbed = true } = {},
 ): Promise<Result> {
-  const systems = workload.systems ?? mostSystems;
-  const taken = new Map<SystemName, Taken[]>(systems.map((system) => [system, []]));
+  const taken = new Map([...wanted.keys()].map((system) => [system, [] as Taken[]]));
   const failures: string[] = [];
-  for (let round = 0; round < options.repetitions * triesPerRepetition; round++) {
-    const open = systems.filter((system) => isOpen(taken.get(system)!, round, options));
-    if (open.length === 0) break;
-    for (const system of open) {
+  for (let round = 0; ; round++) {
+    const open = [...wanted].filter(([system, count]) => {
+      const tries = repeatsDisturbed ? count * triesPerRepetition : count;
+      return round < tries && taken.get(system)!.filter(isClean).length < count;
+    });
+    if (open.length === 0) return { ...summaryOf(taken, wanted), failures };
+    // No system is always the one that comes first.
+    for (const [system] of round % 2 === 0 ? open : open.reverse()) {
       try {
-        taken.get(system)!.push(await runOnce(workload, scheme, { ...options, system }));
+        taken.get(system)!.push(await runOnce(system));
       } catch (error) {
         failures.push(`${system}: ${inShort(error as Error)}`);
-        process.stdout.write(`  FAILED ${failures.at(-1)}\n`);
       }
     }
   }
-  const summary = summaryOf(workload, taken, options.repetitions);
-  return { workload: workload.name, scheme, failures, ...summary };
 }
 
 /** The first line says who failed, the last ones of what it said why. */
 function inShort({ message }: Error): string {
   const [what, ...said] = message.split("\n").filter((line) => line.trim() !== "");
-  return [what, ...said.slice(-3)].join(" | ");
-}
-
-/** A quick run does not wait for silence. */
-function isOpen(taken: readonly Taken[], round: number, options: RunOptions): boolean {
-  if (round < options.repetitions) return true;
-  return !options.quick && taken.filter(isClean).length < options.repetitions;
-}
-
-const isClean = ({ foreignShare }: Taken): boolean => foreignShare <= foreignShareLimit;
-
-async function runOnce(
-  workload: Workload,
-  scheme: Scheme,
-  { site, quick, system }: RunOptions & { readonly system: SystemName },
-): Promise<Taken> {
-  const commands = new Commands(site, system, scheme);
-  await using repetition = new Repetition({ site, system, commands, quick });
-  const sample = await workload.run(repetition);
-  const { foreignShare } = repetition;
-  const first = workload.figures.find(({ name }) => name in sample);
-  const figure = `${first!.name} ${sample[first!.name]?.toPrecision(4)} ${first!.unit}`;
-  const others = `others used ${Math.round(foreignShare * 100)} % of the machine`;
-  process.stdout.write(`  ${scheme} ${system.padEnd(8)} ${figure.padEnd(36)} ${others}\n`);
-  return { sample, foreignShare };
+  return [what, ...said.slice(-5)].join(" | ");
 }
 
 function summaryOf(
-  workload: Workload,
   taken: ReadonlyMap<SystemName, readonly Taken[]>,
-  wanted: number,
-): Pick<Result, "figures" | "counts"> {
-  const figures: Record<string, Partial<Record<SystemName, Spread>>> = {};
-  const counts: Partial<Record<SystemName, Counts>> = {};
+  wanted: ReadonlyMap<SystemName, number>,
+): Omit<Result, "failures"> {
+  const figures: Result["figures"] = {};
+  const notes: string[] = [];
   for (const [system, all] of taken) {
     const clean = all.filter(isClean);
-    const usesDisturbed = clean.length < wanted;
-    counts[system] = { clean: clean.length, disturbed: all.length - clean.length, usesDisturbed };
-    const used = usesDisturbed ? all : clean;
-    for (const { name } of workload.figures) {
-      const values = used.flatMap(({ sample }) => sample[name] ?? []);
-      if (values.length === 0) continue;
+    const used = clean.length < wanted.get(system)! ? all : clean;
+    if (used.length > clean.length) {
+      const disturbed = `${all.length - clean.length} of ${all.length}`;
+      notes.push(`${system}: other programs disturbed ${disturbed} repetitions`);
+    }
+    for (const name of Object.keys(used[0]?.sample ?? {})) {
       figures[name] ??= {};
-      figures[name][system] = spreadOf(values);
+      figures[name][system] = spreadOf(used.flatMap(({ sample }) => sample[name] ?? []));
     }
   }
-  return { figures, counts };
+  return { systems: [...taken.keys()], figures, notes };
 }

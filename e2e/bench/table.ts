@@ -1,37 +1,27 @@
-// Results as rows of text: one table per workload and scheme, for a terminal or as Markdown.
-// Judges nothing itself.
-import { stripVTControlCharacters } from "node:util";
+// The result of a workload as a Markdown table, for the terminal and for the page of results, and
+// the medians of such a table read back.
+import type { Spread } from "#e2e/harness/statistics.js";
+import { alignedTable } from "#e2e/harness/summary.js";
 import type { Result } from "./run-workload.js";
-import type { Spread } from "./statistics.js";
-import { bestOf, format, judge, timesBetter, type Verdict } from "./verdict.js";
-import { type Figure, type SystemName, systemNames, type Workload } from "./workload.js";
 
-/** The head, with a column per system that took part, and a row per figure of a workload. */
-export function rowsOf(workload: Workload, result: Result): string[][] {
-  const systems = systemNames.filter((name) => result.counts[name] !== undefined);
-  const names = systems.map((name) => name.replace("-", " "));
-  const head = ["", ...names, `x ${names[1] ?? "none"}`, "x best", "must", "moonshot"];
-  const rows = workload.figures
-    .filter(({ name }) => result.figures[name] !== undefined)
-    .map((figure) => rowOf(figure, result, systems));
-  return [head, ...rows];
-}
+export const unitOf = (figure: string): string => /\(([^()]*)\)$/.exec(figure)?.[1] ?? "";
 
-function rowOf(figure: Figure, result: Result, systems: readonly SystemName[]): string[] {
-  const spreads = result.figures[figure.name] ?? {};
-  const ratio = (theirs: Spread | undefined) => {
-    const times = timesBetter(figure, spreads.acme, theirs);
-    return times === undefined || !Number.isFinite(times) ? "" : format(times);
-  };
-  const [, first, ...more] = systems;
-  return [
-    `${figure.name} (${figure.unit})`,
-    ...systems.map((name) => spreadText(spreads[name])),
-    first === undefined ? "" : ratio(spreads[first]),
-    more.length === 0 ? "" : ratio(bestOf(figure, spreads)),
-    verdictText(judge(figure, figure.must, result)),
-    verdictText(judge(figure, figure.moonshot, result)),
-  ];
+/** How many times better ours is. */
+export const timesBetter = (figure: string, ours: number, theirs: number): number =>
+  unitOf(figure).endsWith("/s") ? ours / theirs : theirs / ours;
+
+/** A row per figure; a column per system, and one with the ratio for each but acme. */
+export function tableOf({ systems, figures }: Pick<Result, "systems" | "figures">): string {
+  const others = systems.filter((system) => system !== "acme");
+  const rows = Object.entries(figures).map(([figure, spreads]) => {
+    const ratios = others.map((system) => {
+      const [ours, theirs] = [spreads.acme, spreads[system]];
+      const times = ours && theirs ? timesBetter(figure, ours.median, theirs.median) : Number.NaN;
+      return Number.isFinite(times) ? format(times) : "";
+    });
+    return [figure, ...systems.map((system) => spreadText(spreads[system])), ...ratios];
+  });
+  return alignedTable([["figure", ...systems, ...others.map((name) => `× ${name}`)], ...rows]);
 }
 
 function spreadText(spread: Spread | undefined): string {
@@ -41,49 +31,19 @@ function spreadText(spread: Spread | undefined): string {
   return `${format(median)} [${format(min)}..${format(max)}] (${count})`;
 }
 
-function verdictText(verdict: Verdict | undefined): string {
-  if (verdict === undefined) return "";
-  return `${verdict.met ? "yes" : "NO"}: ${verdict.text}`;
+/** From a text with such a table; undefined if that was not measured. */
+export function medianIn(text: string, figure: string, system: string): number | undefined {
+  const rows = text.split("\n").map((line) => line.split("|").map((cell) => cell.trim()));
+  const rowOf = (name: string) => rows.find((row) => row[1] === name);
+  const cell = rowOf(figure)?.[rowOf("figure")?.indexOf(system) ?? -1];
+  return cell ? Number.parseFloat(cell.replaceAll(",", "")) : undefined;
 }
 
-/** Columns aligned with spaces. */
-export function plainTable(rows: readonly (readonly string[])[]): string {
-  const widths = rows[0]!.map((_, at) => Math.max(...rows.map((row) => row[at]!.length)));
-  return rows
-    .map((row) =>
-      row
-        .map((cell, at) => cell.padEnd(widths[at]!))
-        .join("  ")
-        .trimEnd(),
-    )
-    .join("\n");
+/** Three digits that matter, thousands with commas. */
+export function format(value: number): string {
+  if (value === 0) return "0";
+  const size = Math.abs(value);
+  const decimals = size >= 100 ? 0 : Math.max(0, 2 - Math.floor(Math.log10(size)));
+  const rounded = Number(value.toFixed(Math.min(decimals, 6)));
+  return rounded.toLocaleString("en-US", { maximumFractionDigits: 6 });
 }
-
-export function markdownTable([head, ...rows]: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.join(" | ")} |`;
-  return [line(head!), line(head!.map(() => "---")), ...rows.map(line)].join("\n");
-}
-
-/** Markdown as the formatter leaves it, the first row being the head. */
-export function alignedTable(rows: readonly (readonly string[])[]): string {
-  const widths = rows[0]!.map((_, at) => Math.max(...rows.map((row) => row[at]!.length)));
-  const line = (row: readonly string[]) =>
-    `| ${row.map((cell, at) => cell.padEnd(widths[at]!)).join(" | ")} |`;
-  const rule = `| ${widths.map((width) => "-".repeat(width)).join(" | ")} |`;
-  return [line(rows[0]!), rule, ...rows.slice(1).map(line)].join("\n");
-}
-
-/** What a reader must know about how a result came about; empty when all went well. */
-export function notesOf(result: Result): string[] {
-  const notes = result.failures.map((failure) => `a repetition failed: ${firstLine(failure)}`);
-  for (const [system, { clean, disturbed, usesDisturbed }] of Object.entries(result.counts)) {
-    if (usesDisturbed && disturbed > 0) {
-      const all = clean + disturbed;
-      notes.push(`${system}: other programs disturbed ${disturbed} of ${all} repetitions`);
-    }
-  }
-  return notes;
-}
-
-/** Some systems colour what they say. */
-const firstLine = (text: string) => stripVTControlCharacters(text).split("\n")[0];

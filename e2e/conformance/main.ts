@@ -5,7 +5,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { parseArgs } from "node:util";
-import { install } from "../bench/incumbent.js";
+import { install } from "#e2e/harness/python-environments.js";
 import type { Side } from "./cluster.js";
 import { type Comparison, compare, nameOf, replaced } from "./compare.js";
 import { type DaskTests, runDaskTests } from "./dask-tests.js";
@@ -96,9 +96,19 @@ function keep(path: string, found: object): void {
   if (flags.out !== undefined) writeFileSync(flags.out, JSON.stringify(found, null, 1));
   if (!isWhole) return;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, `${JSON.stringify({ ...about, ...found }, null, 1)}\n`);
+  writeFileSync(path, oneLinePerItem({ ...about, ...found }));
   const compared = recorded<Comparison>(results.cases);
   writeFileSync(page, pageOf(compared, recorded<DaskTests>(results.daskTests)));
+}
+
+/** JSON in which a changed case is one changed line. */
+function oneLinePerItem(record: object): string {
+  const items = (list: unknown[]) =>
+    `[\n${list.map((item) => JSON.stringify(item)).join(",\n")}\n]`;
+  const fields = Object.entries(record).map(
+    ([name, value]) => `"${name}":${Array.isArray(value) ? items(value) : JSON.stringify(value)}`,
+  );
+  return `{\n${fields.join(",\n")}\n}\n`;
 }
 
 function recorded<T>(path: string): (T & Recorded) | undefined {

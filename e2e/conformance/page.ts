@@ -1,6 +1,6 @@
 // The page of conformance for people, made from the two records of its results.
 // Runs nothing.
-import { alignedTable } from "../bench/table.js";
+import { alignedTable } from "#e2e/harness/summary.js";
 import type { Comparison, JudgedCase } from "./compare.js";
 import type { DaskTests, JudgedTest, Tally } from "./dask-tests.js";
 import { explained } from "./differences.js";

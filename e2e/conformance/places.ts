@@ -7,9 +7,10 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 /** Folder of the Python programs. */
 export const programs = `${root}e2e/conformance/`;
 
+/** What Dask's own scheduler gave is the reference of later runs and of a test, so these are committed. */
 export const results = {
-  cases: `${root}e2e/results/conformance.json`,
-  daskTests: `${root}e2e/results/dask-tests.json`,
+  cases: `${root}e2e/conformance/recorded/programs.json`,
+  daskTests: `${root}e2e/conformance/recorded/dask-tests.json`,
 };
 
 export const page = `${root}docs/python-conformance.md`;

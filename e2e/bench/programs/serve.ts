@@ -7,6 +7,7 @@ import { Client, type Security } from "@acme/client";
 export interface Parameters {
   readonly address: string;
   readonly workers: number;
+  readonly system: string;
   /** The work is done so often before it is measured, which leaves its code compiled. */
   readonly roundsBefore?: number;
   readonly scheme: "tcp" | "tls";
@@ -34,9 +35,13 @@ export async function answer(work: () => Promise<object>): Promise<void> {
   const lines = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
   process.stdout.write("ready\n");
   await lines.next();
-  process.stdout.write(`done ${JSON.stringify(await work())}\n`);
+  report(await work());
   // Whoever measures ends this process, once it has read what was used.
   await lines.next();
+}
+
+export function report(figures: object): void {
+  process.stdout.write(`done ${JSON.stringify(figures)}\n`);
 }
 
 export function parametersOf<P extends object>(): P & Parameters {

@@ -1,6 +1,6 @@
 // What no scheduler in Node can be faster than: a client, a relay and a worker that pass messages on and do
-// nothing else, or two writers of files. Does what latency.ts, data.ts and parallel-map.ts do, and the least
-// of zero.ts; each part is a process or thread of this file.
+// nothing else, or two writers of files. Does what latency.ts, data.ts and parallel-map.ts do;
+// each part is a process or thread of this file.
 import { type ChildProcess, fork } from "node:child_process";
 import { once } from "node:events";
 import {
@@ -23,8 +23,7 @@ import { parentPort, Worker, workerData } from "node:worker_threads";
 import { answer, check, type Figures, parametersOf, percentiles } from "./serve.js";
 
 interface Given {
-  readonly program: "latency" | "data" | "parallel-map" | "zero";
-  readonly crowd: number;
+  readonly program: "latency" | "data" | "parallel-map";
   readonly tasks: number;
   readonly pauseMs: number;
   readonly bytes: number;
@@ -150,23 +149,6 @@ async function latency(relayPort: number): Promise<Figures> {
   return percentiles(milliseconds);
 }
 
-/** Workers that send back whatever they get. */
-function crowd(): void {
-  listen((socket) => socket.on("data", (message: Buffer) => socket.write(message)));
-}
-
-/** What a scheduler does at least with workers that are to have a task: it tells each, and hears from it. */
-async function tellAll(workers: readonly Socket[]): Promise<Figures> {
-  const before = process.cpuUsage();
-  await new Promise<void>((resolve) => {
-    let silent = workers.length;
-    const heard = () => --silent === 0 && resolve();
-    for (const socket of workers) socket.once("data", heard).write("+");
-  });
-  const { user, system } = process.cpuUsage(before);
-  return { cpuMillis: (user + system) / 1000 };
-}
-
 /** As large as the file of one number in a map. */
 const resultFile = Buffer.alloc(4_542, "\x89HDF\r\n\x1a\n", "latin1");
 /** Files that are flushed together. */
@@ -220,11 +202,6 @@ async function client(): Promise<void> {
   if (parameters.program === "parallel-map") {
     for (const first of ["0", "1"]) await start("writer", first);
     await answer(() => files(parts));
-  } else if (parameters.program === "zero") {
-    const port = await start("crowd");
-    const workers: Socket[] = [];
-    while (workers.length < parameters.crowd) workers.push(await connect(port));
-    await answer(() => tellAll(workers));
   } else {
     const relayPort = await start("relay");
     const workerPort = await start("worker", `${relayPort}`);
@@ -238,6 +215,5 @@ const [role, given] = process.argv.slice(3);
 if (role === "relay") relay();
 else if (role === "worker") await worker(Number(given));
 else if (role === "thread") compute(workerData);
-else if (role === "crowd") crowd();
 else if (role === "writer") writer(Number(given));
 else await client();

@@ -1,7 +1,7 @@
 // Sends a graph to a scheduler whose workers compute nothing, and waits until all is finished. No
 // result is fetched. The Python program of the same name does the same.
 import { type Client, type Future, wait } from "@acme/client";
-import { shuffle, tree } from "../path/graphs.js";
+import { shuffle, tree } from "./graph-shapes.js";
 import { check, secondsSince, serve } from "./serve.js";
 
 interface Submitted {

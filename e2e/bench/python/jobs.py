@@ -1,4 +1,4 @@
-"""dask-jobqueue starts so many workers as SLURM jobs: jobs.py WORKERS HOST. Prints when."""
+"""dask-jobqueue starts so many workers as SLURM jobs: holds them, and prints when."""
 import json
 import sys
 import time
@@ -8,8 +8,9 @@ from dask_jobqueue import SLURMCluster
 
 
 def main():
-    workers, host = int(sys.argv[1]), sys.argv[2]
-    times = {"begin": time.time()}
+    given = json.loads(sys.argv[1])
+    workers, host = given["workers"], given["host"]
+    times = {}
     cluster = SLURMCluster(
         cores=1,
         processes=1,
@@ -25,12 +26,12 @@ def main():
     cluster.scale(workers)
     client.wait_for_workers(workers, timeout=800)
     times["registered"] = time.time()
-    time.sleep(2)
+    time.sleep(given["holdSeconds"])
     times["close"] = time.time()
     client.close()
     cluster.close()
     times["closed"] = time.time()
-    print(json.dumps(times))
+    print("done", json.dumps(times))
 
 
 if __name__ == "__main__":

@@ -11,15 +11,11 @@ def product(x, y):
     return x * y
 
 
-def total(x, y):
-    return x + y
-
-
-def run(function, y, calls, output_dir, **options):
+def run(function, y, calls, output_dir):
     from acme import ParallelMap
 
     start = time.perf_counter()
-    with ParallelMap(function, list(range(calls)), y, output_dir=output_dir, **options) as pmap:
+    with ParallelMap(function, list(range(calls)), y, output_dir=output_dir) as pmap:
         paths = pmap.compute()
     milliseconds = (time.perf_counter() - start) * 1000
     assert len(paths) == calls and all(os.path.exists(path) for path in paths)
@@ -39,9 +35,6 @@ if __name__ == "__main__":
     folder = tempfile.mkdtemp(dir=parameters["folder"])
     calls = parameters["calls"]
     milliseconds, container = run(product, 3, calls, os.path.join(folder, "files"))
-    # ACME scatters function and constant under their hashes. With the same ones, the release of
-    # the first map now and then takes them from the second.
-    pickles, _ = run(total, 4, calls, os.path.join(folder, "pickles"), write_pickle=True)
-    done = {"milliseconds": milliseconds, "picklesMilliseconds": pickles, "container": container}
+    done = {"milliseconds": milliseconds, "container": container}
     print("done " + json.dumps(done), flush=True)
     sys.stdin.readline()

@@ -1,33 +1,29 @@
-// All workloads, in the order in which they run.
+// All workloads by suite, in the order in which they run.
 import type { Workload } from "../workload.js";
 import { data } from "./data.js";
 import { graphs } from "./graphs.js";
-import { idle } from "./idle.js";
-import { latency, latencyWarm } from "./latency.js";
-import { loss } from "./loss.js";
-import { map10k, map100k, mapLoop, nested, submitLoop } from "./map.js";
+import { latency } from "./latency.js";
+import { launchers } from "./launchers.js";
+import { maps } from "./map.js";
+import { pages } from "./pages.js";
 import { parallelMap } from "./parallel-map.js";
 import { programs } from "./programs.js";
+import { pythonOverheads, pythonPrograms } from "./python.js";
 import { quality } from "./quality.js";
-import { coldStart, importTime } from "./start.js";
+import { queue } from "./queue.js";
+import { rerun } from "./rerun.js";
+import { requests, userCode } from "./single-process.js";
+import { start } from "./start.js";
 import { zero } from "./zero.js";
 
-export const workloads: readonly Workload[] = [
-  map10k,
-  submitLoop,
-  nested,
-  latency,
-  latencyWarm,
-  ...graphs,
-  ...zero,
-  ...data,
-  ...quality,
-  loss,
-  coldStart,
-  importTime,
-  idle,
-  parallelMap,
-  ...programs,
-  map100k,
-  mapLoop,
-];
+export const suites: Readonly<Record<string, readonly Workload[]>> = {
+  node: [maps, latency, graphs, zero, data, quality, start, parallelMap, programs].flat(),
+  "python-overheads": pythonOverheads,
+  "python-programs": pythonPrograms,
+  "user-code": [userCode],
+  requests: [requests],
+  rerun,
+  pages,
+  queue,
+  launchers,
+};

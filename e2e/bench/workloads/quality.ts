@@ -1,54 +1,43 @@
-// How much of four slots' time goes into the tasks, whose lengths are known.
+// How well four slots are used by tasks whose lengths are known, also when a worker is killed.
 // How processes are started and measured is not known here.
-import type { Repetition } from "../repetition.js";
-import { type Sample, value, type Workload } from "../workload.js";
+import { workMs } from "../repetition.js";
+import type { Workload } from "../workload.js";
 
 const workers = 4;
 
-interface Case {
-  readonly kind: string;
-  readonly measures: string;
-  readonly must: number;
-  readonly moonshot: number;
-}
-
-const cases: readonly Case[] = [
-  { kind: "even", measures: "200 tasks of 50 ms", must: 0.95, moonshot: 0.985 },
-  {
-    kind: "skew",
-    measures: "180 tasks of 20 ms and 20 of 400 ms, shuffled",
-    must: 0.94,
-    moonshot: 0.97,
-  },
-  {
-    kind: "locality",
-    measures: "200 tasks of 50 ms that all need one megabyte, which one worker holds",
-    must: 0.94,
-    moonshot: 0.98,
-  },
-];
-
-async function run(repetition: Repetition, kind: string): Promise<Sample> {
-  const { figures } = await repetition.runProgram("quality", workers, { kind });
-  return { efficiency: figures.efficiency!, seconds: figures.seconds! };
-}
-
-export const quality: readonly Workload[] = cases.map(({ kind, measures, must, moonshot }) => ({
+const ofKind = (kind: string, what: string): Workload => ({
   name: `quality-${kind}`,
-  measures: `share of the time of 4 slots that is used: ${measures}`,
-  figures: [
-    {
-      name: "efficiency",
-      unit: "of ideal",
-      better: "more",
-      must: [value(must)],
-      moonshot: [value(moonshot)],
-    },
-    { name: "seconds", unit: "s", better: "less" },
-  ],
-  bound:
-    "the first tasks of new processes, and half a millisecond between two tasks; without any " +
-    "overhead skew would reach 0.948",
-  next: "parse less of the program that a first function stands in",
-  run: (repetition) => run(repetition, kind),
-}));
+  measures: `${what}, on 4 workers`,
+  others: ["dask", "dask-inf"],
+  async run(repetition) {
+    const { figures } = await repetition.runProgram("quality", workers, { kind });
+    return { "time (s)": figures.seconds!, "time over ideal (×)": 1 / figures.efficiency! };
+  },
+});
+
+const loss: Workload = {
+  name: "worker-loss",
+  measures:
+    "400 tasks of 50 ms and 400 that read them on 4 workers, one of which is killed after 2 s; " +
+    "in the ideal run its 40 lost results are computed again",
+  others: ["dask", "dask-inf"],
+  async run(repetition) {
+    await repetition.startCluster(workers);
+    const program = await repetition.connect("loss");
+    const [line] = await repetition.measure(async () => {
+      program.send("go");
+      await program.line("kill", workMs);
+      await repetition.workers[0]!.kill();
+      return program.line("done", workMs);
+    });
+    const { seconds, idealSeconds } = JSON.parse(line);
+    return { "time (s)": seconds, "time above ideal (s)": seconds - idealSeconds };
+  },
+};
+
+export const quality = [
+  ofKind("even", "200 tasks of 50 ms"),
+  ofKind("skew", "180 tasks of 20 ms and 20 of 400 ms, shuffled"),
+  ofKind("locality", "200 tasks of 50 ms that all need one megabyte, which one worker holds"),
+  loss,
+];

@@ -6,7 +6,7 @@ import { type Comparison, compare } from "../../dist/conformance/compare.js";
 import { explained } from "../../dist/conformance/differences.js";
 import { pythonFor } from "./site.js";
 
-const record = new URL("../../results/conformance.json", import.meta.url);
+const record = new URL("../../conformance/recorded/programs.json", import.meta.url);
 /** Together they have most kinds of requests, and none takes long. */
 const chosen = ["coordination", "asynchronous"];
 

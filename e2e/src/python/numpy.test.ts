@@ -16,7 +16,7 @@ import { asArray } from "@acme/hdf5";
 import { Serialized } from "@acme/protocol";
 import { readPython } from "@acme/python";
 import { afterAll, describe, expect, it } from "vitest";
-import { install } from "../../bench/incumbent.js";
+import { install } from "../harness/python-environments.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { numpyCases } from "./numpy-cases.js";
 import { SharedSite } from "./shared-site.js";

@@ -7,7 +7,6 @@ import { createWriteStream, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { openClusterDirectory } from "@acme/credentials";
 import { execa } from "execa";
-import { installShared } from "../../bench/incumbent.js";
 import {
   ask,
   command,
@@ -16,6 +15,7 @@ import {
   startMs,
   TestFolder,
 } from "../commands/processes.js";
+import { installShared } from "../harness/python-environments.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
 export interface SiteOptions {

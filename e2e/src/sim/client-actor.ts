@@ -31,8 +31,8 @@ import { errorOwner, packValue, unpackValue } from "./payload.js";
 import { call } from "./rpc.js";
 import { schedulerAddress } from "./scheduler-actor.js";
 import { SimProcess } from "./sim-process.js";
+import type { Surroundings } from "./surroundings.js";
 import { readValues } from "./worker-actor.js";
-import type { World } from "./world.js";
 
 /** A key that the program of this client holds on to. */
 export interface Held {
@@ -50,7 +50,7 @@ export class ClientActor {
   readonly process: SimProcess;
   readonly state: ClientState;
   readonly held = new Map<TaskKey, Held>();
-  readonly #world: World;
+  readonly #world: Surroundings;
   readonly #loop: CoreLoop<ClientEvent, ClientOutbox>;
   #socket: Socket | null = null;
   #link = 0;
@@ -58,7 +58,7 @@ export class ClientActor {
   #isClosed = false;
   #scatters = 0;
 
-  constructor(world: World, name: string) {
+  constructor(world: Surroundings, name: string) {
     this.#world = world;
     this.id = clientId(`Client-${name}`);
     this.process = new SimProcess(name, world.clock, world.random.whole(-2_000, 2_000));

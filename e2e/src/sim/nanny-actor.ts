@@ -11,8 +11,8 @@ import {
 import { CoreLoop } from "./core-loop.js";
 import type { IncomingCall } from "./network.js";
 import { SimProcess } from "./sim-process.js";
+import type { Surroundings } from "./surroundings.js";
 import type { WorkerActor } from "./worker-actor.js";
-import type { World } from "./world.js";
 
 export interface NannyHooks {
   /** Makes the child; it calls back when it is registered and when it exits. */
@@ -28,7 +28,7 @@ const memoryProbeMs = 250;
 
 export class NannyActor {
   readonly process: SimProcess;
-  readonly #world: World;
+  readonly #world: Surroundings;
   readonly #hooks: NannyHooks;
   readonly #loop: CoreLoop<NannyEvent, NannyOutbox>;
   readonly #calls = new Map<number, IncomingCall>();
@@ -38,7 +38,7 @@ export class NannyActor {
   #lastRequest = 0;
 
   constructor(
-    world: World,
+    world: Surroundings,
     setup: { name: string; address: string; memoryLimitBytes: number | null },
     treeBytes: (child: WorkerActor) => number,
     hooks: NannyHooks,

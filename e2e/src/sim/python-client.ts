@@ -18,8 +18,8 @@ import { errorOwner, unpackValue } from "./payload.js";
 import { call } from "./rpc.js";
 import { schedulerAddress } from "./scheduler-actor.js";
 import { SimProcess } from "./sim-process.js";
+import type { Surroundings } from "./surroundings.js";
 import { readValues } from "./worker-actor.js";
-import type { World } from "./world.js";
 
 type Status = "pending" | "finished" | "error" | "cancelled";
 
@@ -31,12 +31,12 @@ export class PythonClient {
   readonly id: ClientId;
   readonly process: SimProcess;
   readonly held = new Map<TaskKey, Status>();
-  readonly #world: World;
+  readonly #world: Surroundings;
   #socket: Socket | null = null;
   #asking = 0;
   #isClosed = false;
 
-  constructor(world: World, name: string) {
+  constructor(world: Surroundings, name: string) {
     this.#world = world;
     this.id = clientId(`Client-${name}`);
     this.process = new SimProcess(name, world.clock, world.random.whole(-2_000, 2_000));

@@ -28,7 +28,7 @@ import type { IncomingCall, Socket, SocketHandlers } from "./network.js";
 import { call } from "./rpc.js";
 import { gather } from "./scheduler-gather.js";
 import { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
+import type { Surroundings } from "./surroundings.js";
 
 type Answer = (reply: WireValue) => void;
 
@@ -38,7 +38,7 @@ const transferTimeoutMs = 5_000;
 export class SchedulerActor {
   process: SimProcess;
   state: SchedulerState;
-  readonly #world: World;
+  readonly #world: Surroundings;
   #loop: CoreLoop<SchedulerEvent, Outbox>;
   #lives = 1;
   readonly #links = new Map<number, { kind: "worker" | "client"; socket: Socket }>();
@@ -47,7 +47,7 @@ export class SchedulerActor {
   #lastLink = 0;
   #lastRequest = 0;
 
-  constructor(world: World) {
+  constructor(world: Surroundings) {
     this.#world = world;
     this.process = new SimProcess("scheduler", world.clock, world.plan.schedulerSkewMs);
     this.state = this.#newState();

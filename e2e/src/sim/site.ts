@@ -2,8 +2,8 @@
 // under the same address; with a nanny or without. Stands for a job script or a supervisor.
 import { NannyActor } from "./nanny-actor.js";
 import type { SitePlan } from "./plan.js";
+import type { Surroundings } from "./surroundings.js";
 import { WorkerActor, type WorkerConditions } from "./worker-actor.js";
-import type { World } from "./world.js";
 
 interface ExitHooks {
   onRegistered?: () => void;
@@ -15,12 +15,12 @@ export class Site {
   readonly conditions: WorkerConditions = { diskFull: false, foreignBytes: 0 };
   worker: WorkerActor | null = null;
   nanny: NannyActor | null = null;
-  readonly #world: World;
+  readonly #world: Surroundings;
   #lives = 0;
   #address: string;
   #isStarting = false;
 
-  constructor(world: World, plan: SitePlan) {
+  constructor(world: Surroundings, plan: SitePlan) {
     this.#world = world;
     this.plan = plan;
     this.#address = plan.address;

@@ -4,8 +4,14 @@ import { Pickled, type TaskKey } from "@acme/protocol";
 import type { Outbox, PythonGraph, QuestionOrder, SchedulerEvent } from "@acme/scheduler/core";
 import type { Task } from "./catalogue.js";
 import { packNumbers, unpackNumbers } from "./payload.js";
+import type { Plan } from "./plan.js";
+import type { Random } from "./random.js";
 import type { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
+
+interface World {
+  readonly random: Random;
+  readonly plan: Plan;
+}
 
 export class Unfolder {
   readonly #world: World;

@@ -29,7 +29,7 @@ import { FakeStore } from "./fake-store.js";
 import type { IncomingCall, Socket } from "./network.js";
 import { call } from "./rpc.js";
 import { SimProcess } from "./sim-process.js";
-import type { World } from "./world.js";
+import type { Surroundings } from "./surroundings.js";
 
 export interface WorkerSetup {
   name: string;
@@ -61,7 +61,7 @@ export class WorkerActor {
   readonly state: WorkerState;
   readonly store: FakeStore;
   readonly executors: FakeExecutors;
-  readonly #world: World;
+  readonly #world: Surroundings;
   readonly #conditions: WorkerConditions;
   readonly #loop: CoreLoop<WorkerEvent, Outbox>;
   readonly #calls = new Map<number, IncomingCall>();
@@ -74,7 +74,7 @@ export class WorkerActor {
   #storyRead = 0;
 
   constructor(
-    world: World,
+    world: Surroundings,
     setup: WorkerSetup,
     conditions: WorkerConditions,
     hooks: { onExit: (code: number | null) => void; onRegistered?: () => void },

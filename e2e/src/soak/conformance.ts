@@ -6,12 +6,12 @@ import { execa } from "execa";
 import type { Findings } from "./findings.js";
 
 const program = fileURLToPath(new URL("../../dist/conformance/main.js", import.meta.url));
-const results = fileURLToPath(new URL("../../results/", import.meta.url));
+const results = fileURLToPath(new URL("../../conformance/recorded/", import.meta.url));
 
 export async function conformance(findings: Findings): Promise<void> {
   await findings.part("programs", async () => {
     const passed = await run();
-    const { counts, caseCounts } = recorded("conformance.json");
+    const { counts, caseCounts } = recorded("programs.json");
     findings.note("programs", { names: counts, programs: caseCounts });
     findings.check(passed, "a program finds what it should not, or a name has no program");
   });

@@ -1,11 +1,8 @@
 // Arrays of 100 MB from Node to Python and back, on two workers of each: right, and with the bytes
 // counted that crossed. The work is the test's, only larger.
+import { installShared } from "../harness/python-environments.js";
 import { cross } from "../python/crossing.js";
 import type { Findings, SoakOptions } from "./findings.js";
-
-type Incumbent = typeof import("../../bench/incumbent.js");
-/** Compiled beside this folder. */
-const incumbent = new URL("../bench/incumbent.js", import.meta.url).href;
 
 const arrayBytes = 100_000_000;
 const count = arrayBytes / Float64Array.BYTES_PER_ELEMENT;
@@ -13,7 +10,6 @@ const lanes = 4;
 const rounds = 5;
 
 export async function crossing(findings: Findings, { values }: SoakOptions): Promise<void> {
-  const { installShared } = (await import(incumbent)) as Incumbent;
   const { python: executable, versions } = installShared("python");
   findings.note("versions", versions);
   findings.note("work", { arrayBytes, lanes, workers: "2 Node, 2 Python" });

@@ -1,5 +1,6 @@
 // The kill scenario of the tests, several times over, with the spread of how long workers take to
 // come back.
+import { spreadOf } from "../harness/statistics.js";
 import { killedAmong, killWorkers } from "../resilience/kill-workers.js";
 import type { Findings } from "./findings.js";
 
@@ -17,17 +18,7 @@ export async function kill(findings: Findings): Promise<void> {
       findings.check(figures.right === killedAmong.tasks, `round ${round}: ${figures.right} right`);
     });
   }
-  const sorted = backMs.toSorted((a, b) => a - b);
-  const at = (share: number) =>
-    sorted[Math.min(Math.floor(sorted.length * share), sorted.length - 1)];
-  const spread = {
-    kills: sorted.length,
-    min: sorted[0],
-    median: at(0.5),
-    p90: at(0.9),
-    max: at(1),
-  };
-  findings.note("back after ms", spread);
-  const slow = sorted.filter((ms) => ms >= backWithinMs).length;
-  findings.check(slow === 0, `${slow} of ${sorted.length} workers took ${backWithinMs} ms or more`);
+  findings.note("back after ms", spreadOf(backMs));
+  const slow = backMs.filter((ms) => ms >= backWithinMs).length;
+  findings.check(slow === 0, `${slow} of ${backMs.length} workers took ${backWithinMs} ms or more`);
 }

@@ -1,7 +1,11 @@
 // The command of the long tests: main.js [name…] [--minutes n] [--values n] [--only part] runs the
-// soaks of these names, or all of them, prints what they find, and leaves a record of each in
-// e2e/results.
+// soaks of these names, or all of them, prints what they find, and renews their sections of
+// e2e/results/soaks.md. All figures go to a file beside it, which git ignores.
+import { writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { parseArgs } from "node:util";
+import { circumstances } from "../harness/circumstances.js";
+import { renewSection, summaryPath } from "../harness/summary.js";
 import { chaos } from "./chaos.js";
 import { conformance } from "./conformance.js";
 import { crossing } from "./crossing.js";
@@ -16,7 +20,6 @@ import { million } from "./million.js";
 import { mixed } from "./mixed.js";
 import { python } from "./python.js";
 import { queues } from "./queues.js";
-import { writeRecord } from "./record.js";
 import { scale } from "./scale.js";
 import { service } from "./service.js";
 import { simulator } from "./simulator.js";
@@ -66,12 +69,16 @@ for (const [name, soak] of soaks) {
   process.stdout.write(`${name}\n`);
   const findings = new Findings();
   await findings.part("all", () => soak(findings, options));
-  // What ran only in part has nothing to say of the whole.
-  if (options.only === undefined) writeRecord(name, findings, startedAt);
   const seconds = Math.round((Date.now() - startedAt.getTime()) / 1_000);
   const { failures } = findings;
   if (failures.length > 0) process.exitCode = 1;
   const end = failures.length === 0 ? "passed" : `FAILED (${failures.length})`;
-  summary.push(`${name}: ${end} in ${seconds} s`, ...failures.map((text) => `  ${text}`));
+  const outcome = [`${end} in ${seconds} s`, ...failures.map((text) => `- ${text}`)].join("\n");
+  summary.push(`${name}: ${outcome}`);
+  // What ran only in part has nothing to say of the whole.
+  if (options.only !== undefined) continue;
+  renewSection(summaryPath("soaks"), name, [outcome, circumstances()]);
+  const raw = join(dirname(summaryPath("soaks")), `soak-${name}.json`);
+  writeFileSync(raw, `${JSON.stringify(findings, null, 2)}\n`);
 }
 process.stdout.write(`\n${summary.join("\n")}\n`);

@@ -1,10 +1,9 @@
 // A cluster of real commands for the mixed soak: a scheduler, a worker that stays, and others that
 // come, go, are killed and freeze. It must not know what they work on.
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { accessByFile } from "@acme/credentials";
-import { command, contactIn, type Running, startMs } from "../commands/processes.js";
+import { childrenOf, command, contactIn, type Running, startMs } from "../commands/processes.js";
 
 /**
  * Shared buffers are only collected above half of the memory limit: with a large limit a worker would
@@ -117,15 +116,7 @@ export class MixedCluster implements AsyncDisposable {
 }
 
 /** The worker process below a nanny. */
-function childOf(pid: number): number | undefined {
-  try {
-    const text = readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8");
-    const [child] = text.trim().split(" ");
-    return child === undefined || child === "" ? undefined : Number(child);
-  } catch {
-    return undefined;
-  }
-}
+const childOf = (pid: number): number | undefined => childrenOf(pid)[0];
 
 async function freeze(pid: number): Promise<void> {
   try {

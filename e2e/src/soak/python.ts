@@ -1,39 +1,39 @@
 // Python programs on our scheduler while their workers and nannies are killed, many times over:
-// right results and nothing else. The killing is a command of the benchmarks, in a process of its own.
-import { fileURLToPath } from "node:url";
-import { execa } from "execa";
+// right results and nothing else.
+import { installShared } from "../harness/python-environments.js";
+import { killDuring, survivorWorks, type Victim } from "../python/kills.js";
+import { Random } from "../sim/random.js";
 import type { Findings, SoakOptions } from "./findings.js";
 
-const killing = fileURLToPath(new URL("../bench/python-kills/main.js", import.meta.url));
 const usualMinutes = 20;
-
-interface Round {
-  readonly round: number;
-  readonly work: string;
-  readonly victim: string;
-  readonly failed?: string;
-  readonly found?: number;
-  readonly right?: number;
-  readonly end?: unknown;
-}
+const victims: readonly Victim[] = ["worker", "nannied worker", "nanny"];
+const mostKills = 4;
+/** Kills come after shares of the work between these. */
+const share = { least: 0.02, most: 0.88 };
 
 export async function python(findings: Findings, { minutes }: SoakOptions): Promise<void> {
-  const seed = String(Date.now() % 1_000_000);
-  const args = ["--minutes", String(minutes ?? usualMinutes), "--seed", seed];
+  const seed = Date.now() % 1_000_000;
   findings.note("seed", seed);
-  const running = execa(process.execPath, [killing, ...args], { reject: false, stderr: "inherit" });
-  let ended = false;
-  for await (const line of running) {
-    const { round, work, victim, failed, found, right, end } = JSON.parse(line) as Round;
-    if (end !== undefined) {
-      findings.note("all", end);
-      ended = true;
-      continue;
-    }
-    const name = `round ${round}, ${work}, kills of a ${victim}`;
-    process.stdout.write(`  ${name}: ${failed === undefined ? "ended" : "FAILED"}\n`);
-    findings.check(failed === undefined, `${name}: ${failed}`);
-    if (failed === undefined) findings.check(found === right, `${name}: ${found}, not ${right}`);
+  const chance = new Random(seed);
+  const random = () => chance.between(0, 1);
+  const shared = { python: installShared("python").python, size: 256, workers: 3, random };
+  const untilMs = performance.now() + (minutes ?? usualMinutes) * 60_000;
+  const all = { rounds: 0, kills: 0 };
+  for (; performance.now() < untilMs; all.rounds++) {
+    const work = survivorWorks[all.rounds % survivorWorks.length]!;
+    const victim = victims[Math.floor(all.rounds / survivorWorks.length) % victims.length]!;
+    const shares = Array.from({ length: 1 + Math.floor(random() * mostKills) }, () =>
+      chance.between(share.least, share.most),
+    );
+    // The first worker to be busy is the one that unfolds the graph.
+    const first = work === "unfold" ? [0] : [];
+    const after = [...first, ...shares.toSorted((a, b) => a - b)];
+    const name = `round ${all.rounds + 1}, ${work}, kills of a ${victim}`;
+    await findings.part(name, async () => {
+      const { found, right, kills } = await killDuring({ ...shared, work, victim, after });
+      all.kills += kills;
+      findings.check(found === right, `${name}, after ${after}: ${found}, not ${right}`);
+    });
   }
-  findings.check(ended, "the killing ended before its time");
+  findings.note("all", all);
 }

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { SparkOptions } from "@acme/jobqueue";
 import { expect, vi } from "vitest";
-import { installShared } from "../../bench/incumbent.js";
+import { installShared } from "../harness/python-environments.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
 export interface SparkPlace {

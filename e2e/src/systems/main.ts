@@ -1,18 +1,12 @@
 // The command of the tests on outside systems: main.js [name…] brings up each system of e2e/systems
-// that is so called, or whose name begins so, or all, runs its tests there, and leaves a record of each
-// in e2e/results/systems.
-import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+// that is so called, or whose name begins so, or all, runs its tests there, and renews its section
+// of e2e/results/systems.md.
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { ExecaError, execa } from "execa";
-
-type Circumstances = typeof import("../../bench/circumstances.js");
-/** Compiled beside this folder. */
-const circumstances = new URL("../bench/circumstances.js", import.meta.url).href;
-const { machine, source } = (await import(circumstances)) as Circumstances;
-type Incumbent = typeof import("../../bench/incumbent.js");
-const incumbent = new URL("../bench/incumbent.js", import.meta.url).href;
-const { installShared } = (await import(incumbent)) as Incumbent;
+import { circumstances, repository } from "../harness/circumstances.js";
+import { type EnvironmentName, installShared } from "../harness/python-environments.js";
+import { renewSection, summaryPath } from "../harness/summary.js";
 
 /** What a file of e2e/systems says. */
 interface OutsideSystem {
@@ -21,7 +15,7 @@ interface OutsideSystem {
   /** What is installed there; the record names their versions. */
   readonly packages: readonly string[];
   /** The environment of Python that its tests make here; the record names those versions too. */
-  readonly environment?: Parameters<Incumbent["installShared"]>[0];
+  readonly environment?: EnvironmentName;
   /** Files, from this folder. */
   readonly tests: readonly string[];
 }
@@ -39,10 +33,8 @@ interface Report {
   }[];
 }
 
-const repository = fileURLToPath(new URL("../../../", import.meta.url));
 const debian = `${repository}e2e/systems/debian`;
 const tools = `${repository}.ci/tools`;
-const results = `${repository}e2e/results/systems/`;
 /** Below the repository, which a system shares with this machine. */
 const reports = `${repository}e2e/dist/systems/`;
 
@@ -83,21 +75,13 @@ async function testSystem(name: string): Promise<string[]> {
   }
   const startedAt = new Date();
   const report = await runTests(name, system);
-  const record = {
-    system: name,
-    versions: await versions(name, system),
-    ...outcome(report),
-    ...source(),
-    date: startedAt.toISOString(),
-    durationSeconds: Math.round((Date.now() - startedAt.getTime()) / 1_000),
-    machine: machine(),
-  };
-  mkdirSync(results, { recursive: true });
-  writeFileSync(`${results}${name}.json`, `${JSON.stringify(record, null, 2)}\n`);
-  if (record.failed.length > 0) process.exitCode = 1;
-  const counts = `${record.passed.length} passed, ${record.failed.length} failed`;
-  const failures = record.failed.map(({ title, why }) => `  ${title}: ${why}`);
-  return [`${name}: ${counts} in ${record.durationSeconds} s`, ...failures];
+  const { passed, failed } = outcome(report);
+  if (failed.length > 0) process.exitCode = 1;
+  const seconds = Math.round((Date.now() - startedAt.getTime()) / 1_000);
+  const counts = `${passed.length} passed, ${failed.length} failed in ${seconds} s`;
+  const text = [counts, ...failed.map(({ title, why }) => `- ${title}: ${why}`)].join("\n");
+  renewSection(summaryPath("systems"), name, [text, circumstances(await versions(name, system))]);
+  return [`${name}: ${text}`];
 }
 
 /** The program and its arguments that run a command where the system is. */
@@ -160,6 +144,5 @@ for name in sys.argv[1:]: print(name, version(name))`;
     ...Object.fromEntries(await ask(query, ofDebian)),
     ...Object.fromEntries(await ask(["python3", "-c", program], ofPython)),
     ...(environment !== undefined && installShared(environment).versions),
-    node: process.version,
   };
 }

@@ -4,8 +4,8 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { vi } from "vitest";
-import { type DaemonOptions, startDaemon } from "../../bench/spark/daemon.js";
 import { command } from "../commands/processes.js";
+import { type DaemonOptions, startDaemon } from "../harness/spark-daemon.js";
 import { quickJava, type SparkPlace } from "../spark/place.js";
 
 const sparkHome = "/usr/lib/python3/dist-packages/pyspark";

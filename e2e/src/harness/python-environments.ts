@@ -1,0 +1,127 @@
+// The newest releases of what we are compared with, in virtual environments below the user's cache
+// folder, on the Python that the system brings (others may be built without optimisation).
+import { execFileSync } from "node:child_process";
+import { existsSync, mkdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+
+/** A virtual environment with the newest releases of some packages. */
+export interface PythonEnvironment {
+  readonly python: string;
+  /** Version of the interpreter and of each package that was asked for. */
+  readonly versions: Readonly<Record<string, string>>;
+}
+
+const systemPython = "/usr/bin/python3";
+/** Names of modules are not always those of packages. */
+const importEach = `
+import contextlib, importlib, sys
+for name in sys.argv[1:]:
+    with contextlib.suppress(ImportError):
+        importlib.import_module(name)
+`;
+/** How long an environment counts as the newest. */
+const freshMs = 12 * 3600 * 1000;
+/** Whoever makes an environment for longer than this has died of it. */
+const makingMs = 600_000;
+const lookMs = 200;
+
+/**
+ * Makes or updates an environment.
+ *
+ * @param requirements - names, with or without a bound such as `numpy<2`; all but the first also say
+ *   which versions are printed
+ * @param interpreter - another than the system's; each version has environments of its own
+ * @throws Error with pip's words
+ */
+export function install(
+  name: string,
+  requirements: readonly string[],
+  interpreter?: string,
+): PythonEnvironment {
+  const packages = requirements.map((requirement) => requirement.replace(/[<>=].*/, ""));
+  const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
+  const version = interpreter === undefined ? "" : `-${versionsOf(interpreter, []).python}`;
+  const folder = join(cache, "acme-bench", `${name}${version}`);
+  const python = join(folder, "bin", "python");
+  mkdirSync(join(cache, "acme-bench"), { recursive: true });
+  inTurn(`${folder}.lock`, () => {
+    if (!existsSync(join(folder, "bin", "pip"))) {
+      const base = interpreter ?? (existsSync(systemPython) ? systemPython : "python3");
+      run(base, ["-m", "venv", "--clear", folder]);
+    }
+    const mark = join(folder, "updated");
+    if (ageMs(mark) < freshMs) return;
+    const quiet = ["--quiet", "--disable-pip-version-check"];
+    run(python, ["-m", "pip", "install", ...quiet, "--no-compile", "--upgrade", ...requirements]);
+    // All that lies there would take long to compile; what nobody has compiled, each start of dask.
+    run(python, ["-c", importEach, ...packages], { keepsCompiled: true });
+    writeFileSync(mark, "");
+  });
+  return { python, versions: versionsOf(python, packages) };
+}
+
+/** The packages of those environments that tests, soaks and benchmarks share. */
+const shared = {
+  python: ["dask", "distributed", "numpy", "pandas", "pyarrow"],
+  spark: ["pyspark"],
+  dask: ["dask", "distributed", "cryptography"],
+  "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
+  "esi-acme": ["esi-acme", "dask"],
+  ray: ["ray"],
+  hyperqueue: ["hyperqueue"],
+  snakemake: ["snakemake"],
+  abcpy: ["cloudpickle", "mpi4py", "numpy"],
+  mpi4py: ["mpi4py", "numpy"],
+} as const;
+
+export type EnvironmentName = keyof typeof shared;
+
+/** @throws Error with pip's words */
+export const installShared = (name: EnvironmentName, interpreter?: string): PythonEnvironment =>
+  install(name, shared[name], interpreter);
+
+/** Files of tests that run side by side make one environment once. */
+function inTurn(lock: string, work: () => void): void {
+  for (;;) {
+    try {
+      mkdirSync(lock);
+      break;
+    } catch (error) {
+      if ((error as { code?: string }).code !== "EEXIST") throw error;
+    }
+    const heldMs = ageMs(lock);
+    if (heldMs > makingMs && heldMs < Number.POSITIVE_INFINITY) rmdirSync(lock);
+    else Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, lookMs);
+  }
+  try {
+    work();
+  } finally {
+    rmdirSync(lock);
+  }
+}
+
+/** Infinity: there is no such file. */
+function ageMs(path: string): number {
+  const mtimeMs = statSync(path, { throwIfNoEntry: false })?.mtimeMs;
+  return mtimeMs === undefined ? Number.POSITIVE_INFINITY : Date.now() - mtimeMs;
+}
+
+function versionsOf(python: string, packages: readonly string[]): Record<string, string> {
+  const program =
+    "import json, platform, sys; from importlib.metadata import version; " +
+    "print(json.dumps({'python': platform.python_version(), " +
+    "**{name: version(name) for name in sys.argv[1:]}}))";
+  return JSON.parse(run(python, ["-c", program, ...packages]));
+}
+
+function run(file: string, args: readonly string[], { keepsCompiled = false } = {}): string {
+  const env = { ...process.env };
+  if (keepsCompiled) delete env.PYTHONDONTWRITEBYTECODE;
+  try {
+    return execFileSync(file, args, { env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
+  } catch (cause) {
+    const { stderr } = cause as { stderr?: string };
+    throw new Error(`${file} ${args.join(" ")} failed: ${stderr ?? String(cause)}`, { cause });
+  }
+}
