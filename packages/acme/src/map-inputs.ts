@@ -1,8 +1,10 @@
 // Turns `--input`, `--files` and `--share` into the arguments of a map: ranges, lists, tables, and how
 // several of them are combined. The types of single values are decided in input-values.ts.
+
 import { existsSync } from "node:fs";
 import { each, grid, range, readTable, shared } from "@acme/client";
 import type { ValueType } from "@acme/config";
+import { shortenMiddle } from "@acme/runtime/text";
 import { MapUsageError } from "./errors.js";
 import { contentOf, matchesFile, matchFiles, unreadable } from "./input-files.js";
 import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
@@ -101,7 +103,7 @@ function columnsOf(
   if (lists.every(({ length }) => length === first.length)) return lists;
   const { inputChars } = commandLimits;
   const lengths = inputs.map(({ text, list }) => {
-    const shown = text.length > inputChars ? `${text.slice(0, inputChars)}…` : text;
+    const shown = shortenMiddle(text, inputChars);
     return `--input ${shown.replaceAll("\n", " ")} has ${list.length}`;
   });
   throw new MapUsageError(

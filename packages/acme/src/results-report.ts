@@ -10,10 +10,11 @@ import {
   updateContainer,
   verify,
 } from "@acme/client";
-import { formatBytes } from "@acme/runtime/text";
+import { formatBytes, shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
+import { linesText } from "./terminal-text.js";
 
 /** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
 export async function resultsCommand(
@@ -62,9 +63,7 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["container", container ?? "none"],
     ["result_0", shape === null ? "one per call" : shape.join(" x ")],
   ];
-  const width = Math.max(...rows.map(([title]) => title.length)) + 2;
-  const table = rows.map(([title, value]) => `${title.padEnd(width)}${value}\n`).join("");
-  return table + failuresText(run) + adviceText(run, name);
+  return linesText(rows) + failuresText(run) + adviceText(run, name);
 }
 
 /** What the first calls were given; `--json` tells of all. */
@@ -81,7 +80,7 @@ function inputRows({ inputs }: RunDescription): [string, string][] {
 function shortText(value: unknown): string {
   const { inputChars } = commandLimits;
   const text = typeof value === "string" ? value : JSON.stringify(value);
-  return text.length > inputChars ? `${text.slice(0, inputChars)}…` : text;
+  return shortenEnd(text, inputChars);
 }
 
 /** What tells one call from the others: `" (subject: s03)"`. */
@@ -104,7 +103,7 @@ function failuresText({ failures, failuresFile, inputs }: RunDescription): strin
   }
   const shown = [...alike].slice(0, failuresShown);
   const lines = shown.map(([error, indexes]) => {
-    const text = error.length > errorChars ? `${error.slice(0, errorChars)}…` : error;
+    const text = shortenEnd(error, errorChars);
     const times = indexes.length === 1 ? "" : ` (${indexes.length} times)`;
     const { index, taskId = index } = failures.find((one) => one.index === indexes[0]) ?? {
       index: 0,

@@ -1,5 +1,6 @@
 // The overview of a cluster as lines for a terminal of any size: what matters most stands first, and what
 // has no room is counted. Must not know where the numbers come from, nor how a terminal is drawn on.
+
 import { formatDuration } from "@acme/config/units";
 import {
   errorKind,
@@ -12,7 +13,7 @@ import {
   totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
-import { formatBytes, shortenMiddle } from "@acme/runtime/text";
+import { barText, formatBytes, shortenMiddle } from "@acme/runtime/text";
 import { timeText } from "./jobs.js";
 import { commandLimits } from "./limits.js";
 import { cut, tableLines, visible } from "./terminal-text.js";
@@ -110,11 +111,8 @@ const count = (value: number, what: string): string =>
 
 const barWidth = 10;
 
-/** Full only when all is done. */
-function bar(done: number, all: number): string {
-  const filled = all === 0 ? barWidth : Math.floor((barWidth * done) / all);
-  return `[${"#".repeat(filled)}${".".repeat(barWidth - filled)}]`;
-}
+const bar = (done: number, all: number): string =>
+  `[${barText(all === 0 ? 1 : done / all, barWidth, ".")}]`;
 
 function mapsOf({ maps, atMs }: Status): Section {
   const row = (map: MapStatus): string[] => {

@@ -95,8 +95,9 @@ export class CallTimeoutError extends AcmeError {
 
   constructor(timeLimitMs: number) {
     super(
-      `the call took longer than its time limit of ${timeLimitMs} ms: give a higher timeLimitMs ` +
-        "(--time-limit), or look what it waits for",
+      (spell) =>
+        `the call took longer than its time limit of ${timeLimitMs} ms: give a higher ${spell("timeLimitMs")}, ` +
+        "or look what it waits for",
     );
     this.timeLimitMs = timeLimitMs;
   }

@@ -155,8 +155,6 @@ export const mapLimits = Object.freeze({
   timeLimitMaxMs: 2 ** 31 - 1,
   /** Different warnings about programs that one map prints; the logs of calls have all. */
   programWarnings: 10,
-  /** Names of fallback files in the note at the end. */
-  fallbacksTold: 5,
   /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */
   slotsMs: 10_000,
   firstSlotsMs: 500,

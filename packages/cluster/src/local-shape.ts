@@ -69,7 +69,9 @@ export function shapeOf({ nWorkers, threadsPerWorker }: ShapeOptions, cores: num
 /** @throws LocalClusterError */
 export function checkCount(name: string, value: number, least: 0 | 1): void {
   if (Number.isSafeInteger(value) && value >= least) return;
-  throw new LocalClusterError(`${name} must be a whole number of at least ${least}, not ${value}`);
+  throw new LocalClusterError(
+    (spell) => `${spell(name)} must be a whole number of at least ${least}, not ${value}`,
+  );
 }
 
 /**

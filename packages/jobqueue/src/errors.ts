@@ -1,6 +1,8 @@
 // What can go wrong between us and a batch system. Each error carries what the user needs to see:
 // the command, what it printed, the script.
+
 import { AcmeError } from "@acme/protocol";
+import type { Spelling } from "@acme/runtime/text";
 
 export { WorkersNotStartedError } from "@acme/protocol";
 
@@ -10,7 +12,7 @@ export class JobOptionError extends AcmeError {
   readonly option: string;
 
   constructor(option: string, why: string, cause?: unknown) {
-    super(`${option}: ${why}`, { cause });
+    super((spell) => `${spell(option)}: ${why}`, { cause });
     this.option = option;
   }
 }
@@ -38,12 +40,14 @@ export interface CommandFailure {
   readonly transient: boolean;
   /** There is no such command on this machine. */
   readonly isMissing: boolean;
+  /** It, or the controller behind it, did not answer in time. */
+  readonly timedOut?: boolean;
   readonly why: string;
 }
 
 /** What works where there is no batch system. */
-export const withoutBatchSystem =
-  "to start workers on this machine instead: const client = await localClusterSetup()";
+export const withoutBatchSystem = (spell: Spelling): string =>
+  `to start workers on this machine instead: ${spell("const client = await localClusterSetup()", "--local")}`;
 
 /** SLURM's commands are often installed where there is no SLURM. */
 export const hasNoSystem = ({
@@ -60,16 +64,19 @@ export class CommandError extends AcmeError {
   readonly stderr: string;
   readonly transient: boolean;
   readonly isMissing: boolean;
+  readonly timedOut: boolean;
 
   constructor(failure: CommandFailure, cause?: unknown) {
     const { argv, exitCode, stderr, transient, isMissing, why } = failure;
-    const advice = hasNoSystem(failure) ? `; ${withoutBatchSystem}` : "";
-    super(`${argv[0]} failed: ${why}${advice}`, { cause });
+    const advice = (spell: Spelling) =>
+      hasNoSystem(failure) ? `; ${withoutBatchSystem(spell)}` : "";
+    super((spell) => `${argv[0]} failed: ${why}${advice(spell)}`, { cause });
     this.argv = argv;
     this.exitCode = exitCode;
     this.stderr = stderr;
     this.transient = transient;
     this.isMissing = isMissing;
+    this.timedOut = failure.timedOut ?? false;
   }
 }
 
@@ -124,8 +131,9 @@ export class NotUnderSrunError extends AcmeError {
 
   constructor(missing: readonly string[]) {
     super(
-      `This program makes a cluster of the processes of one srun, and SLURM has not set ` +
-        `${missing.join(", ")}: start it as in \`srun -n 4 node program.mjs\`, or, ${withoutBatchSystem}`,
+      (spell) =>
+        `This program makes a cluster of the processes of one srun, and SLURM has not set ` +
+        `${missing.join(", ")}: start it as in \`srun -n 4 node program.mjs\`, or, ${withoutBatchSystem(spell)}`,
     );
     this.missing = missing;
   }

@@ -2,6 +2,7 @@
 // error for broken promises of our own code.
 // Consumers tell errors apart by `code` through isAcmeError, never by instanceof alone:
 // two copies of this package, or two realms, may be loaded at once.
+import { spellingFor, type Wording, worded } from "@acme/runtime/text";
 
 const brand: unique symbol = Symbol.for("acme.error") as never;
 
@@ -21,10 +22,18 @@ const brand: unique symbol = Symbol.for("acme.error") as never;
 export abstract class AcmeError extends Error {
   abstract readonly code: string;
 
-  constructor(message: string, options?: { cause?: unknown }) {
+  /** The message with the flags of `acme map` in place of options, if it names any. Not enumerable. */
+  declare readonly shellMessage?: string;
+
+  constructor(message: Wording, options?: { cause?: unknown }) {
     // An undefined cause would be shown as one.
-    super(message, options?.cause === undefined ? undefined : options);
+    super(
+      worded(message, spellingFor("program")),
+      options?.cause === undefined ? undefined : options,
+    );
     this.name = new.target.name;
+    const value = worded(message, spellingFor("shell"));
+    if (value !== this.message) Object.defineProperty(this, "shellMessage", { value });
   }
 
   /** True on every acme error, whichever copy of the package made it. */

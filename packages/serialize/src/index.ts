@@ -37,7 +37,7 @@ export {
 } from "./functions/pack-function.js";
 export { boundArgument, mapTexts, withCurrentModules } from "./functions/stored-code.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
-export { defaultedParameter } from "./inspect/parameters.js";
+export { defaultedParameter, type Parameter, parametersOf } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";
 export {
   decodeValue,
@@ -51,7 +51,12 @@ export {
   loadExport,
 } from "./load/modules.js";
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
-export { FunctionShipError, type FunctionWarning, type ShipErrorCode } from "./ship-error.js";
+export {
+  FunctionShipError,
+  type FunctionWarning,
+  renamePath,
+  type ShipErrorCode,
+} from "./ship-error.js";
 export { type ClassEncoding, registerClass } from "./values/classes.js";
 export type { DecodeOptions } from "./values/decode.js";
 export type { EncodedValue } from "./values/encode.js";

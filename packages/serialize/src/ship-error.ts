@@ -73,11 +73,32 @@ export class FunctionShipError extends AcmeError {
 function compose(problem: ShipProblem): string {
   const lines = [problem.what];
   if (problem.path !== undefined && problem.path.length > 0) {
-    lines.push(`  reached through: ${problem.path.join(" -> ")}`);
+    lines.push(pathLine(problem.path));
   }
   if (problem.hint !== undefined) lines.push(`  what to do: ${problem.hint}`);
   return lines.join("\n");
 }
+
+const pathLine = (path: readonly string[]): string => `  reached through: ${path.join(" -> ")}`;
+
+/**
+ * Changes the `path` of a {@link FunctionShipError}, in its message and stack too. The error may have
+ * come from another process, or be the cause of one that quotes it. Other errors stay as they are.
+ */
+export function renamePath(
+  error: Error,
+  rename: (path: readonly string[]) => readonly string[],
+): void {
+  const { path } = [error, error.cause].find(hasPath) ?? {};
+  if (path === undefined || !error.message.includes(pathLine(path))) return;
+  const renamed = rename(path);
+  const swap = (text = "") => text.replace(pathLine(path), () => pathLine(renamed));
+  const fields = { message: swap(error.message), stack: swap(error.stack) };
+  Object.assign(error, fields, hasPath(error) && { path: renamed });
+}
+
+const hasPath = (error: unknown): error is Pick<FunctionShipError, "path"> =>
+  Array.isArray((error as { path?: unknown } | null | undefined)?.path);
 
 /** One remark about a shipped function; shown to the user once. */
 export interface FunctionWarning {

@@ -2,7 +2,7 @@
 // machine it ran on.
 
 import { AcmeError } from "@acme/protocol";
-import { shellQuote } from "@acme/runtime/text";
+import { type Spelling, shellQuote, shortenEnd, type Wording, worded } from "@acme/runtime/text";
 
 /** Where a program was started. */
 export interface ProgramPlace {
@@ -24,8 +24,8 @@ interface ProgramEnd {
   readonly log: string | undefined;
 }
 
-const killedAdvice =
-  " (if nobody killed it, it took too much memory: raise memoryLimit or memPerWorker)";
+const killedAdvice = (spell: Spelling): string =>
+  ` (if nobody killed it, it took too much memory: raise ${spell("memoryLimit or memPerWorker", "--mem")})`;
 
 /** A program ended with an exit code that is not accepted, or by a signal. */
 export class CommandFailedError extends AcmeError {
@@ -40,14 +40,14 @@ export class CommandFailedError extends AcmeError {
 
   constructor(place: ProgramPlace, end: ProgramEnd, accepted: readonly number[]) {
     const { exitCode, signal, errorTail, log } = end;
-    const how =
+    const how = (spell: Spelling) =>
       signal === undefined
         ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
-        : `was ended by ${signal}${signal === "SIGKILL" ? killedAdvice : ""}`;
+        : `was ended by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
     const tail =
       errorTail === "" ? "; it wrote no error" : `; the end of what it said:\n${errorTail}`;
     const whole = log === undefined ? "" : `\nall of it: ${log}`;
-    super(`${placeText(place)} ${how}${tail}${whole}`);
+    super((spell) => `${placeText(place)} ${how(spell)}${tail}${whole}`);
     this.program = place.program;
     this.args = place.args;
     this.host = place.host;
@@ -83,8 +83,9 @@ export class CommandTimeoutError extends AcmeError {
   constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string) {
     const tail = errorTail === "" ? "" : `; the end of what it said:\n${errorTail}`;
     super(
-      `${placeText(place)} took longer than ${timeLimitMs} ms and was ended: give a higher ` +
-        `timeLimitMs, or look what it waits for${tail}`,
+      (spell) =>
+        `${placeText(place)} took longer than ${timeLimitMs} ms and was ended: give a higher ` +
+        `${spell("timeLimitMs")}, or look what it waits for${tail}`,
     );
     this.timeLimitMs = timeLimitMs;
     this.errorTail = errorTail;
@@ -95,8 +96,8 @@ export class CommandTimeoutError extends AcmeError {
 export class CommandOutputError extends AcmeError {
   readonly code = "COMMAND_OUTPUT";
 
-  constructor(place: ProgramPlace, why: string, cause?: unknown) {
-    super(`${placeText(place)} ${why}`, { cause });
+  constructor(place: ProgramPlace, why: Wording, cause?: unknown) {
+    super((spell) => `${placeText(place)} ${worded(why, spell)}`, { cause });
   }
 }
 
@@ -107,9 +108,8 @@ export class CommandInputError extends AcmeError {
 
 /** The program's words, the machine and the folder. */
 export function placeText({ program, args, host, folder }: ProgramPlace): string {
-  const { wordsShown } = programLimits;
   const words = [program, ...args].map(shellQuote).join(" ");
-  const text = words.length > wordsShown ? `${words.slice(0, wordsShown)}…` : words;
+  const text = shortenEnd(words, programLimits.wordsShown);
   return `${text} (on ${host}, in ${folder})`;
 }
 

@@ -178,14 +178,20 @@ function check(program: string, args: readonly string[], options: CommandOptions
     throw new ArgumentError(`output "${output}" is unknown: give ${commandOutputs.join(", ")}`);
   }
   if (exitCodes.length === 0 || exitCodes.some((code) => !Number.isInteger(code) || code < 0)) {
-    throw new ArgumentError("exitCodes is a list of whole numbers from 0 on, as [0, 1]");
+    throw new ArgumentError(
+      (spell) => `${spell("exitCodes")} is a list of whole numbers from 0 on, as [0, 1]`,
+    );
   }
   if (options.gracePeriodMs !== undefined && !isGracePeriod(options.gracePeriodMs)) {
-    throw new ArgumentError(`gracePeriodMs is ${options.gracePeriodMs}: give ${gracePeriods}`);
+    throw new ArgumentError(
+      (spell) => `${spell("gracePeriodMs")} is ${options.gracePeriodMs}: give ${gracePeriods}`,
+    );
   }
   // Longer ones wrap round in timers, and would end the program at once.
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs < 2 ** 31)) {
-    throw new ArgumentError(`timeLimitMs is ${timeLimitMs}: give milliseconds from 1 to 2^31`);
+    throw new ArgumentError(
+      (spell) => `${spell("timeLimitMs")} is ${timeLimitMs}: give milliseconds from 1 to 2^31`,
+    );
   }
 }
 

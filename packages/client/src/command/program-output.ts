@@ -1,7 +1,9 @@
 // What a program writes while it runs: kept as far as its call needs it, and all of it in its log.
 // What it means is not known here.
+
 import { appendFileSync, closeSync, fstatSync, mkdirSync, openSync } from "node:fs";
 import { dirname } from "node:path";
+import type { Wording } from "@acme/runtime/text";
 import { placeText, programLimits } from "./command-errors.js";
 import type { ProgramCall } from "./program-result.js";
 import type { ProgramStart } from "./start-program.js";
@@ -15,7 +17,7 @@ export class ProgramOutput {
   readonly #outputTail = new TextTail(programLimits.errorTailBytes);
   readonly #toCallLog: (chunk: Uint8Array) => void;
   #outputBytes = 0;
-  #fault: string | undefined;
+  #fault: Wording | undefined;
   #stop: (() => void) | undefined;
 
   /** @param toCallLog - gets its standard error */
@@ -50,7 +52,7 @@ export class ProgramOutput {
     if (!this.#keeps || this.#fault !== undefined) return;
     this.#output.push(chunk);
     this.#outputBytes += chunk.byteLength;
-    if (this.#outputBytes > programLimits.outputBytes) this.#fail(tooLong());
+    if (this.#outputBytes > programLimits.outputBytes) this.#fail(tooLong);
   }
 
   #write(chunk: Uint8Array): void {
@@ -62,12 +64,12 @@ export class ProgramOutput {
     }
   }
 
-  #fail(fault: string): void {
+  #fail(fault: Wording): void {
     this.#fault = fault;
     this.#stop?.();
   }
 
-  get fault(): string | undefined {
+  get fault(): Wording | undefined {
     return this.#fault;
   }
 
@@ -98,13 +100,9 @@ function openLog(call: ProgramCall, path: string): number {
   return log;
 }
 
-function tooLong(): string {
-  const limit = programLimits.outputBytes / 2 ** 20;
-  return (
-    `wrote more than ${limit} MiB to its standard output: let it write a file, and give ` +
-    'output: "none"'
-  );
-}
+const tooLong: Wording = (spell) =>
+  `wrote more than ${programLimits.outputBytes / 2 ** 20} MiB to its standard output: let it write a ` +
+  `file, and give ${spell('output: "none"', "--reads none")}`;
 
 /** The end of a long text that comes in pieces. */
 class TextTail {

@@ -1,6 +1,8 @@
 // From the end of a program to the value of its call, or to the error that says what went wrong and
 // what to do.
+
 import { existsSync } from "node:fs";
+import type { Wording } from "@acme/runtime/text";
 import {
   CommandFailedError,
   CommandOutputError,
@@ -19,7 +21,7 @@ interface Written {
   /** The last lines of its standard error, or else of its standard output. */
   readonly errorTail: string;
   /** What went wrong with it, as the end of a sentence about the program. */
-  readonly fault: string | undefined;
+  readonly fault: Wording | undefined;
 }
 
 /** @throws CommandFailedError, CommandOutputError */

@@ -1,8 +1,10 @@
 // Runs one program as one call, where tasks run. Sent by reference: workers import this module. How a
 // program is started and what it writes are not known here.
+
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
+import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { type ProgramContext, programContext } from "../task-context.js";
@@ -174,14 +176,6 @@ async function overseeEnd(
   clearTimeout(letGo);
   for (const stopListening of listening) stopListening?.();
   return { ...end, isTimeUp, stopped };
-}
-
-/** By a signal of its own, since node warns of many listeners. @returns how to stop listening */
-function onAbort(source: AbortSignal, listener: () => void): () => void {
-  const signal = AbortSignal.any([source]);
-  if (signal.aborted) listener();
-  signal.addEventListener("abort", listener);
-  return () => signal.removeEventListener("abort", listener);
 }
 
 exportsOf(import.meta.url, { runCommand });

@@ -4,8 +4,9 @@ import { expect, test } from "vitest";
 import { resultLayout } from "./calls/result-values.js";
 import { type ComputeMapOptions, storageRules } from "./compute-options.js";
 import { countedInputs } from "./inputs.js";
-import { each, grid, range, shared } from "./markers.js";
+import { each, grid, shared } from "./markers.js";
 import { ParallelMap } from "./parallel-map.js";
+import { range } from "./ranges.js";
 
 const pair = (a: unknown, b?: unknown) => [a, b];
 const callsOf = (pmap: { readonly calls: readonly unknown[] }) => pmap.calls;

@@ -1,9 +1,12 @@
 // Advice in the words of a program and of the command `acme`.
+
 import { join } from "node:path";
+import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
+import { CommandTimeoutError } from "../command/command-errors.js";
 import { python } from "../python/python-function.js";
+import { adviseReader, howToGoOn, storedFunctionText } from "./advice.js";
 import { updateText } from "./rerun/plan-text.js";
-import { howToGoOn, storedFunctionText } from "./run-report.js";
 
 const f = () => 1;
 
@@ -25,4 +28,14 @@ test("whoever wrote a program is told what to write", () => {
   const change = "ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })";
   expect(storedFunctionText(f)).toContain(change);
   expect(storedFunctionText(python("m:f"), "shell")).toContain(change);
+});
+
+test("an error from a worker names flags for the command, and leaves the user's words alone", () => {
+  const place = { program: "sim", args: ["timeLimitMs"], host: "n1", folder: "/data" };
+  const arrived = () => decodeError(encodeError(new CommandTimeoutError(place, 5, "")).frames);
+  expect(adviseReader(arrived(), "shell").message).toMatch(
+    /sim timeLimitMs .* higher --time-limit,/,
+  );
+  expect(adviseReader(arrived(), "program").message).toContain("higher timeLimitMs,");
+  expect(Object.keys(arrived())).not.toContain("shellMessage");
 });

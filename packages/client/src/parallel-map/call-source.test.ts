@@ -2,8 +2,9 @@
 import { expect, test } from "vitest";
 import type { CallSource, Lot } from "./call-source.js";
 import { zipInputs } from "./inputs.js";
-import { each, range } from "./markers.js";
+import { each } from "./markers.js";
 import { ParallelMap } from "./parallel-map.js";
+import { range } from "./ranges.js";
 
 const add = (x: number, y: number): number => x + y;
 

@@ -1,8 +1,10 @@
 // What a computation may be told, what it gives for it, and whether it makes sense: everything that
 // can be refused is refused before anything is written or sent.
+
 import { inspect } from "node:util";
 import type { Attributes } from "@acme/hdf5";
 import { checkOptions } from "@acme/protocol";
+import { spellingFor } from "@acme/runtime/text";
 import type { Client } from "../client.js";
 import { gracePeriods, isGracePeriod } from "../command/command.js";
 import { type DeclaredFilesOptions, readDeclared } from "../command/declared-files.js";
@@ -307,9 +309,10 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
   if (options.resultDims !== undefined) checkDims(options.resultDims, shape);
   const kind = output === "memory" || output === "none" ? undefined : output;
   const useless = uselessWith[output].filter((name) => options[name] !== undefined);
-  const notes = useless.map((name) => `${name} does nothing with output "${output}"`);
+  const spell = spellingFor(options.advice);
+  const notes = useless.map((name) => `${spell(name)} does nothing with output "${output}"`);
   if (options.units !== undefined && shape === undefined) {
-    notes.push("units does nothing without resultShape");
+    notes.push(`units does nothing without ${spell("resultShape")}`);
   }
   const isArray = output !== "serialized" && output !== "none";
   if (!isArray) return { layout: null, dtype: null, kind, notes };
@@ -327,13 +330,16 @@ function refuseWrong(options: ComputeMapOptions): void {
   }
   if (client !== undefined && options.local === true) {
     throw new ArgumentError(
-      "local: true starts a cluster here, but another is given: leave one out",
+      (spell) =>
+        `${spell("local: true", "--local")} starts a cluster here, but another is given: leave one out`,
     );
   }
   for (const name of names) {
     const [value, rule] = [options[name], rules[name]];
     if (value === undefined || rule === true || rule[0](value)) continue;
-    throw new ArgumentError(`the option ${name} is ${inspect(value)}: give ${rule[1]}`);
+    throw new ArgumentError(
+      (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${rule[1]}`,
+    );
   }
 }
 
@@ -418,7 +424,8 @@ export function mapRules(options: ComputeMapOptions): MapRules {
   }
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs <= mapLimits.timeLimitMaxMs)) {
     throw new ArgumentError(
-      `timeLimitMs is ${timeLimitMs}: give milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
+      (spell) =>
+        `${spell("timeLimitMs")} is ${timeLimitMs}: give milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
     );
   }
   return {

@@ -1,5 +1,6 @@
 // What calls were given, as one column per argument, for the container and for those who ask. Bounded; where
 // it is shown, others decide.
+
 import { isDeepStrictEqual } from "node:util";
 import {
   type Attributes,
@@ -14,6 +15,7 @@ import {
   repeatedDataset,
   textWidth,
 } from "@acme/hdf5";
+import { shortenEnd } from "@acme/runtime/text";
 import { rawNumber } from "../command/template.js";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
@@ -44,8 +46,7 @@ function entryOf(value: unknown): Entry {
   return { json: rawNumber(value) ?? jsonOf(value) };
 }
 
-const cut = (text: string): string =>
-  text.length > mapLimits.inputChars ? `${text.slice(0, mapLimits.inputChars)}…` : text;
+const cut = (text: string): string => shortenEnd(text, mapLimits.inputChars);
 
 function jsonOf(value: unknown): string {
   const isTyped = ArrayBuffer.isView(value) && !(value instanceof DataView);

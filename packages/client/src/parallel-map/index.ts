@@ -3,6 +3,7 @@
 export type { TypedArray } from "@acme/hdf5";
 export { mapLimits, recordLimits } from "../limits.js";
 export { getTaskContext, type TaskContext } from "../task-context.js";
+export type { CallArguments, One, Whole, WholeArguments } from "./argument-types.js";
 export type { ResultShape } from "./calls/result-values.js";
 export { tuple } from "./calls/result-values.js";
 export type { StackedResults } from "./calls/stacked-arrays.js";
@@ -19,6 +20,7 @@ export type {
   ResumeOptions,
   RetryOptions,
 } from "./compute-options.js";
+export type { FailureRecord } from "./failure-text.js";
 export type { RunTarget, WhichMap, WhichRun } from "./folder/describe-run.js";
 export {
   describeRun,
@@ -55,8 +57,8 @@ export {
   SerializedFileError,
 } from "./map-errors.js";
 export { MapRun } from "./map-run.js";
-export type { CallArguments, One, Whole, WholeArguments } from "./markers.js";
-export { Each, each, Grid, grid, type Lazy, linspace, range, Shared, shared } from "./markers.js";
+export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./markers.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
-export type { FailureRecord, MapReport } from "./run-report.js";
+export { linspace, range } from "./ranges.js";
+export type { MapReport } from "./run-report.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./trial-calls.js";

@@ -1,7 +1,8 @@
 // Which arguments are spread, which are broadcast, what is refused and how it is said.
 import { expect, test } from "vitest";
 import { callArguments, repeatInputs, zipInputs } from "./inputs.js";
-import { each, grid, range, shared } from "./markers.js";
+import { each, grid, shared } from "./markers.js";
+import { range } from "./ranges.js";
 
 const f = (x: number, y = 1): number => x + y;
 const allCalls = (inputs: ReturnType<typeof zipInputs>) =>

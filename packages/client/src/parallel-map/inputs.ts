@@ -2,7 +2,7 @@
 // The rule is ACME's: lists are zipped, everything else is broadcast.
 // Knows nothing of what becomes of the calls.
 import type { TypedArray } from "@acme/hdf5";
-import { Snapshot } from "@acme/serialize";
+import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../command/command.js";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/call-batch.js";
@@ -13,18 +13,8 @@ import { pythonFacts } from "../python/python-function.js";
 import { CallSource, type Column, isChangeable, type Row } from "./call-source.js";
 import { type ArgumentSource, assembleArguments, type CallLayout } from "./calls/make-calls.js";
 import { argumentsText } from "./map-errors.js";
-import {
-  argumentName,
-  Each,
-  Grid,
-  NamedGrid,
-  nameOf,
-  type Parameter,
-  parameterAt,
-  parametersOf,
-  Shared,
-  usesArguments,
-} from "./markers.js";
+import { Each, Grid, NamedGrid, Shared } from "./markers.js";
+import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
 
 /**
  * The inputs as they are now, for one run: the program may change its objects and arrays while the

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
-import { checkLogfile, LogFile, logPath } from "./run-printer.js";
+import { checkLogfile, LogFile, logPath } from "./log-file.js";
 
 test("a log is beside results in files, and elsewhere only if it is asked for", async () => {
   const name = "f";

@@ -6,6 +6,7 @@ import { randomInt, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
+import { spellingFor } from "@acme/runtime/text";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
 import { type ProvideOptions, provideCluster, startLocalCluster } from "../cluster-provider.js";
@@ -156,7 +157,8 @@ export function clusterWish(
 export function ignoredOptions(options: ComputeMapOptions, origin: string): string[] {
   const given = clusterOptions.filter((name) => options[name] !== undefined);
   if (given.length === 0 || origin.startsWith(ownCluster)) return [];
-  return [`ignored, since ${origin} has its workers already: ${given.join(", ")}`];
+  const names = given.map((name) => spellingFor(options.advice)(name));
+  return [`ignored, since ${origin} has its workers already: ${names.join(", ")}`];
 }
 
 /** What workers say of the folder of a run, once they have been asked. */

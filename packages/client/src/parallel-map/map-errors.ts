@@ -1,9 +1,10 @@
 // What can go wrong with a map as a whole, with one result where it is written, and with the folder
 // of a run. Errors of the user's own function are inside these, as they were thrown, with the arguments of
 // their calls, which are told here in a few words, whatever they are.
+
 import { inspect } from "node:util";
 import { AcmeError } from "@acme/protocol";
-import { shortenMiddle } from "@acme/runtime/text";
+import { type Spelling, shortenMiddle, type Wording, worded } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 
@@ -93,8 +94,9 @@ export class OutputExistsError extends AcmeError {
 
   constructor(path: string) {
     super(
-      `${path} is there already and would be mixed with new results: ` +
-        "give another folder (outputDir, --output-dir), or move it away",
+      (spell) =>
+        `${path} is there already and would be mixed with new results: ` +
+        `give another folder (${spell("outputDir")}), or move it away`,
     );
     this.path = path;
   }
@@ -107,7 +109,8 @@ export class OutputFolderError extends AcmeError {
 
   constructor(path: string, why: string, cause: unknown) {
     super(
-      `Cannot make the folder ${path} for results: ${why}. Give another (outputDir, --output-dir).`,
+      (spell) =>
+        `Cannot make the folder ${path} for results: ${why}. Give another (${spell("outputDir")}).`,
       { cause },
     );
     this.path = path;
@@ -125,8 +128,9 @@ export class ResultShapeError extends AcmeError {
     const hasRows = expected.includes(",");
     const flat = hasRows ? ", also as one flat array of as many elements" : "";
     super(
-      `the result of call ${index} has shape ${got}, but resultShape asks for ${expected} ` +
-        `per call: return that${flat}, or correct resultShape`,
+      (spell) =>
+        `the result of call ${index} has shape ${got}, but ${spell("resultShape")} asks for ${expected} ` +
+        `per call: return that${flat}, or correct ${spell("resultShape")}`,
     );
     this.index = index;
     this.expected = expected;
@@ -150,8 +154,10 @@ export class ResultValueError extends AcmeError {
   readonly code = "RESULT_VALUE";
   readonly index: number;
 
-  constructor(index: number, why: string, cause: unknown) {
-    super(`the result of call ${index} cannot be stored: ${why}`, { cause });
+  constructor(index: number, why: Wording, cause: unknown) {
+    super((spell) => `the result of call ${index} cannot be stored: ${worded(why, spell)}`, {
+      cause,
+    });
     this.index = index;
   }
 }
@@ -164,11 +170,13 @@ export class InputsChangedError extends AcmeError {
   readonly index: number | undefined;
 
   /** @param whatToDo - a sentence */
-  constructor(path: string, what: string, index?: number, whatToDo?: string) {
-    const advice =
+  constructor(path: string, what: Wording, index?: number, whatToDo?: string) {
+    const advice = (spell: Spelling) =>
       whatToDo ??
-      "Give the same inputs to go on with that run, or another folder (outputDir, --output-dir) for a new one.";
-    super(`${path} holds results for other inputs: ${what}. ${advice}`);
+      `Give the same inputs to go on with that run, or another folder (${spell("outputDir")}) for a new one.`;
+    super(
+      (spell) => `${path} holds results for other inputs: ${worded(what, spell)}. ${advice(spell)}`,
+    );
     this.path = path;
     this.index = index;
   }
@@ -228,8 +236,8 @@ export class NoRunError extends AcmeError {
   readonly code = "NO_RUN";
   readonly path: string;
 
-  constructor(path: string, why: string, cause?: unknown) {
-    super(`${path}: ${why}`, { cause });
+  constructor(path: string, why: Wording, cause?: unknown) {
+    super((spell) => `${path}: ${worded(why, spell)}`, { cause });
     this.path = path;
   }
 }
@@ -242,8 +250,9 @@ export class FolderNotSharedError extends AcmeError {
 
   constructor(path: string, hosts: readonly string[], why: string) {
     super(
-      `workers on ${hosts.join(", ")} cannot write results to ${path} (${why}): give an outputDir ` +
-        'on a file system that all nodes share, such as your home folder, or `output: "memory"`.',
+      (spell) =>
+        `workers on ${hosts.join(", ")} cannot write results to ${path} (${why}): give an ${spell("outputDir")} ` +
+        `on a file system that all nodes share, such as your home folder, or ${spell('`output: "memory"`', "--output memory")}.`,
     );
     this.path = path;
     this.hosts = hosts;

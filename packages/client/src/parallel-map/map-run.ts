@@ -9,6 +9,7 @@ import { ArgumentError, InterruptedError } from "../errors.js";
 import { packerOf } from "../graph/packers.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
+import { adviseReader, howToGoOn, storedFunctionText, uncomparedText } from "./advice.js";
 import { stackValues } from "./calls/stacked-arrays.js";
 import {
   type CallResult,
@@ -19,12 +20,15 @@ import {
   storageRules,
 } from "./compute-options.js";
 import type { MapEnd, MapRules } from "./core/state.js";
+import { mapError } from "./failure-text.js";
 import { countEnded } from "./folder/describe-run.js";
 import { planRun } from "./folder/open-run.js";
 import { RunFolder } from "./folder/run-folder.js";
 import { fileNameOf } from "./folder/run-paths.js";
 import { isRestored } from "./folder/stored-code.js";
 import { callArguments } from "./inputs.js";
+import { handleInterrupts } from "./interrupts.js";
+import { checkLogfile, LogFile, logPath } from "./log-file.js";
 import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
 import { MapNews } from "./map-news.js";
@@ -32,17 +36,9 @@ import { refuseMissingNeeds } from "./rerun/call-files.js";
 import type { HashFiles } from "./rerun/file-records.js";
 import { hashHere, hashOnWorkers } from "./rerun/file-watch.js";
 import { RunCalls } from "./run-calls.js";
-import { checkLogfile, handleInterrupts, LogFile, logPath, RunPrinter } from "./run-printer.js";
-import {
-  howToGoOn,
-  inWordsOfMap,
-  type MapReport,
-  mapError,
-  RunningReport,
-  storedFunctionText,
-  uncomparedText,
-} from "./run-report.js";
-import { adviseReader, forReader } from "./shell-advice.js";
+import { RunPrinter } from "./run-printer.js";
+import { type MapReport, RunningReport } from "./run-report.js";
+import { inWordsOfMap } from "./value-path.js";
 
 /** Where the calls are made. */
 interface Place {
@@ -315,16 +311,14 @@ export class MapRun<R, O extends Output = "files">
 
   async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
     const { fn, inputs, options, estimateMemory, note } = this.#plan;
-    if (note !== undefined) this.#printer.say(forReader(note, options.advice));
+    if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const wish = clusterWish(options, inputs.count, estimate && this.#printer.estimated(estimate));
     const cluster = { ...options, wish, signal: stop, isPython: this.#isPython };
     await withClient(cluster, async (client, origin, leave) => {
       const scheduler = client.schedulerAddress;
       const odd = [...ignoredOptions(options, origin), ...commandNotes(fn, inputs.count)];
-      const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd].map((note) =>
-        forReader(note, options.advice),
-      );
+      const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd];
       const known = this.#folder?.found ?? 0;
       const where = `${origin} (${scheduler})`;
       this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
@@ -379,8 +373,8 @@ export class MapRun<R, O extends Output = "files">
 
   #conclude(): void {
     this.#tellOfLinks();
-    for (const note of this.#folder?.files.notes ?? []) {
-      this.#printer.say(forReader(note, this.#plan.options.advice), "WARNING");
+    for (const note of this.#folder?.files.notes(this.#plan.options.advice) ?? []) {
+      this.#printer.say(note, "WARNING");
     }
     if (this.#report.failed > 0) {
       const run = {
@@ -431,8 +425,9 @@ export class MapRun<R, O extends Output = "files">
 function refuseTooManyFiles(count: number): void {
   if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
   throw new ArgumentError(
-    `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
-      'have: let one call do more, split the map, or give `output: "memory"`',
+    (spell) =>
+      `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
+      `have: let one call do more, split the map, or give ${spell('`output: "memory"`', "--output memory")}`,
   );
 }
 

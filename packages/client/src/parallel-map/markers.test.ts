@@ -1,6 +1,7 @@
 // Lists made for arguments: ends, steps, single values.
 import { expect, test } from "vitest";
-import { each, grid, linspace, range } from "./markers.js";
+import { each, grid } from "./markers.js";
+import { linspace, range } from "./ranges.js";
 
 test.each([
   [range(3), [0, 1, 2]],

@@ -1,9 +1,11 @@
 // Compiled with the package, never run: says with the compiler which maps are right, and what
 // comes out of them.
 import type { Future } from "../future.js";
+import type { One } from "./argument-types.js";
 import type { StackedResults } from "./calls/stacked-arrays.js";
-import { each, grid, linspace, type One, range, shared } from "./markers.js";
+import { each, grid, shared } from "./markers.js";
 import { ParallelMap } from "./parallel-map.js";
+import { linspace, range } from "./ranges.js";
 
 type Same<A, B> =
   (<T>() => T extends A ? 1 : 2) extends <T>() => T extends B ? 1 : 2 ? true : false;

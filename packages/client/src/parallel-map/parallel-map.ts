@@ -5,6 +5,7 @@ import { checkOptions, expectKind } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
+import type { CallArguments, WholeArguments } from "./argument-types.js";
 import type { ResultShape } from "./calls/result-values.js";
 import type { StackedResults } from "./calls/stacked-arrays.js";
 import {
@@ -32,7 +33,6 @@ import {
 } from "./inputs.js";
 import { MapError } from "./map-errors.js";
 import { MapRun } from "./map-run.js";
-import type { CallArguments, WholeArguments } from "./markers.js";
 import {
   askToGoOn,
   type DryRunReport,

@@ -1,6 +1,6 @@
 // The bar's looks, and how seldom it writes.
 import { expect, test } from "vitest";
-import { ProgressBar, progressBar } from "./run-printer.js";
+import { ProgressBar, progressBar } from "./progress-bar.js";
 
 const state = { done: 21, failed: 0, total: 21, elapsedMs: 106_000 };
 

@@ -3,6 +3,7 @@
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
 import type { Client } from "../client.js";
+import { adviseReader } from "./advice.js";
 import type { Lot, Row } from "./call-source.js";
 import type { PythonResult } from "./calls/make-calls.js";
 import type { WrittenResult } from "./calls/result-files.js";
@@ -32,9 +33,9 @@ import {
 import type { MapFailure } from "./map-errors.js";
 import { otherTaskId } from "./rerun/match-calls.js";
 import type { RunPrinter } from "./run-printer.js";
-import { inWordsOfMap, type RunningReport } from "./run-report.js";
-import { adviseReader } from "./shell-advice.js";
+import type { RunningReport } from "./run-report.js";
 import { TaskSender } from "./task-sender.js";
+import { inWordsOfMap } from "./value-path.js";
 
 interface RunParts {
   readonly plan: MapPlan;

@@ -110,6 +110,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     // Under nohup this process outlives its terminal, and the command that it has just started does not.
     transient: timedOut || result.signal === "SIGHUP" || isTransient(stderr),
     isMissing: code === "ENOENT",
+    timedOut: timedOut || /timed out/i.test(said),
     why: reason({ timedOut, timeoutMs: timeout, exitCode, code, said }),
   });
 }

@@ -3,7 +3,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import type { JobReport } from "../core/index.js";
 import { WorkersNotStartedError } from "../errors.js";
-import { awaitWorkers, type StartingCluster, StatusLine, statusText } from "./setup.js";
+import { awaitWorkers, type StartingCluster } from "./await-workers.js";
+import { StatusLine, statusText } from "./status-line.js";
 
 const report = (batchState: string, reason: string): JobReport => ({
   slot: 0,

@@ -1,16 +1,19 @@
 // The cluster that a map gets by itself where there is SLURM: registered when this package is
 // imported, asked when somebody computes without a client. How workers are started is not known here.
+
 import { accessSync, constants, existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { delimiter, join } from "node:path";
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
+import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { StatusLine, startWorkers } from "./setup.js";
+import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
+import { StatusLine } from "./status-line.js";
 
 /** More workers than that are not asked for unless somebody says so. */
 export const mostUnasked = 100;
@@ -37,12 +40,13 @@ export const slurmProvider: ClusterProvider = {
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
       // It is there, and too busy: if it stays so, the start fails with its words.
-      if (/timed out|no answer/i.test(error.message)) return true;
+      if (error.timedOut) return true;
       const [why] = error.message.split("\n");
       // Whoever names a partition wants compute nodes, and this machine is probably a login node.
       if (partition !== undefined && !hasNoSystem(error)) {
-        const ways = "try again later, or give local: true to compute on this machine";
-        const text = `SLURM does not answer (${why}), so no job can go to ${partition}: ${ways}`;
+        const text: Wording = (spell) =>
+          `SLURM does not answer (${why}), so no job can go to ${partition}: try again later, or ` +
+          `give ${spell("local: true", "--local")} to compute on this machine`;
         throw new JobClusterError(text, { cause: error });
       }
       sayAway(line, why);

@@ -2,8 +2,9 @@
 // package is imported. How workers are started is not known here.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
-import { awaitWorkers, StatusLine } from "../sites/setup.js";
+import { awaitWorkers } from "../sites/await-workers.js";
 import { mostUnasked } from "../sites/slurm-provider.js";
+import { StatusLine } from "../sites/status-line.js";
 import { isUnderSpark } from "./launch-spark.js";
 import { SparkCluster } from "./spark-cluster.js";
 

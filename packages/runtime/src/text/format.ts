@@ -36,3 +36,18 @@ export function formatBytes(bytes: number, style: "dask" | "short" = "dask"): st
   }
   return `${isShort ? Math.round(bytes) : bytes} B`;
 }
+
+/** At most so many characters and a mark. */
+export const shortenEnd = (text: string, chars: number): string =>
+  text.length > chars ? `${text.slice(0, chars)}…` : text;
+
+/** `01:46`, and `1:02:03` from an hour on. */
+export function formatClock(wholeSeconds: number): string {
+  const pad = (part: number) => String(part).padStart(2, "0");
+  const minutes = `${pad(Math.floor(wholeSeconds / 60) % 60)}:${pad(wholeSeconds % 60)}`;
+  return wholeSeconds < 3_600 ? minutes : `${Math.floor(wholeSeconds / 3_600)}:${minutes}`;
+}
+
+/** The inside of a progress bar, which is full only when `share` is 1. */
+export const barText = (share: number, width: number, empty = " "): string =>
+  "#".repeat(Math.floor(width * share)).padEnd(width, empty);

@@ -1,4 +1,13 @@
 // The pure part of this package, which cores and the dashboard may import too.
-export { counted, formatBytes, shellQuote, shortenMiddle } from "./format.js";
+export {
+  barText,
+  counted,
+  formatBytes,
+  formatClock,
+  shellQuote,
+  shortenEnd,
+  shortenMiddle,
+} from "./format.js";
 export { tsxIn } from "./node-options.js";
 export { unknownOption } from "./option-names.js";
+export { type Reader, type Spelling, spellingFor, type Wording, worded } from "./wording.js";

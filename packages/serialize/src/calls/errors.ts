@@ -80,8 +80,10 @@ function partOf(thrown: unknown, depth: number): ErrorPart {
     if (key === "cause" || key === "errors" || key === "__proto__") continue;
     properties[key] = shippable(read(thrown, key));
   }
-  const code = read(thrown, "code");
-  if (code !== undefined && !("code" in properties)) properties.code = shippable(code);
+  for (const key of ["code", "shellMessage"]) {
+    const value = read(thrown, key);
+    if (value !== undefined && !(key in properties)) properties[key] = shippable(value);
+  }
   const record = { ...textRecord(thrown), properties };
   const cause = "cause" in thrown ? { cause: partOf(read(thrown, "cause"), depth + 1) } : {};
   const errors = read(thrown, "errors");
@@ -163,7 +165,7 @@ function errorOf(record: ErrorRecord): Error {
   if (error.name !== name) hide(error, "name", name);
   hide(error, "stack", stack === "" ? `${name}: ${message}` : stack);
   for (const [key, value] of Object.entries(record.properties)) {
-    defineField(error, key, value, true);
+    defineField(error, key, value, key !== "shellMessage");
   }
   if (record.cause !== undefined) hide(error, "cause", decodedPart(record.cause));
   if (record.errors !== undefined) hide(error, "errors", record.errors.map(decodedPart));

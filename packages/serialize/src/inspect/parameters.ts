@@ -1,8 +1,52 @@
-// Which parameter of a function an argument ends up in, also through `bind`.
+// The parameters of a function as they were written, and which one an argument ends up in.
 // Reads the function's text; must not know who calls it.
 import { isNativeText } from "./builtins.js";
 import { inspectFunction } from "./inspector.js";
-import { isFunction, parseFunctionText } from "./syntax.js";
+import { type AnyNode, isFunction, parseFunctionText } from "./syntax.js";
+
+/** One parameter of a function as it was written. */
+export interface Parameter {
+  /** `"x"`; the whole pattern for a destructured one. */
+  readonly name: string;
+  readonly isRest: boolean;
+  /** Has a number, a text or a boolean as its default. */
+  readonly hasPrimitiveDefault: boolean;
+}
+
+/**
+ * The parameters of a function; undefined if its text does not tell, as for native and bound ones.
+ *
+ * @example
+ * ```ts
+ * parametersOf((x: number, sigma = 1) => x * sigma)?.map(({ name }) => name); // ["x", "sigma"]
+ * ```
+ */
+export function parametersOf(fn: object): readonly Parameter[] | undefined {
+  const text = Function.prototype.toString.call(fn);
+  const parsed = isNativeText(text) ? undefined : parseFunctionText(text);
+  if (parsed === undefined || !isFunction(parsed.node)) return undefined;
+  return parsed.node.params.map((node) => {
+    const isRest = node.type === "RestElement";
+    const hasDefault = node.type === "AssignmentPattern";
+    const { type, start, end } = isRest ? node.argument : hasDefault ? node.left : node;
+    const hasPrimitiveDefault = hasDefault && type === "Identifier" && isPrimitive(node.right);
+    return {
+      name: text.slice(start - parsed.offset, end - parsed.offset),
+      isRest,
+      hasPrimitiveDefault,
+    };
+  });
+}
+
+/** A literal, or arithmetic that begins with one, such as `-1` or `2 * Math.PI`. */
+function isPrimitive(node: AnyNode): boolean {
+  if (node.type === "UnaryExpression")
+    return node.operator !== "void" && isPrimitive(node.argument);
+  if (node.type === "BinaryExpression") return isPrimitive(node.left);
+  return (
+    node.type === "TemplateLiteral" || (node.type === "Literal" && typeof node.value !== "object")
+  );
+}
 
 /**
  * The name of the parameter at a position, if it is a plain name with a default value.

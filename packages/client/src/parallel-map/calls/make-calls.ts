@@ -440,7 +440,11 @@ function asArrays(layout: ResultLayout, calls: number): ResultStore {
     put(index: number, value: unknown) {
       const arrays = resultArrays(value, { index, layout, dtype: layout.dtype });
       if (!arrays) {
-        throw new ResultValueError(index, "it is no array, as resultShape asks for", undefined);
+        throw new ResultValueError(
+          index,
+          (spell) => `it is no array, as ${spell("resultShape")} asks for`,
+          undefined,
+        );
       }
       if (calls === 1) return arrays;
       for (const { data } of arrays)

@@ -13,7 +13,8 @@ import { describeRun, findRun, readSerialized, verify } from "../folder/describe
 import { contentOf } from "../folder/maintenance.js";
 import { RunFolder } from "../folder/run-folder.js";
 import { repeatInputs, zipInputs } from "../inputs.js";
-import { each, range, shared } from "../markers.js";
+import { each, shared } from "../markers.js";
+import { range } from "../ranges.js";
 import { type CallsReport, reportIn } from "./make-calls.js";
 import { describeResult, type WrittenResult, writeResults } from "./result-files.js";
 import { tuple } from "./result-values.js";

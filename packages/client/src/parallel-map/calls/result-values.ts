@@ -1,5 +1,6 @@
 // From what a function returned to arrays, by ACME's rules: a list of plain values is one, any
 // other list is one per element, and `resultShape` says what shape each has. Knows no files.
+
 import {
   asArray,
   convert,
@@ -9,6 +10,7 @@ import {
   parseDtype,
   textWidth,
 } from "@acme/hdf5";
+import { type Wording, worded } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { ResultShapeError, ResultValueError } from "../map-errors.js";
 
@@ -64,8 +66,10 @@ export interface ResultLayout {
  * @throws ArgumentError unless there is one null, at most one Infinity, else whole numbers
  */
 export function resultLayout(shape: ResultShape, dtype: string | null): ResultLayout {
-  const wrong = (why: string) => new ArgumentError(`resultShape ${shapeText(shape)}: ${why}`);
-  if (!Array.isArray(shape)) throw new ArgumentError("resultShape is not a list of dimensions");
+  const wrong = (why: string) =>
+    new ArgumentError((spell) => `${spell("resultShape")} ${shapeText(shape)}: ${why}`);
+  if (!Array.isArray(shape))
+    throw new ArgumentError((spell) => `${spell("resultShape")} is not a list of dimensions`);
   const stackAt = shape.indexOf(null);
   const slot = shape.filter((size) => size !== null);
   if (slot.length !== shape.length - 1) {
@@ -85,9 +89,12 @@ const taken = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
 
 /** @throws ArgumentError unless there is a name of its own for each dimension */
 export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
-  const wrong = (why: string) => new ArgumentError(`resultDims ${JSON.stringify(names)}: ${why}`);
+  const wrong = (why: Wording) =>
+    new ArgumentError(
+      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${worded(why, spell)}`,
+    );
   if (!Array.isArray(names) || names.length !== shape?.length) {
-    throw wrong("give a name for each dimension of resultShape");
+    throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);
   }
   if (new Set(names).size < names.length) throw wrong("each dimension has a name of its own");
   const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || taken.test(name));
@@ -100,9 +107,13 @@ export function resultDtype(name: string): string {
     const dtype = parseDtype(name);
     if (dtype !== "str" && textWidth(dtype) === undefined) return dtype;
   } catch (cause) {
-    throw new ArgumentError(`resultDtype: ${(cause as Error).message}`, { cause });
+    throw new ArgumentError((spell) => `${spell("resultDtype")}: ${(cause as Error).message}`, {
+      cause,
+    });
   }
-  throw new ArgumentError(`resultDtype "${name}" is text: give a type of numbers`);
+  throw new ArgumentError(
+    (spell) => `${spell("resultDtype")} "${name}" is text: give a type of numbers`,
+  );
 }
 
 /** Whether a result of this shape has its place in the stack. */
@@ -297,18 +308,16 @@ function converted(array: NDArray, dtype: string, index: number): NDArray {
   }
 }
 
-function whyNot({ code, message, fields }: Hdf5Error, dtype: string): string {
+function whyNot({ code, message, fields }: Hdf5Error, dtype: string): Wording {
   if (code !== "lossy-conversion") return message;
   const { value, from, index: at } = fields;
   if (value === undefined) {
     const kind = from === "str" ? "text" : from;
-    return (
+    return (spell) =>
       `it is ${kind}, which does not convert to ${dtype}; convert it before it is returned, or ` +
-      "compute without resultShape and resultDtype to keep it as it is"
-    );
+      `compute without ${spell("resultShape")} and ${spell("resultDtype")} to keep it as it is`;
   }
-  return (
+  return (spell) =>
     `element ${at} (${value}) does not survive from ${from} to ${dtype}; ` +
-    "give another resultDtype, or round it before it is returned"
-  );
+    `give another ${spell("resultDtype")}, or round it before it is returned`;
 }

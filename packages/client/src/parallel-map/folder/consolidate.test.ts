@@ -7,7 +7,7 @@ import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
-import { range } from "../markers.js";
+import { range } from "../ranges.js";
 import { linkResults } from "./container.js";
 import { findRun } from "./describe-run.js";
 import { consolidate, contentOf } from "./maintenance.js";

@@ -9,6 +9,7 @@ import { readPythonPickle } from "@acme/python";
 import { decodeValue, FunctionShipError } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import type { All } from "../../known-options.js";
+import { nameText } from "../advice.js";
 import {
   checksum,
   describeResult,
@@ -22,7 +23,6 @@ import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
 import { byPosition, otherTaskId, taskIdAt } from "../rerun/match-calls.js";
 import { moveBetween, workingFolder } from "../rerun/project-move.js";
-import { nameText } from "../run-report.js";
 import { resultsInside } from "./container.js";
 import { earlierOptions } from "./earlier-options.js";
 import { callsIn, currentFiles, resultNames } from "./found-results.js";

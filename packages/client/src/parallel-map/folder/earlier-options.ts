@@ -1,8 +1,10 @@
 // What a resumed run takes from `provenance.json`, where every version has recorded it: its resources,
 // limits and retries, and where it began. Clients and addresses are never kept.
+
 import { readFile } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { inspect } from "node:util";
+import { spellingFor } from "@acme/runtime/text";
 import { currentClient } from "../../current-client.js";
 import type { ComputeMapOptions } from "../compute-options.js";
 import type { RunPlace } from "../rerun/project-move.js";
@@ -66,12 +68,14 @@ export function resumedOptions(
   const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
   const options = override(hasCluster ? without(earlier, ofCluster) : earlier, given);
   const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
+  const spell = spellingFor(given.advice);
   const texts = names.map((name) => {
     const value = options[name];
-    if (/^(?:timeLimit|gracePeriod)Ms$/.test(name) && given.advice === "shell")
-      return `${name} ${Number(value) / 1_000}`;
-    if (name === "retries" && given.advice === "shell") return `--retries ${inspect(value)}`;
-    return name === "local" ? `local: ${value}` : `${name} ${inspect(value)}`;
+    if (name === "local") return value ? spell("local: true", "--local") : "local: false";
+    if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
+    // The flags take seconds.
+    const isSeconds = given.advice === "shell" && /^(?:timeLimit|gracePeriod)Ms$/.test(name);
+    return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
   });
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
 }

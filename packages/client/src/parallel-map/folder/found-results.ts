@@ -1,11 +1,13 @@
 // Finds the results that are on disk, by the names of their files and by what the journal says of them.
 // Calls appear under their numbers, not their positions.
+
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { isTemporaryName } from "@acme/hdf5";
 import { mapLimits } from "../../limits.js";
 import { checksum, describeResult, type WrittenResult } from "../calls/result-files.js";
+import { firstOf } from "../rerun/plan-text.js";
 import type { Journal } from "./journal.js";
 import type { KnownRun } from "./run-description.js";
 import { forEachFile, namesIn, type RunPaths } from "./run-paths.js";
@@ -64,10 +66,8 @@ export interface FoundResults {
   readonly damaged: readonly string[];
 }
 
-export function damagedText(damaged: readonly string[]): string {
-  const more = damaged.length > mapLimits.fallbacksTold ? `, … (${damaged.length} files)` : "";
-  return `damaged, with a wrong checksum: ${damaged.slice(0, mapLimits.fallbacksTold).join(", ")}${more}`;
-}
+export const damagedText = (damaged: readonly string[]): string =>
+  `damaged, with a wrong checksum: ${firstOf(damaged, ", ")}`;
 
 /** The files of the results that count: those of calls that the run has or had, unless outdated. */
 export function currentFiles(

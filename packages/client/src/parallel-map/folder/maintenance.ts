@@ -1,9 +1,11 @@
 // A run folder for those who put it in order: a container that is behind, results that are to be in
 // it alone, folders that nobody needs any more. Computes nothing.
+
 import { existsSync } from "node:fs";
 import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
+import type { Reader } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -268,13 +270,15 @@ export async function cleanup({
  *
  * @returns what there is to tell about them
  */
-export async function tidyRunFolders(olderThanDays: number | undefined): Promise<string[]> {
+export async function tidyRunFolders(
+  olderThanDays: number | undefined,
+  reader: Reader,
+): Promise<string[]> {
   if (olderThanDays === undefined) {
     const count = (await readdir(resolve("."))).filter(isRunFolderName).length;
     if (count <= mapLimits.runFoldersTold) return [];
-    return [
-      `${count} run folders ACME_… are here: cleanupThresholdDays, or cleanup(), removes them`,
-    ];
+    const how = reader === "shell" ? "rm -r" : "cleanupThresholdDays, or cleanup(),";
+    return [`${count} run folders ACME_… are here: ${how} removes them`];
   }
   const { removed, kept } = await cleanup({ olderThanDays });
   const notes = [];

@@ -1,10 +1,12 @@
 // Begins a run in its folder or goes on with the one that is there: becomes its owner, finds the results,
 // has the map compared with the run, and refuses it or has the records brought in line with it.
+
 import { randomInt, randomUUID } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { mkdir, readdir, rm, rmdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import type { Wording } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { StorageRules } from "../calls/result-values.js";
@@ -296,7 +298,8 @@ function compareOptions({ rules, options: { seed } }: MapOnDisk, { run, paths }:
   const isOlder = rules.layout !== null && rules.dtype === null && resultDtype === "float64";
   const now = JSON.stringify(storedRules(isOlder ? { ...rules, dtype: "float64" } : rules));
   if (now !== JSON.stringify({ resultShape, resultDtype, output })) {
-    const why = "output, resultShape or resultDtype is not what it was";
+    const why: Wording = (spell) =>
+      `output, ${spell("resultShape")} or ${spell("resultDtype")} is not what it was`;
     throw new InputsChangedError(paths.records, why);
   }
   if (seed === undefined || seed === (run.seed ?? 0)) return;

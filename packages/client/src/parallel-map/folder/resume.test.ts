@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
-import { range } from "../markers.js";
+import { range } from "../ranges.js";
 import { describeRun, restoreRun } from "./describe-run.js";
 import { RunFolder } from "./run-folder.js";
 import { runPaths } from "./run-paths.js";

@@ -1,8 +1,10 @@
 // What a run is, written before its first call: `run.json`, its inputs and the numbers of its calls.
 // Comparing them with those of a later map is the job of `rerun/`.
+
 import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
+import type { Wording } from "@acme/runtime/text";
 import { decodeValue, type EncodedValue, encodeValue, mapTexts } from "@acme/serialize";
 import { mapLimits, recordLimits } from "../../limits.js";
 import type { CallLayout } from "../calls/make-calls.js";
@@ -105,7 +107,11 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
   try {
     run = JSON.parse(text) as RunFile;
   } catch (error) {
-    throw new NoRunError(path, "is damaged: give another folder (outputDir, --output-dir)", error);
+    throw new NoRunError(
+      path,
+      (spell) => `is damaged: give another folder (${spell("outputDir")})`,
+      error,
+    );
   }
   if (run.schema !== 1 && run.schema !== 2) {
     const why = `was written by a newer version (schema ${run.schema}): use that one`;
@@ -228,7 +234,8 @@ export async function restoreInputs(
     move,
   }: { readonly onlyData?: boolean; readonly move?: Move | undefined } = {},
 ): Promise<Inputs> {
-  const why = "its inputs were too large to be kept: make the map again, with the same outputDir";
+  const why: Wording = (spell) =>
+    `its inputs were too large to be kept: make the map again, with the same ${spell("outputDir")}`;
   if (!run.inputs.stored) throw new NoRunError(paths.run, why);
   let document: InputsDocument;
   try {

@@ -17,6 +17,7 @@ import {
   writeFrames,
 } from "../calls/result-files.js";
 import type { MapPlan } from "../compute-options.js";
+import { type FailureRecord, recordOf } from "../failure-text.js";
 import {
   argumentColumns,
   TakenArguments,
@@ -28,7 +29,6 @@ import { InputsChangedError, type MapFailure } from "../map-errors.js";
 import type { HashFiles } from "../rerun/file-records.js";
 import { FileWatch, hashHere } from "../rerun/file-watch.js";
 import { byPosition, type CallList, taskIdAt } from "../rerun/match-calls.js";
-import { type FailureRecord, recordOf } from "../run-report.js";
 import {
   beginContainer,
   endContainer,
@@ -142,10 +142,10 @@ export class RunFolder {
    *   CodeChangedError, FunctionShipError; ArgumentError, Hdf5Error for attributes that cannot be stored
    */
   static async open(plan: MapPlan, hashElsewhere: HashFiles = hashHere): Promise<RunFolder> {
-    const { outputDir, cleanupThresholdDays } = plan.options;
+    const { outputDir, cleanupThresholdDays, advice } = plan.options;
     const named = await mapOnDisk(plan, hashElsewhere);
     const own = ownAttributes(plan.fn, plan.inputs, plan.options);
-    const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays) : [];
+    const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
     const place = await paths.makeRunFolder(outputDir);
     const map = { ...named, folder: place };
     const starting = sessionStart();

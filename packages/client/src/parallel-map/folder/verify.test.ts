@@ -13,7 +13,7 @@ import { expect, test } from "vitest";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
-import { range } from "../markers.js";
+import { range } from "../ranges.js";
 import { verify } from "./describe-run.js";
 import { cleanup } from "./maintenance.js";
 import { RunFolder } from "./run-folder.js";

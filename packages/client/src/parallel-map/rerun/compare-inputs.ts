@@ -7,7 +7,7 @@ import type { MapPlan } from "../compute-options.js";
 import { type EncodedInputs, type KnownRun, restoreInputs } from "../folder/run-description.js";
 import { type Inputs, makeInputs } from "../inputs.js";
 import { InputsChangedError } from "../map-errors.js";
-import { range } from "../markers.js";
+import { range } from "../ranges.js";
 import { callKeys } from "./call-keys.js";
 import { type MatchedCalls, matchCalls } from "./match-calls.js";
 import type { Move } from "./project-move.js";

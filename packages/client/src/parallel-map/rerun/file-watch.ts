@@ -1,5 +1,6 @@
 // Keeps the records of a run's files right while its calls are made: has large files hashed on workers,
 // notices those that the calls themselves write, and counts what they have made.
+import type { Reader } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import { filesOf } from "../../command/declared-files.js";
 import { rerunLimits } from "../../limits.js";
@@ -84,7 +85,8 @@ export class FileWatch {
   }
 
   /** What the user should know at the end. */
-  get notes(): string[] {
+  notes(reader: Reader): string[] {
+    const needs = reader === "shell" ? "--needs" : "needs";
     const say = (paths: readonly string[], meaning: string) => {
       const shown = paths.map((path) => shownPath(path, this.#cwd));
       return paths.length === 0
@@ -92,7 +94,7 @@ export class FileWatch {
         : [`${firstOf(shown, ", ")} changed while calls ran${meaning}`];
     };
     return [
-      ...say(this.#written, ", and so counts as output; if it is input, declare it with needs"),
+      ...say(this.#written, `, and so counts as output; if it is input, declare it with ${needs}`),
       ...say(this.#edited, ": results may be of both versions until the run is updated"),
     ];
   }

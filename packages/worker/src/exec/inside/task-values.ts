@@ -1,9 +1,11 @@
 // What goes into a task and what comes out of it: inputs, results and errors, each in the codec of
 // whoever made it or will read it. The package that knows Python is loaded when the first task or
 // value of Python's comes. Knows neither executors nor how values travel.
+
 import { pathToFileURL } from "node:url";
 import { type InspectOptions, inspect } from "node:util";
 import { AcmeError, type Pickled, type TaskKey } from "@acme/protocol";
+import { shortenEnd } from "@acme/runtime/text";
 import {
   decodeValue,
   encodeError,
@@ -167,7 +169,7 @@ export function textOfArguments(
   });
   if (args.length > items) texts.push(`${args.length - items} more`);
   const text = texts.join(", ");
-  return text.length > textLength ? `${text.slice(0, textLength)}…` : text;
+  return shortenEnd(text, textLength);
 }
 
 type Python = typeof import("@acme/python");

@@ -1,6 +1,6 @@
 // Names and defaults of parameters, from whatever way a function was written.
 import { expect, test } from "vitest";
-import { parametersOf } from "./markers.js";
+import { parametersOf } from "./parameters.js";
 
 const make = (text: string) => new Function(`return (${text})`)() as () => void;
 const names = (text: string) => parametersOf(make(text))?.map(({ name }) => name);

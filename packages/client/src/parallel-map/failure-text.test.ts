@@ -2,9 +2,9 @@
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
 import { LostDataError } from "../errors.js";
+import { kindOf, mapError } from "./failure-text.js";
 import { type MapFailure, ResultShapeError } from "./map-errors.js";
-import { range } from "./markers.js";
-import { kindOf, mapError } from "./run-report.js";
+import { range } from "./ranges.js";
 
 const nowhere = { attempts: 1, worker: "", host: "", jobId: "", logTail: "" };
 

@@ -1,0 +1,69 @@
+// What to do next with a run, in the words of whoever has started it: a program, or `acme map`.
+
+import { relative } from "node:path";
+import type { AcmeError } from "@acme/protocol";
+import type { Reader } from "@acme/runtime/text";
+import { shellQuote, spellingFor } from "@acme/runtime/text";
+import { pythonFacts } from "../python/python-function.js";
+
+/**
+ * To have the rest of the run in a folder computed.
+ *
+ * @param name - of the function, where the folder holds runs of several
+ */
+export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
+  if (reader === "shell") {
+    const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
+    return `to go on with it: npx @acme/acme resume ${asTyped(folder)}${which}`;
+  }
+  const text = JSON.stringify(folder);
+  const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+  return `to go on with it: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
+}
+
+/** Which of the runs in a folder is meant. */
+export function nameText(name: string, reader?: Reader): string {
+  return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
+}
+
+/** That a function came out of the records of its run, whatever has become of its file since. */
+export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
+  const name = fn.name || "the function";
+  // No word of the command names a function of Python.
+  const change =
+    reader === "shell" && pythonFacts(fn) === undefined
+      ? `--function FILE#${name} --accept-new-code`
+      : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
+  return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;
+}
+
+/** That results are used again although it is not certain that they belong to these inputs. */
+export function uncomparedText(results: number, reader?: Reader): string {
+  const place = spellingFor(reader)("outputDir");
+  return (
+    `${results} results of an earlier run are used again; inputs that are read only once are compared ` +
+    `as far as they were recorded, and their files not at all: if those have changed, give another ${place}`
+  );
+}
+
+let typedIn = "";
+try {
+  // Before `acme resume` changes to the directory where its run was started.
+  typedIn = process.cwd();
+} catch {
+  // The working directory has been deleted, which is no reason for an import to fail.
+}
+
+/** From the folder where it is typed, as long as that is shorter to read. */
+function asTyped(folder: string): string {
+  const near = relative(typedIn, folder) || ".";
+  return shellQuote(near.startsWith("..") ? folder : near);
+}
+
+/** The same error, with the options in its message as its reader would give them. */
+export function adviseReader<T>(error: T, reader: Reader): T {
+  // Errors that come back from workers have kept their fields, but not their class.
+  const value = (error as Partial<AcmeError> | undefined)?.shellMessage;
+  if (reader !== "shell" || value === undefined) return error;
+  return Object.defineProperty(error, "message", { value, configurable: true, writable: true });
+}

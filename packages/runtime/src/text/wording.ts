@@ -1,0 +1,41 @@
+// Messages that name options. A program and the command `acme map` spell those differently, and code on
+// a worker does not know which of the two has started the map: so a message is a function of the spelling.
+
+/** Whom a message is for; default: the author of a program. */
+export type Reader = "program" | "shell" | undefined;
+
+/** Spells an option for one reader. `flag` is for what the table below does not have. */
+export type Spelling = (option: string, flag?: string) => string;
+
+/**
+ * A message, which may depend on its reader.
+ *
+ * @example
+ * ```ts
+ * const text: Wording = (spell) => `give a higher ${spell("timeLimitMs")}`;
+ * text(spellingFor("shell")); // "give a higher --time-limit"
+ * ```
+ */
+export type Wording = string | ((spell: Spelling) => string);
+
+const flags: Readonly<Record<string, string>> = {
+  cleanupPayload: "--cleanup-payload",
+  exitCodes: "--exit-codes",
+  gracePeriodMs: "--grace-period",
+  memPerWorker: "--mem",
+  nWorkers: "--workers",
+  outputDir: "--output-dir",
+  resultDims: "--result-dims",
+  resultDtype: "--result-dtype",
+  resultShape: "--result-shape",
+  setupTimeout: "--setup-timeout",
+  timeLimitMs: "--time-limit",
+};
+
+export const spellingFor =
+  (reader: Reader): Spelling =>
+  (option, flag = flags[option] ?? option) =>
+    reader === "shell" ? flag : option;
+
+export const worded = (wording: Wording, spell: Spelling): string =>
+  typeof wording === "function" ? wording(spell) : wording;
