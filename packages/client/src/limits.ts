@@ -155,6 +155,8 @@ export const mapLimits = Object.freeze({
   timeLimitMaxMs: 2 ** 31 - 1,
   /** Different warnings about programs that one map prints; the logs of calls have all. */
   programWarnings: 10,
+  /** Names of files in a note about fallbacks or damaged results. */
+  fallbacksTold: 5,
   /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */
   slotsMs: 10_000,
   firstSlotsMs: 500,

@@ -1,6 +1,7 @@
 // Public API of this package: settings from files and the environment, and the units they are written in.
 // Nothing else is reachable from outside.
 
+export { type UnknownOption, unknownOption } from "@acme/runtime/text";
 export { Config } from "./config.js";
 export {
   ConfigError,

@@ -108,7 +108,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
         this.#tell({ type: "job", job, atMs: Date.now() });
         if (job.phase === "up") void this.#tellFailedPrologue();
       },
-      onNews: (news) => this.#tell({ ...news, atMs: Date.now() }),
+      onNotification: (notification) => this.#tell({ ...notification, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
     });
     scheduler.onSubmitted = (ref) => this.#reconciler.leaveAlone(ref);

@@ -13,7 +13,7 @@ export const mpiLimits = Object.freeze({
   /** Of the slowest network that members wait for, per millisecond. */
   slowBytesPerMs: 10_000,
   /** Between two signs of life of a member. */
-  pulseMs: 1_000,
+  heartbeatMs: 1_000,
   /** For the other members of a call to end, once one has failed or nobody wants the call. */
   graceMs: 3_000,
   /** Without a sign of life, until a member is taken for dead. */

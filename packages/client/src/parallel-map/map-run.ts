@@ -31,7 +31,7 @@ import { handleInterrupts } from "./interrupts.js";
 import { checkLogfile, LogFile, logPath } from "./log-file.js";
 import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
-import { MapNews } from "./map-news.js";
+import { MapReporter } from "./map-reporter.js";
 import { refuseMissingNeeds } from "./rerun/call-files.js";
 import type { HashFiles } from "./rerun/file-records.js";
 import { hashHere, hashOnWorkers } from "./rerun/file-watch.js";
@@ -333,14 +333,14 @@ export class MapRun<R, O extends Output = "files">
     this.#report.begin();
     await folder?.begin(where, client);
     const run = { name: this.#name, report: this.#report, calls, folder };
-    const news = client && new MapNews(client.session, run);
+    const reporter = client && new MapReporter(client.session, run);
     let end: MapEnd | undefined;
     let unfinished: Unfinished;
     try {
       end = await calls.make(client, stopOrLost);
     } finally {
       this.#report.end(end ?? "failed");
-      await news?.end();
+      await reporter?.end();
       this.#printer.end();
       if (calls.hasBegun || end === "complete") {
         // Workers that are gone make no results that the container would lack; how that went is told later.

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
 import type { Reader } from "@acme/runtime/text";
+import { mapLimits } from "../limits.js";
 import type { Session } from "../shell/session.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import type { RunFolder } from "./folder/run-folder.js";
@@ -134,7 +135,7 @@ export class RunPrinter {
     if (others.length > 0) {
       this.say(
         `${others.length} results are no arrays and lie beside the container, as .msgpack, which ` +
-          `readSerialized reads: ${firstOf(others, ", ")}`,
+          `readSerialized reads: ${firstOf(others, ", ", mapLimits.fallbacksTold)}`,
         "WARNING",
       );
     }
@@ -143,7 +144,7 @@ export class RunPrinter {
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
       `${pickles.length} results are objects that only Python knows, and are pickles in ${payload}: ` +
-        `${firstOf(pickles, ", ")}. Read one in Python with pickle.load(open(${example}, "rb"))`,
+        `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
     );
   }

@@ -49,7 +49,7 @@ describe("growing", () => {
     expect(wish(bench, 0).submit).toEqual([{ submission: 0, count: 1 }]);
     const out = wish(bench, 100);
     expect(out.submit).toEqual([{ submission: 1, count: 3 }]);
-    expect(out.news).toEqual([{ type: "scale", cause: "adapt", jobs: 4, before: 1 }]);
+    expect(out.notifications).toEqual([{ type: "scale", cause: "adapt", jobs: 4, before: 1 }]);
     expect(wish(bench, 100).submit).toEqual([]);
   });
 
@@ -110,7 +110,7 @@ describe("shrinking", () => {
     expect(out.retire.map(({ workers }) => workers)).toEqual([c, a]);
     expect(out.cancel).toEqual([]);
     expect(out.submit).toEqual([]);
-    expect(out.news).toEqual([{ type: "scale", cause: "adapt", jobs: 1, before: 3 }]);
+    expect(out.notifications).toEqual([{ type: "scale", cause: "adapt", jobs: 1, before: 3 }]);
     expect(bench.phases()).toEqual(["draining", "up", "draining"]);
   });
 
@@ -190,7 +190,7 @@ describe("the end of it", () => {
   it("is not a farewell that was thought better of", () => {
     const { bench } = settled(1);
     bench.do({ type: "detach", requestId: 1 });
-    expect(bench.do({ type: "wished", workers: 9 }).news).toEqual([]);
+    expect(bench.do({ type: "wished", workers: 9 }).notifications).toEqual([]);
     bench.do({ type: "request-gone", requestId: 1 });
     expect(bench.wait(1_500).wish).toBe(adaptDefaults.targetDurationMs);
   });
@@ -203,7 +203,7 @@ describe("the end of it", () => {
     const out = bench.poll();
     expect(out.cancel).toEqual(refs);
     const message = expect.stringContaining("the queue says PartitionConfig");
-    expect(out.news.filter(({ type }) => type === "error")).toEqual([
+    expect(out.notifications.filter(({ type }) => type === "error")).toEqual([
       { type: "error", code: "NEVER_RUNS", message },
     ]);
     expect(out.replies).toMatchObject([{ requestId: 7, code: "WORKERS_NOT_STARTED", message }]);
@@ -230,7 +230,7 @@ it("hands over what is left of a job that has lost some of its workers", () => {
   const { bench, refs } = running(1, { processes: 2 });
   const [ref] = refs as [JobRef];
   bench.workers.set(slotName(ref), [idle("tls://rest", 1e6)]);
-  const [gone] = bench.see().news;
+  const [gone] = bench.see().notifications;
   expect(gone).toMatchObject({ type: "worker", change: "removed", job: slotName(ref) });
   const out = bench.wait(bench.state.limits.silentMs + 1);
   expect(out.cancel).toEqual([]);
@@ -243,9 +243,9 @@ it("tells of workers that come and go", () => {
   const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 1 }));
   const [ref] = refs as [JobRef];
   const job = slotName(ref);
-  const [added] = bench.runs(refs).news;
+  const [added] = bench.runs(refs).notifications;
   expect(added).toEqual({ type: "worker", change: "added", job, address: `tls://${job}` });
   bench.say(ref, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
-  const [removed] = bench.poll().news;
+  const [removed] = bench.poll().notifications;
   expect(removed).toEqual({ type: "worker", change: "removed", job, address: `tls://${job}` });
 });

@@ -133,7 +133,7 @@ function want({ state, out }: Turn, jobs: number): void {
   const before = state.wantedJobs;
   if (jobs === before) return;
   state.wantedJobs = jobs;
-  out.news.push({ type: "scale", cause: "adapt", jobs, before });
+  out.notifications.push({ type: "scale", cause: "adapt", jobs, before });
 }
 
 interface Counts {

@@ -12,7 +12,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     bench.workers.clear();
     bench.nowMs += 10_000;
     const out = bench.poll();
-    expect(out.news.filter(({ type }) => type === "error")).toEqual([]);
+    expect(out.notifications.filter(({ type }) => type === "error")).toEqual([]);
     expect(out.submit).toEqual([{ submission: 1, count: 5 }]);
   });
 
@@ -26,7 +26,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     bench.statuses.clear();
     bench.nowMs += 2_000;
     out = bench.poll();
-    expect(out.news).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
+    expect(out.notifications).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
   });
 
   it("may say that a job has ended, and not how", () => {
@@ -34,12 +34,12 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     for (const ref of refs) bench.say(ref, { state: "ended", outcome: null });
     bench.nowMs += 10_000;
     const out = bench.poll();
-    expect(out.news.filter(({ type }) => type === "error")).toEqual([]);
+    expect(out.notifications.filter(({ type }) => type === "error")).toEqual([]);
     expect(out.submit).toEqual([{ submission: 1, count: 4 }]);
     const fresh = bench.submit(out);
     for (const ref of fresh) bench.say(ref, { state: "ended", outcome: null });
     bench.nowMs += 1_000;
-    expect(bench.poll().news).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
+    expect(bench.poll().notifications).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
   });
 
   it("need not say when a job ends: that was asked for", () => {

@@ -90,7 +90,7 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   state.isBroken = true;
   fail(turn, null, message);
   out.log.push({ level: "warn", text: message });
-  out.news.push({ type: "error", code: "SUBMIT_FAILED", message });
+  out.notifications.push({ type: "error", code: "SUBMIT_FAILED", message });
   for (const [requestId, waited] of state.scaling) {
     if (!waited.has(submission)) continue;
     state.scaling.delete(requestId);

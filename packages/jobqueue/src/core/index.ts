@@ -9,7 +9,7 @@ export {
 export {
   type Forecast,
   type JobReport,
-  type News,
+  type Notification,
   newOutbox,
   type ReconcileEvent,
   type ReconcileOutbox,

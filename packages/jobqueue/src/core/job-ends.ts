@@ -48,7 +48,7 @@ export function giveUp({ state, out }: Turn, code: ErrorCode, message: string): 
   state.isBroken = true;
   const until = "no more are submitted until the next scale() or adapt()";
   out.log.push({ level: "error", text: `${message}; ${until}` });
-  out.news.push({ type: "error", code, message });
+  out.notifications.push({ type: "error", code, message });
 }
 
 /** The end of a failed job's output, for who wants to know why. */

@@ -62,7 +62,7 @@ type ReplyCode = "SUBMIT_FAILED" | "WORKERS_NOT_STARTED" | "CLOSED";
 export type ErrorCode = "SUBMIT_FAILED" | "JOBS_FAILED" | "NEVER_RUNS";
 
 /** What else happens, for who listens. */
-export type News =
+export type Notification =
   | { type: "worker"; change: "added" | "removed"; job: string; address: string }
   | { type: "scale"; cause: "scale" | "adapt"; jobs: number; before: number }
   | { type: "error"; code: ErrorCode; message: string };
@@ -103,7 +103,7 @@ export interface ReconcileOutbox {
   replies: Reply[];
   /** Jobs whose story has gone on, for who listens. */
   changed: JobReport[];
-  news: News[];
+  notifications: Notification[];
   log: { level: "info" | "warn" | "error"; text: string }[];
   wakeAtMs: number | null;
   /** Everything is over: nothing of ours is left in the queue. */
@@ -121,7 +121,7 @@ export const newOutbox = (): ReconcileOutbox => ({
   forecast: null,
   replies: [],
   changed: [],
-  news: [],
+  notifications: [],
   log: [],
   wakeAtMs: null,
   finished: false,

@@ -11,7 +11,7 @@ type Polled = Extract<ReconcileEvent, { type: "polled" }>;
 export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   const { state, nowMs } = turn;
   state.pollUnderWay = false;
-  // As loud as the news that it did not.
+  // As loud as the message that it did not.
   if (state.pollFailures > 0) turn.out.log.push({ level: "warn", text: "the queue answers again" });
   state.pollFailures = 0;
   const byName = new Map<string, JobStatus>();

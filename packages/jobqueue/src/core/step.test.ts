@@ -281,7 +281,7 @@ describe("what goes wrong", () => {
       expect(out.tail).toHaveLength(1);
       if (i < 3) out = bench.wait((out.wakeAtMs as number) - bench.nowMs);
     }
-    expect(out.news).toContainEqual(expect.objectContaining({ code: "JOBS_FAILED" }));
+    expect(out.notifications).toContainEqual(expect.objectContaining({ code: "JOBS_FAILED" }));
     expect(bench.wait(600_000).submit).toEqual([]);
   });
 

@@ -27,8 +27,9 @@ export function step(
     grow(turn);
   }
   answerWaiters(turn);
-  // Looking at every job for it is worth while only after news.
-  if (turn.touched.size > 0 || events.some(({ type }) => type in newsworthy)) tellForecast(turn);
+  // Looking at every job for it is worth while only after a change.
+  if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
+    tellForecast(turn);
   endDetaching(turn);
   endClosing(turn);
   planPoll(turn);
@@ -40,7 +41,7 @@ export function step(
   out.wakeAtMs = nextWakeMs(state, nowMs);
 }
 
-const newsworthy = { polled: true, "submit-failed": true, "log-tail": true, scale: true };
+const affectsForecast = { polled: true, "submit-failed": true, "log-tail": true, scale: true };
 
 function handle(turn: Turn, event: ReconcileEvent): void {
   switch (event.type) {
@@ -115,7 +116,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
 function scaled({ state, out }: Turn, jobs: number): void {
   const before = state.wantedJobs;
   state.wantedJobs = jobs;
-  if (jobs !== before) out.news.push({ type: "scale", cause: "scale", jobs, before });
+  if (jobs !== before) out.notifications.push({ type: "scale", cause: "scale", jobs, before });
 }
 
 function nextWakeMs(state: ReconcileState, nowMs: number): number | null {

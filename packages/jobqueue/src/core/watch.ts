@@ -108,8 +108,8 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
     return;
   }
   if (status.isHopeless) hopeless(turn, slot);
-  const isNews = before?.word !== status.word || before.reason !== status.reason;
-  if (isNews) turn.touched.add(slot.id);
+  const hasChanged = before?.word !== status.word || before.reason !== status.reason;
+  if (hasChanged) turn.touched.add(slot.id);
   if (status.state === "running" && slot.phase === "queued") {
     enter(slot, slot.workers.length > 0 ? "up" : "starting", turn.nowMs);
     slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
@@ -163,7 +163,7 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   const report: JobReport = { ...reportOf(slot), phase: "over", sinceMs: nowMs, outcome };
   out.changed.push(report);
   for (const { address } of slot.workers) {
-    out.news.push({ type: "worker", change: "removed", job: nameOf(slot), address });
+    out.notifications.push({ type: "worker", change: "removed", job: nameOf(slot), address });
   }
   state.past.push(report);
   if (state.past.length > pastJobs) state.past.shift();
@@ -219,13 +219,14 @@ function tell(turn: Turn, { id, ref, workers }: Slot, now: readonly WorkerSight[
   if (now.length !== workers.length) turn.touched.add(id);
   if (ref === null || isSame(now, workers)) return;
   const job = slotName(ref);
-  const { news } = turn.out;
+  const { notifications } = turn.out;
   const [before, after] = [addressesOf(workers), addressesOf(now)];
   for (const address of before) {
-    if (!after.has(address)) news.push({ type: "worker", change: "removed", job, address });
+    if (!after.has(address))
+      notifications.push({ type: "worker", change: "removed", job, address });
   }
   for (const address of after) {
-    if (!before.has(address)) news.push({ type: "worker", change: "added", job, address });
+    if (!before.has(address)) notifications.push({ type: "worker", change: "added", job, address });
   }
 }
 

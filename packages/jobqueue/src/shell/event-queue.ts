@@ -1,6 +1,6 @@
 // What happens to a cluster, for one reader who takes it at a pace of its own. Bounded: a reader who
 // is too slow loses the oldest, and is told how many.
-import type { JobReport, News } from "../core/index.js";
+import type { JobReport, Notification } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 
 type WithTime<T> = T extends unknown ? T & { readonly atMs: number } : never;
@@ -10,11 +10,11 @@ export type ClusterEvent = WithTime<
   /** The story of a job goes on; why is in its `reason`, `outcome` and `batchState`. */
   | { readonly type: "job"; readonly job: JobReport }
   /** Workers of a job are there, or not any more; or so many jobs are wanted now. */
-  | Readonly<Exclude<News, { type: "error" }>>
+  | Readonly<Exclude<Notification, { type: "error" }>>
   /** Nothing is submitted any more, or the scheduler has ended. */
   | {
       readonly type: "error";
-      readonly code: Extract<News, { type: "error" }>["code"] | "SCHEDULER_ENDED";
+      readonly code: Extract<Notification, { type: "error" }>["code"] | "SCHEDULER_ENDED";
       readonly message: string;
     }
   /** The reader was too slow for so many events that were here. */

@@ -26,9 +26,9 @@ export const shellLimits = Object.freeze({
   lookSteadyMs: 3_000,
   lookTimeoutMs: 10_000,
   /** Until the dashboard is told of jobs that have changed; how many it is told of, and of those that are over. */
-  jobNewsMs: 1_000,
-  jobsInNews: 1_000,
-  pastJobsInNews: 20,
+  jobReportMs: 1_000,
+  jobsPerReport: 1_000,
+  pastJobsPerReport: 20,
   /** Of a cluster's events, for a reader who is slower than they come. */
   eventsWaiting: 10_000,
   /** Between two looks whether a scheduler outside this process is there, ... */

@@ -6,7 +6,7 @@ import type { Adopted } from "../cluster-parts.js";
 import {
   type AdaptRules,
   type JobReport,
-  type News,
+  type Notification,
   newOutbox,
   newState,
   type ReconcileEvent,
@@ -29,7 +29,7 @@ import {
 import { expectedPython, type ResolvedJob, threadsPerWorker } from "../options/job-options.js";
 import { type CommandRunner, isTooMany, QueuePoll } from "./commands.js";
 import { readTail } from "./job-logs.js";
-import { JobNews } from "./job-news.js";
+import { JobReporter } from "./job-reporter.js";
 import { shellLimits } from "./limits.js";
 import type { JobWatch } from "./watchdog.js";
 import type { WorkerFeed } from "./worker-feed.js";
@@ -49,7 +49,7 @@ export interface ReconcilerOptions {
   readonly watchdog: JobWatch;
   readonly limits: Partial<ReconcileLimits>;
   readonly onChanged: (report: JobReport) => void;
-  readonly onNews: (news: News) => void;
+  readonly onNotification: (notification: Notification) => void;
   readonly onLog: (entry: LogEntry) => void;
 }
 
@@ -77,7 +77,7 @@ export class Reconciler {
   readonly #loop: TurnLoop<ReconcileEvent, ReconcileOutbox>;
   readonly #askers = new Map<number, Asker>();
   readonly #poll: QueuePoll;
-  readonly #news: JobNews;
+  readonly #reporter: JobReporter;
   #requests = 0;
   #submitFailure: unknown;
   #looking: NodeJS.Timeout | undefined;
@@ -92,7 +92,7 @@ export class Reconciler {
     this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits });
     const { name: cluster, job, feed } = options;
     const jobs = () => view.jobs(this.#state);
-    this.#news = new JobNews(feed, { cluster, jobName: job.jobName, jobs });
+    this.#reporter = new JobReporter(feed, { cluster, jobName: job.jobName, jobs });
     this.#loop = new TurnLoop({
       step: (events, now) => {
         const out = newOutbox();
@@ -158,7 +158,7 @@ export class Reconciler {
   stop(): void {
     this.#stopped = true;
     this.#loop.stop();
-    this.#news.end();
+    this.#reporter.end();
     clearTimeout(this.#looking);
     for (const { reject } of this.#askers.values()) {
       reject(new ClusterClosedError("The cluster is closed"));
@@ -178,11 +178,11 @@ export class Reconciler {
     if (out.wish !== null) void this.#askWish(out.wish);
     if (out.whoGoes !== null) void this.#askWhoGoes(out.whoGoes);
     if (out.forecast !== null) void this.#options.feed.tell(this.#options.tag, out.forecast);
-    for (const news of out.news) this.#options.onNews(news);
+    for (const notification of out.notifications) this.#options.onNotification(notification);
     for (const entry of out.log) this.#options.onLog(entry);
     for (const report of out.changed) this.#options.onChanged(report);
     this.#reply(out.replies);
-    this.#news.look();
+    this.#reporter.look();
     this.#lookSoon();
   }
 

@@ -30,7 +30,7 @@ export class WorkerFeed {
    * All workers, by the name of the job's slot that they belong to. What they have to do may be
    * older than what else is known of them.
    *
-   * @param isFresh - ask for everything, not only whether there is news
+   * @param isFresh - ask for everything, not only whether anything has changed
    */
   async look(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
     const version = isFresh ? undefined : this.#version;

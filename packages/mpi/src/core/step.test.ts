@@ -11,9 +11,9 @@ function team(size: number) {
     step(state, events, nowMs, out);
     return out;
   };
-  const pulse = (member: number, waiting: Waiting | null = null) =>
-    ({ type: "pulse", member, waiting }) as const;
-  return { next, pulse };
+  const heartbeat = (member: number, waiting: Waiting | null = null) =>
+    ({ type: "heartbeat", member, waiting }) as const;
+  return { next, heartbeat };
 }
 
 const asked = (call: number, ranks: number) => ({ type: "asked", call, ranks }) as const;
@@ -49,10 +49,10 @@ it("goes on after an error that all members have ended with", () => {
 });
 
 it("ends with a member that does not end after another has failed", () => {
-  const { next, pulse } = team(3);
+  const { next, heartbeat } = team(3);
   next(0, asked(1, 2), asked(2, 1));
   expect(next(1, ended(1, 1, true)).wakeAtMs).toBe(3_001);
-  const out = next(3_001, pulse(0), pulse(1), pulse(2));
+  const out = next(3_001, heartbeat(0), heartbeat(1), heartbeat(2));
   expect(out.broken).toBe("member 1 has failed, and member 0 does not end");
   expect(out.settled).toMatchObject([
     { call: 1, how: { type: "threw", member: 1 } },
@@ -61,22 +61,22 @@ it("ends with a member that does not end after another has failed", () => {
 });
 
 it("sees that members wait for each other, and lets long transfers be", () => {
-  const { next, pulse } = team(2);
+  const { next, heartbeat } = team(2);
   const waiting = { operation: "recv", sinceMs: 0, allowedMs: 0 };
   next(0, asked(1, 2));
-  expect(next(6_000, pulse(0, waiting), pulse(1)).broken).toBeNull();
+  expect(next(6_000, heartbeat(0, waiting), heartbeat(1)).broken).toBeNull();
   const long = { ...waiting, allowedMs: 2_000 };
-  expect(next(6_001, pulse(1, long)).wakeAtMs).toBe(7_000);
-  const out = next(7_000, pulse(0, waiting), pulse(1, long));
+  expect(next(6_001, heartbeat(1, long)).wakeAtMs).toBe(7_000);
+  const out = next(7_000, heartbeat(0, waiting), heartbeat(1, long));
   const how = { type: "stuck", reason: "member 0 in recv, member 1 in recv" };
   expect(out.settled).toEqual([{ call: 1, how }]);
   expect(out.broken).toContain("wait for each other");
 });
 
 it("loses its calls with a member that dies or says nothing", () => {
-  const { next, pulse } = team(2);
+  const { next, heartbeat } = team(2);
   next(0, asked(1, 2));
-  expect(next(6_999, pulse(0)).broken).toBeNull();
+  expect(next(6_999, heartbeat(0)).broken).toBeNull();
   const out = next(7_000);
   expect(out.broken).toBe("member 1 has said nothing for 7 s");
   expect(out.settled).toEqual([{ call: 1, how: { type: "lost", reason: out.broken } }]);
@@ -87,11 +87,11 @@ it("loses its calls with a member that dies or says nothing", () => {
 });
 
 it("drops what nobody wants, and is not held up by it for long", () => {
-  const { next, pulse } = team(1);
+  const { next, heartbeat } = team(1);
   next(0, asked(1, 1), asked(2, 1));
   expect(next(1, { type: "unwanted", call: 2 }).abort).toEqual([]);
   expect(next(2, { type: "unwanted", call: 1 }).abort).toEqual([{ call: 1, members: [0] }]);
-  const out = next(3_002, pulse(0));
+  const out = next(3_002, heartbeat(0));
   expect(out.settled).toMatchObject([{ call: 1, how: { type: "lost" } }]);
   expect(out.broken).toContain("nobody wants the call any more");
 });

@@ -24,7 +24,7 @@ export type TeamEvent =
       readonly failed: boolean;
     }
   /** The main thread of a member lives; null: its function does not wait in MPI. */
-  | { readonly type: "pulse"; readonly member: number; readonly waiting: Waiting | null }
+  | { readonly type: "heartbeat"; readonly member: number; readonly waiting: Waiting | null }
   | { readonly type: "lost"; readonly member: number; readonly how: string };
 
 /** How a call ended. */
@@ -66,7 +66,7 @@ interface TeamLimits {
 }
 
 interface Member {
-  pulseMs: number;
+  heartbeatMs: number;
   waiting: Waiting | null;
   call: CallId | null;
 }
@@ -93,7 +93,7 @@ interface TeamState {
 
 export const newTeamState = (size: number, nowMs: number, limits: TeamLimits): TeamState => ({
   limits,
-  members: Array.from({ length: size }, () => ({ pulseMs: nowMs, waiting: null, call: null })),
+  members: Array.from({ length: size }, () => ({ heartbeatMs: nowMs, waiting: null, call: null })),
   calls: new Map(),
   broken: null,
 });
@@ -106,8 +106,8 @@ export function step(
 ): void {
   for (const event of events) handle(state, event, nowMs, out);
   for (const [id, call] of state.calls) judge(state, id, call, nowMs, out);
-  for (const [at, { call, pulseMs }] of state.members.entries()) {
-    if (call === null || nowMs - pulseMs < state.limits.silentMs) continue;
+  for (const [at, { call, heartbeatMs }] of state.members.entries()) {
+    if (call === null || nowMs - heartbeatMs < state.limits.silentMs) continue;
     breakOff(state, `member ${at} has said nothing for ${state.limits.silentMs / 1000} s`);
   }
   if (state.broken === null) {
@@ -143,8 +143,8 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
     return;
   }
   const member = state.members[event.member] as Member;
-  member.pulseMs = nowMs;
-  if (event.type === "pulse") {
+  member.heartbeatMs = nowMs;
+  if (event.type === "heartbeat") {
     member.waiting = event.waiting;
     return;
   }
@@ -213,7 +213,7 @@ function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): bo
   if (free.length < call.ranks) return false;
   call.members = free.slice(0, call.ranks);
   for (const member of call.members) {
-    state.members[member] = { pulseMs: nowMs, waiting: null, call: id };
+    state.members[member] = { heartbeatMs: nowMs, waiting: null, call: id };
   }
   out.start.push({ call: id, members: call.members });
   return true;
@@ -222,7 +222,7 @@ function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): bo
 function nextLook(state: TeamState, nowMs: number): number {
   if (state.broken !== null) return Number.POSITIVE_INFINITY;
   const busy = state.members.filter(({ call }) => call !== null);
-  const times = busy.map(({ pulseMs }) => pulseMs + state.limits.silentMs);
+  const times = busy.map(({ heartbeatMs }) => heartbeatMs + state.limits.silentMs);
   for (const { members, ended, dueMs } of state.calls.values()) {
     if (members.length === 0) continue;
     const open = members.filter((member) => !ended.has(member));

@@ -122,7 +122,7 @@ class TeamLead {
 
   #join(connection: Connection, rank: number): void {
     this.#members[rank] = connection;
-    this.#loop.post({ type: "pulse", member: rank, waiting: null });
+    this.#loop.post({ type: "heartbeat", member: rank, waiting: null });
     if (this.#members.every((member) => member !== undefined)) this.#options.onComplete();
   }
 
@@ -139,15 +139,15 @@ class TeamLead {
   }
 
   #hearMember(member: number, message: ToTeam): void {
-    if (message.op === "pulse") {
-      send(this.#members[member], { op: "pulse" });
+    if (message.op === "heartbeat") {
+      send(this.#members[member], { op: "heartbeat" });
       const told = message.waiting;
       const waiting = told && {
         operation: told.operation,
         sinceMs: Date.now() - told.for_ms,
         allowedMs: allowedMs(told.bytes),
       };
-      this.#loop.post({ type: "pulse", member, waiting });
+      this.#loop.post({ type: "heartbeat", member, waiting });
     } else if (message.op === "ended") {
       const { call, failed, value } = message;
       if (value !== undefined) this.#teamCalls.get(call)?.values.set(member, value);

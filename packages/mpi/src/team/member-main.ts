@@ -34,7 +34,7 @@ async function main(): Promise<void> {
 
 function fail(message: string): void {
   say({ failed: message });
-  setTimeout(die, mpiLimits.pulseMs);
+  setTimeout(die, mpiLimits.heartbeatMs);
 }
 
 async function startFirst(size: number, { address, security }: Access): Promise<FirstMember> {

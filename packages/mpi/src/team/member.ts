@@ -47,7 +47,7 @@ export class Member {
   readonly #cell = new WaitingCell();
   readonly #thread: Worker;
   #team: Connection | undefined;
-  #pulse: NodeJS.Timeout | undefined;
+  #heartbeat: NodeJS.Timeout | undefined;
   #heardMs = 0;
   #isLeaving = false;
 
@@ -69,7 +69,7 @@ export class Member {
     else if (message.type === "printed") {
       this.#send({ op: "printed", call: message.call, text: message.text });
     } else if (message.type === "ended") {
-      clearInterval(this.#pulse);
+      clearInterval(this.#heartbeat);
       const { call, failed, frames } = message;
       const value = frames === null ? {} : { value: Serialized.acme(frames) };
       this.#send({ op: "ended", call, failed, ...value });
@@ -106,8 +106,8 @@ export class Member {
       const [second, also] = givenAway(items?.frames ?? []);
       const parts = template === undefined ? null : ([first, second] as const);
       this.#tell({ type: "run", call, members, context, parts }, [...given, ...also]);
-      clearInterval(this.#pulse);
-      this.#pulse = setInterval(() => this.#beat(), mpiLimits.pulseMs);
+      clearInterval(this.#heartbeat);
+      this.#heartbeat = setInterval(() => this.#beat(), mpiLimits.heartbeatMs);
     }
   }
 
@@ -115,7 +115,7 @@ export class Member {
   #beat(): void {
     // The first member answers, unless somebody has stopped it.
     if (performance.now() - this.#heardMs > mpiLimits.silentMs) die();
-    this.#send({ op: "pulse", waiting: this.#cell.read() });
+    this.#send({ op: "heartbeat", waiting: this.#cell.read() });
   }
 
   /** The thread goes first: what MPI has in this process is taken down at its exit. */

@@ -26,19 +26,19 @@ const context = record({
 });
 
 const toTeam = {
-  /** Of a member, once: which one it is. */
+  /** From a member, once: its rank, process and host. */
   member: { rank: count, pid: count, host: name },
-  /** Of a member, every second: what its function waits for in MPI, since when and for how many bytes. */
-  pulse: {
+  /** From a member, every second: what its function waits for in MPI, since when and for how many bytes. */
+  heartbeat: {
     waiting: nullable(record({ operation: name, for_ms: amount, bytes: count })),
   },
-  /** Of a member: `value` is what it gave, if it is the call's first, or what it threw. */
+  /** From a member: `value` is what it threw, or its result if it is the call's first member. */
   ended: { call: count, failed: bool, value: optional(serialized) },
-  /** Of a member: why it ends now. */
+  /** From a member: why it ends now. */
   gone: { how: text },
-  /** Of a member: what its function writes. */
+  /** From a member: what its function writes. */
   printed: { call: count, text },
-  /** Of a task: make this call on so many members. */
+  /** From a task: make this call on so many members. */
   call: { call: count, ranks: count, context, template: serialized, items: serialized },
   cancel: { call: count },
 };
@@ -54,8 +54,8 @@ const fromTeam = {
   },
   /** To a member: nobody waits for this call any more. */
   abort: { call: count },
-  /** To a member, in answer to its own. */
-  pulse: {},
+  /** To a member, in answer to its heartbeat. */
+  heartbeat: {},
   /** To a member: the team ends. */
   leave: {},
   /** To a task: the value of the first member. */

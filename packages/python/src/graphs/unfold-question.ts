@@ -98,6 +98,7 @@ function ticketOf(question: UnfoldQuestion): PickleNode {
   const keywords = new Map(Object.entries(question) as [string, PickleNode][]);
   const frames = "frames" in question ? question.frames.map((one) => new PyBuffer(one)) : null;
   keywords.set("frames", frames);
+  // The Python class of the placeholders for large buffers that stay in the scheduler.
   keywords.set("Hollow", programFunction("hollow", "Hollow"));
   const Ticket = programFunction("aside", "Ticket", unlogged("acme_unfold"));
   return new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);

@@ -9,5 +9,5 @@ export {
   shortenMiddle,
 } from "./format.js";
 export { tsxIn } from "./node-options.js";
-export { unknownOption } from "./option-names.js";
+export { type UnknownOption, unknownOption } from "./option-names.js";
 export { type Reader, type Spelling, spellingFor, type Wording, worded } from "./wording.js";

@@ -2,7 +2,7 @@
 // another way than was wanted. Says what was probably meant, and what there is.
 
 /** An option that does not exist. */
-interface UnknownOption {
+export interface UnknownOption {
   readonly name: string;
   /** For people: what was probably meant, and the names that are known. */
   readonly why: string;

@@ -67,7 +67,7 @@ export interface FoundResults {
 }
 
 export const damagedText = (damaged: readonly string[]): string =>
-  `damaged, with a wrong checksum: ${firstOf(damaged, ", ")}`;
+  `damaged, with a wrong checksum: ${firstOf(damaged, ", ", mapLimits.fallbacksTold)}`;
 
 /** The files of the results that count: those of calls that the run has or had, unless outdated. */
 export function currentFiles(

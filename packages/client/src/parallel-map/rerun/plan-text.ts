@@ -32,9 +32,13 @@ export const reasonTexts = (outdated: RunPlan["outdated"]): string[] =>
     ([why, ids]) => `${why}: call${ids.length > 1 ? "s" : ""} ${firstOf(ids, ", ")}`,
   );
 
-export function firstOf(all: readonly (string | number)[], separator: string): string {
-  const shown = all.slice(0, mapLimits.failuresTold).join(separator);
-  const more = all.length - mapLimits.failuresTold;
+export function firstOf(
+  all: readonly (string | number)[],
+  separator: string,
+  most: number = mapLimits.failuresTold,
+): string {
+  const shown = all.slice(0, most).join(separator);
+  const more = all.length - most;
   return more > 0 ? `${shown} and ${more} more` : shown;
 }
 

@@ -20,7 +20,7 @@ interface ToldRun {
   readonly folder: { readonly paths: RunPaths; readonly container: string | undefined } | undefined;
 }
 
-export class MapNews {
+export class MapReporter {
   readonly #id = randomUUID();
   readonly #session: Pick<Session, "call">;
   readonly #run: ToldRun;

@@ -14,7 +14,7 @@ interface ToldJobs {
   readonly jobs: () => { readonly now: readonly JobReport[]; readonly past: readonly JobReport[] };
 }
 
-export class JobNews {
+export class JobReporter {
   readonly #feed: Pick<WorkerFeed, "tellJobs">;
   readonly #about: ToldJobs;
   #timer: NodeJS.Timeout | undefined;
@@ -30,7 +30,7 @@ export class JobNews {
     this.#timer ??= setTimeout(() => {
       this.#timer = undefined;
       this.#tell();
-    }, shellLimits.jobNewsMs).unref();
+    }, shellLimits.jobReportMs).unref();
   }
 
   /** Nothing will change any more. */
@@ -42,9 +42,9 @@ export class JobNews {
   #tell(): void {
     const { cluster, jobName, jobs } = this.#about;
     const { now, past } = jobs();
-    const { jobsInNews, pastJobsInNews } = shellLimits;
-    const last = past.slice(-pastJobsInNews).toReversed();
-    const told = [...now.slice(0, jobsInNews - last.length), ...last].flatMap((report) =>
+    const { jobsPerReport, pastJobsPerReport } = shellLimits;
+    const last = past.slice(-pastJobsPerReport).toReversed();
+    const told = [...now.slice(0, jobsPerReport - last.length), ...last].flatMap((report) =>
       statusOf(report, cluster, jobName),
     );
     const text = JSON.stringify(told);
