@@ -167,15 +167,15 @@ class WorkerFuzz {
 
   #owe(out: Outbox): void {
     const random = this.#random;
-    for (const order of out.exec) {
-      if (order.type !== "execute") continue;
-      const { orderId } = order;
+    for (const instruction of out.exec) {
+      if (instruction.type !== "execute") continue;
+      const { executionId } = instruction;
       const outcome = random.pick([
         { type: "ok", nbytes: random.below(2e5), typename: "t", startMs: 1, stopMs: 2 } as const,
         { type: "returned" } as const,
         { type: "rescheduled" } as const,
       ]);
-      this.#owed.push({ type: "executed", orderId, outcome });
+      this.#owed.push({ type: "executed", executionId, outcome });
     }
     for (const { fetchId, keys } of out.fetch) {
       const outcome = random.pick(["ok", "busy", "failed"] as const);
@@ -183,19 +183,21 @@ class WorkerFuzz {
       const sizes = new Map(arrived.map((key) => [key, 100] as const));
       this.#owed.push({ type: "fetched", fetchId, outcome, arrived: sizes });
     }
-    for (const order of out.store) this.#oweOfStore(order);
+    for (const instruction of out.store) this.#oweOfStore(instruction);
     if (out.calls.length > 0) this.#owed.push({ type: "heartbeat-answered", status: "OK" });
   }
 
-  #oweOfStore(order: Outbox["store"][number]): void {
+  #oweOfStore(instruction: Outbox["store"][number]): void {
     const ok = this.#random.chance(0.9);
-    if (order.type === "serve") this.#owed.push({ type: "served", requestId: order.requestId });
-    else if (order.type === "load") this.#owed.push({ type: "loaded", key: order.key, ok });
-    else if (order.type === "spill") {
-      this.#owed.push({ type: "spilled", key: order.key, bytes: 10, ok });
-    } else if (order.type === "drop") {
+    if (instruction.type === "serve")
+      this.#owed.push({ type: "served", requestId: instruction.requestId });
+    else if (instruction.type === "load")
+      this.#owed.push({ type: "loaded", key: instruction.key, ok });
+    else if (instruction.type === "spill") {
+      this.#owed.push({ type: "spilled", key: instruction.key, bytes: 10, ok });
+    } else if (instruction.type === "drop") {
       // After a drop the store says nothing more of that key.
-      this.#owed = this.#owed.filter((one) => !("key" in one) || one.key !== order.key);
+      this.#owed = this.#owed.filter((one) => !("key" in one) || one.key !== instruction.key);
     }
   }
 }

@@ -90,7 +90,7 @@ type Worker = NonNullable<World["sites"][number]["worker"]>;
 function workerLeftovers({ state, store, executors }: Worker): Record<string, number> {
   return {
     tasks: state.tasks.size,
-    orders: state.orders.size,
+    executions: state.executions.size,
     ready: state.ready.size,
     constrained: state.constrained.size,
     loading: state.loading.size,

@@ -1,5 +1,5 @@
-// The executors of a simulated worker: slots that run orders one after another, for as long as the
-// catalogue says, and that misbehave as it says. Knows how the real ones end orders: `returned`
+// The executors of a simulated worker: slots that run executions one after another, for as long as the
+// catalogue says, and that misbehave as it says. Knows how the real ones end executions: `returned`
 // before it started, `claimed` when a retract came too late, `died`, `aborted`.
 import { type NativeRunSpec, Pickled, type Serialized, type TaskKey } from "@acme/protocol";
 import type { Outbox, WorkerEvent } from "@acme/worker/core";
@@ -9,8 +9,8 @@ import { hashText, packError, packValue, unpackNumbers, unpackValue } from "./pa
 import type { Random } from "./random.js";
 import type { SimProcess } from "./sim-process.js";
 
-type ExecOrder = Outbox["exec"][number];
-type ExecuteOrder = Extract<ExecOrder, { type: "execute" }>;
+type ExecInstruction = Outbox["exec"][number];
+type ExecuteInstruction = Extract<ExecInstruction, { type: "execute" }>;
 type Outcome = Extract<WorkerEvent, { type: "executed" }>["outcome"];
 
 export interface FakeExecutorsOptions {
@@ -29,7 +29,7 @@ export interface FakeExecutorsOptions {
 }
 
 interface Run {
-  readonly order: ExecuteOrder;
+  readonly instruction: ExecuteInstruction;
   readonly task: Task;
   readonly result: Serialized | null;
   startedMs: number;
@@ -62,19 +62,19 @@ export class FakeExecutors {
     return [...this.#templates.keys()];
   }
 
-  takeResult(orderId: number): Serialized | undefined {
-    const result = this.#results.get(orderId);
-    this.#results.delete(orderId);
+  takeResult(executionId: number): Serialized | undefined {
+    const result = this.#results.get(executionId);
+    this.#results.delete(executionId);
     return result;
   }
 
-  apply(orders: readonly ExecOrder[]): void {
-    for (const order of orders) {
-      if (order.type === "learn") this.#learn(order.template, order.body);
-      else if (order.type === "forget") this.#templates.delete(order.template);
-      else if (order.type === "execute") this.#execute(order);
-      else if (order.type === "retract") this.#retract(order.orderId);
-      else this.#cancel(order.orderId);
+  apply(instructions: readonly ExecInstruction[]): void {
+    for (const instruction of instructions) {
+      if (instruction.type === "learn") this.#learn(instruction.template, instruction.body);
+      else if (instruction.type === "forget") this.#templates.delete(instruction.template);
+      else if (instruction.type === "execute") this.#execute(instruction);
+      else if (instruction.type === "retract") this.#retract(instruction.executionId);
+      else this.#cancel(instruction.executionId);
     }
   }
 
@@ -82,29 +82,29 @@ export class FakeExecutors {
     this.#templates.set(template, new TextDecoder().decode(body.frames[0]));
   }
 
-  #execute(order: ExecuteOrder): void {
-    const spec = order.runSpec;
+  #execute(instruction: ExecuteInstruction): void {
+    const spec = instruction.runSpec;
     const ours = spec instanceof Pickled ? null : (spec as NativeRunSpec);
     const number = unpackNumbers(ours?.items ?? (spec as Pickled).pickle)[0] as number;
     const task = this.#options.catalogue.byNumber[number] as Task;
     const template = ours === null ? task.template : this.#templates.get(ours.template);
-    if (template === undefined) throw new Error(`${order.key} needs an unknown template`);
+    if (template === undefined) throw new Error(`${instruction.key} needs an unknown template`);
     const run: Run = {
-      order,
+      instruction,
       task,
-      result: packResult(order, task, template, this.#readInputs(order)),
+      result: packResult(instruction, task, template, this.#readInputs(instruction)),
       startedMs: 0,
       seceded: false,
       appointment: null,
     };
-    this.#runs.set(order.orderId, run);
+    this.#runs.set(instruction.executionId, run);
     this.#checkConstraint(run);
-    const slot = this.#slots[order.slot] as Run[];
+    const slot = this.#slots[instruction.slot] as Run[];
     slot.push(run);
     if (slot[0] === run) this.#start(run);
   }
 
-  #checkConstraint({ order, task }: Run): void {
+  #checkConstraint({ instruction, task }: Run): void {
     const { names, resources } = this.#options;
     const { constraint } = task;
     if (constraint?.workers !== undefined && constraint.allow_other_workers !== true) {
@@ -112,7 +112,8 @@ export class FakeExecutors {
       if (!isNamed) throw new Error(`${task.key} must not run on ${names[0]}`);
     }
     const process = constraint?.executor === "process";
-    if (process && order.executor !== "process") throw new Error(`${task.key} needs a process`);
+    if (process && instruction.executor !== "process")
+      throw new Error(`${task.key} needs a process`);
     for (const name of constraint?.resources?.keys() ?? []) {
       let used = 0;
       for (const run of this.#runs.values()) used += run.task.constraint?.resources?.get(name) ?? 0;
@@ -121,10 +122,11 @@ export class FakeExecutors {
     }
   }
 
-  #readInputs(order: ExecuteOrder): (readonly [TaskKey, Serialized])[] {
-    return order.dependencies.map((key) => {
+  #readInputs(instruction: ExecuteInstruction): (readonly [TaskKey, Serialized])[] {
+    return instruction.dependencies.map((key) => {
       const value = this.#options.inputs(key);
-      if (value === undefined) throw new Error(`input ${key} of ${order.key} is not in memory`);
+      if (value === undefined)
+        throw new Error(`input ${key} of ${instruction.key} is not in memory`);
       return [key, value] as const;
     });
   }
@@ -146,11 +148,11 @@ export class FakeExecutors {
   }
 
   #secede(run: Run): void {
-    const { slot, orderId } = run.order;
+    const { slot, executionId } = run.instruction;
     const behind = (this.#slots[slot] as Run[]).splice(0).slice(1);
     for (const other of behind) this.#report(other, { type: "returned" });
     run.seceded = true;
-    this.#options.onEvent({ type: "seceded", orderId });
+    this.#options.onEvent({ type: "seceded", executionId });
     this.#open(slot);
   }
 
@@ -181,7 +183,7 @@ export class FakeExecutors {
     const result = run.result as Serialized;
     run.task.attempts.successes += 1;
     const { nbytes } = run.task;
-    this.#results.set(run.order.orderId, result);
+    this.#results.set(run.instruction.executionId, result);
     this.#end(run, {
       type: "ok",
       nbytes,
@@ -192,7 +194,7 @@ export class FakeExecutors {
     });
   }
 
-  // A process of its own dies alone; a thread takes the orders behind it along, unstarted.
+  // A process of its own dies alone; a thread takes the executions behind it along, unstarted.
   #die(run: Run): void {
     const outcome = failure("died", run.task.key, run.startedMs, this.#options.process.nowMs);
     if (isAlone(run) || run.seceded) {
@@ -203,7 +205,7 @@ export class FakeExecutors {
   }
 
   #replace(run: Run, outcome: Outcome): void {
-    const { slot } = run.order;
+    const { slot } = run.instruction;
     const behind = (this.#slots[slot] as Run[]).splice(0).slice(1);
     this.#options.onEvent({ type: "executor-lost", slot });
     this.#report(run, outcome);
@@ -214,7 +216,7 @@ export class FakeExecutors {
   #end(run: Run, outcome: Outcome): void {
     this.#report(run, outcome);
     if (run.seceded) return;
-    const slot = this.#slots[run.order.slot] as Run[];
+    const slot = this.#slots[run.instruction.slot] as Run[];
     const wasHead = slot[0] === run;
     slot.splice(slot.indexOf(run), 1);
     if (wasHead && slot[0] !== undefined) this.#start(slot[0]);
@@ -222,20 +224,20 @@ export class FakeExecutors {
 
   #report(run: Run, outcome: Outcome): void {
     if (run.appointment !== null) run.appointment.run = null;
-    const { orderId } = run.order;
-    this.#runs.delete(orderId);
-    this.#options.onEvent({ type: "executed", orderId, outcome });
+    const { executionId } = run.instruction;
+    this.#runs.delete(executionId);
+    this.#options.onEvent({ type: "executed", executionId, outcome });
   }
 
-  #retract(orderId: number): void {
-    const run = this.#runs.get(orderId);
+  #retract(executionId: number): void {
+    const run = this.#runs.get(executionId);
     if (run === undefined) return;
-    if (run.startedMs > 0) this.#options.onEvent({ type: "claimed", orderId });
+    if (run.startedMs > 0) this.#options.onEvent({ type: "claimed", executionId });
     else this.#end(run, { type: "returned" });
   }
 
-  #cancel(orderId: number): void {
-    const run = this.#runs.get(orderId);
+  #cancel(executionId: number): void {
+    const run = this.#runs.get(executionId);
     if (run === undefined) return;
     const { process, random } = this.#options;
     if (run.startedMs === 0) {
@@ -260,10 +262,11 @@ export class FakeExecutors {
   }
 }
 
-const isAlone = ({ order }: Run): boolean => order.isolate || order.executor === "process";
+const isAlone = ({ instruction }: Run): boolean =>
+  instruction.isolate || instruction.executor === "process";
 
 function packResult(
-  { key }: ExecuteOrder,
+  { key }: ExecuteInstruction,
   task: Task,
   template: string,
   inputs: readonly (readonly [TaskKey, Serialized])[],

@@ -1,13 +1,13 @@
 // The values of a simulated worker: in memory or on a disk that takes its time and may be full.
-// Does what the real store does with the core's orders, and complains when an order makes no sense.
+// Does what the real store does with the core's instructions, and complains when an instruction makes no sense.
 import type { Serialized, TaskKey } from "@acme/protocol";
 import type { Outbox, WorkerEvent } from "@acme/worker/core";
 import { unpackValue } from "./payload.js";
 import type { Random } from "./random.js";
 import type { SimProcess } from "./sim-process.js";
 
-type StoreOrder = Outbox["store"][number];
-type ValueSource = Extract<StoreOrder, { type: "keep" }>["source"];
+type StoreInstruction = Outbox["store"][number];
+type ValueSource = Extract<StoreInstruction, { type: "keep" }>["source"];
 
 interface Entry {
   value: Serialized;
@@ -19,7 +19,7 @@ interface Entry {
 export interface FakeStoreOptions {
   process: SimProcess;
   random: Random;
-  takeResult: (orderId: number) => Serialized | undefined;
+  takeResult: (executionId: number) => Serialized | undefined;
   onEvent: (event: WorkerEvent) => void;
   serve: (requestId: number, values: Map<TaskKey, Serialized>) => void;
   /** Whether writing fails at present. */
@@ -64,20 +64,21 @@ export class FakeStore {
     this.#arrived.delete(`${source}:${id}`);
   }
 
-  apply(orders: readonly StoreOrder[]): void {
-    for (const order of orders) {
-      if (order.type === "keep") this.#keep(order.key, order.source, order.id);
-      else if (order.type === "drop") this.#entries.delete(order.key);
-      else if (order.type === "serve") this.#serve(order.requestId, order.keys);
-      else if (order.type === "spill") this.#spill(order.key);
-      else if (order.type === "load") this.#load(order.key);
-      else this.#unload(order.key);
+  apply(instructions: readonly StoreInstruction[]): void {
+    for (const instruction of instructions) {
+      if (instruction.type === "keep")
+        this.#keep(instruction.key, instruction.source, instruction.id);
+      else if (instruction.type === "drop") this.#entries.delete(instruction.key);
+      else if (instruction.type === "serve") this.#serve(instruction.requestId, instruction.keys);
+      else if (instruction.type === "spill") this.#spill(instruction.key);
+      else if (instruction.type === "load") this.#load(instruction.key);
+      else this.#unload(instruction.key);
     }
   }
 
   #keep(key: TaskKey, source: ValueSource, id: number): void {
     const value =
-      source === "order"
+      source === "execution"
         ? this.#options.takeResult(id)
         : this.#arrived.get(`${source}:${id}`)?.get(key);
     if (value === undefined) throw new Error(`no value of ${key} waits under ${source} ${id}`);

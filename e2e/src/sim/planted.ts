@@ -69,8 +69,8 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "resources are not given back",
     module: `${worker}/finish.js`,
-    before: "    useResources(core, order, -1);\n    task.order = null;",
-    after: "    task.order = null;",
+    before: "    useResources(core, execution, -1);\n    task.execution = null;",
+    after: "    task.execution = null;",
   },
   {
     name: "spilled values are served as if they were in memory",

@@ -115,7 +115,7 @@ export class WorkerActor {
     this.store = new FakeStore({
       process,
       random,
-      takeResult: (orderId) => this.executors.takeResult(orderId),
+      takeResult: (executionId) => this.executors.takeResult(executionId),
       onEvent: post,
       serve: (requestId, values) => this.#serve(requestId, values),
       isDiskFull: () => this.#conditions.diskFull,
@@ -128,8 +128,8 @@ export class WorkerActor {
   /** What runs here although nobody wants it from here any more. */
   get unwantedRuns(): TaskKey[] {
     const tasks = [...this.state.tasks.values()];
-    return tasks.flatMap(({ state, order, key }) =>
-      state === "cancelled" && order !== null && !order.aborted ? [key] : [],
+    return tasks.flatMap(({ state, execution, key }) =>
+      state === "cancelled" && execution !== null && !execution.aborted ? [key] : [],
     );
   }
 
@@ -167,10 +167,10 @@ export class WorkerActor {
     this.executors.apply(out.exec);
     this.#socket?.sendBatch(out.toScheduler);
     for (const { requestId, reply } of out.replies) this.#answer(requestId, reply as WireValue);
-    for (const order of out.fetch) this.#fetch(order);
+    for (const execution of out.fetch) this.#fetch(execution);
     for (const heartbeat of out.calls) this.#heartbeat(heartbeat);
     for (const event of events) {
-      if (event.type === "executed") this.executors.takeResult(event.orderId);
+      if (event.type === "executed") this.executors.takeResult(event.executionId);
       else if (event.type === "fetched") this.store.settle("fetch", event.fetchId);
       else if (event.type === "request") this.store.settle("request", event.requestId);
     }

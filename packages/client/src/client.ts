@@ -177,7 +177,7 @@ export class Client {
       expectKind(["the option key", key], "text", '{ key: "total" }');
       keys = [taskKey(key)];
     } else if (!pure) keys = [uniqueKey(functionName(fn))];
-    const calls = { fn, rows: [args as readonly unknown[]], shared: [] };
+    const calls = { fn, ownArgs: [args as readonly unknown[]], shared: [] };
     const submission = submitCalls(this.#session, calls, keys, options);
     return new Future<Awaited<R>>(this.#session, submission, 0);
   }
@@ -218,17 +218,17 @@ export class Client {
     checkOptions(mapNames, options);
     if (options.args !== undefined)
       expectKind(["the option args", options.args], "list", "{ args: [5] }");
-    const rows = zip(lists);
-    if (rows.length === 0) return [];
-    const keys = mapKeys(fn, rows.length, options);
-    const calls = { fn, rows, shared: (options.args ?? []) as readonly unknown[] };
+    const ownArgs = zip(lists);
+    if (ownArgs.length === 0) return [];
+    const keys = mapKeys(fn, ownArgs.length, options);
+    const calls = { fn, ownArgs, shared: (options.args ?? []) as readonly unknown[] };
     packerOf(fn).checkMap?.({
-      count: rows.length,
-      argumentsOf: (index) => [...(rows[index] as unknown[]), ...calls.shared],
+      count: ownArgs.length,
+      argumentsOf: (index) => [...(ownArgs[index] as unknown[]), ...calls.shared],
       areNumbered: keys !== null && !Array.isArray(options.key),
     });
     const submission = submitCalls(this.#session, calls, keys, options);
-    return rows.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
+    return ownArgs.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
   }
 
   /**

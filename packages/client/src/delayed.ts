@@ -3,9 +3,9 @@
 import type { InspectOptions } from "node:util";
 import { checkOptions, expectKind, type TaskKey } from "@acme/protocol";
 import type { Future } from "./future.js";
-import type { AnyFunction } from "./graph/call-batch.js";
 import { functionName, uniqueKey } from "./graph/call-keys.js";
 import { RemoteValue } from "./graph/references.js";
+import type { AnyFunction } from "./graph/task-batch.js";
 import { type TaskOptions, taskNames } from "./task-options.js";
 
 /** What is sent and gathered as it is: nobody looks for futures inside. */

@@ -14,9 +14,9 @@ import { writePython } from "@acme/python";
 import { encodeValues } from "@acme/serialize";
 import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
-import { packedBytes } from "./graph/call-batch.js";
 import { contentKeys } from "./graph/call-keys.js";
 import { ReferenceNames, refuseRemote } from "./graph/references.js";
+import { packedBytes } from "./graph/task-batch.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import { isPlainObject } from "./plain-object.js";
@@ -74,40 +74,40 @@ async function scatterValues(
   const keys = options.hash
     ? contentKeys({ id: "", name: "data", frames: [], refs: [] }, encoded)
     : encoded.map(() => taskKey(`data-${randomUUID()}`));
-  const parts: Part[] = [];
+  const batches: ScatterBatch[] = [];
   let bytes = 0;
   for (const [i, key] of keys.entries()) {
     if (i === 0 || bytes >= clientLimits.scatterBytes) {
-      parts.push({ data: new Map(), keys: [] });
+      batches.push({ data: new Map(), keys: [] });
       bytes = 0;
     }
-    const part = parts.at(-1) as Part;
-    part.keys.push(key);
-    part.data.set(key, Serialized.acme(encoded[i]!.frames));
+    const batch = batches.at(-1) as ScatterBatch;
+    batch.keys.push(key);
+    batch.data.set(key, Serialized.acme(encoded[i]!.frames));
     bytes += packedBytes(encoded[i]!);
   }
-  return sendParts(session, parts, options);
+  return sendBatches(session, batches, options);
 }
 
 /** The values of one request. With hashes a key may be there more than once. */
-interface Part {
+interface ScatterBatch {
   readonly data: Map<TaskKey, Serialized>;
   readonly keys: TaskKey[];
 }
 
 /** Either all are kept, or none. */
-async function sendParts(
+async function sendBatches(
   session: Session,
-  parts: readonly Part[],
+  batches: readonly ScatterBatch[],
   options: ScatterOptions,
 ): Promise<Future[]> {
   const sent: Future[][] = [];
   const errors: unknown[] = [];
-  const unsent = parts.entries();
+  const unsent = batches.entries();
   const lane = async () => {
-    for (const [at, part] of unsent) {
+    for (const [at, batch] of unsent) {
       if (errors.length > 0) return;
-      sent[at] = await send(session, part, options);
+      sent[at] = await send(session, batch, options);
     }
   };
   const { scatterParts: length } = clientLimits;
@@ -132,7 +132,7 @@ async function scatterToDask(
 
 async function send(
   session: Session,
-  { data, keys }: Part,
+  { data, keys }: ScatterBatch,
   options: ScatterOptions,
 ): Promise<Future[]> {
   const { workers: peers } = session;

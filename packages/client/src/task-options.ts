@@ -3,8 +3,8 @@
 import { inspect } from "node:util";
 import type { ConstraintSpec } from "@acme/protocol";
 import { ArgumentError } from "./errors.js";
-import type { AnyFunction, BatchOptions } from "./graph/call-batch.js";
 import { type Packer, packerOf } from "./graph/packers.js";
+import type { AnyFunction, BatchOptions } from "./graph/task-batch.js";
 import type { All } from "./known-options.js";
 import { teamPacker } from "./mpi/pack-for-team.js";
 

@@ -15,20 +15,20 @@ const knownMs = 20;
 
 /** Of the core. */
 export const workerLimits = Object.freeze({
-  /** Work handed over to one slot ahead of time, where durations are known. */
-  handOverMs: 2,
+  /** Work that one slot prefetches, where durations are known. */
+  prefetchMs: 2,
   /** The same of short tasks without inputs, so that their ends can be told together. */
-  shortHandOverMs: 30,
+  shortPrefetchMs: 30,
   shortMs,
-  /** Behind a running order that is known to take no longer, the next one may wait in its slot. */
-  nextHandOverMs: 100,
-  /** Orders handed over to one slot. */
-  handOverCount: 256,
+  /** Behind a running execution that is known to take no longer, the next one may wait in its slot. */
+  prefetchNextMs: 100,
+  /** Tasks that one slot prefetches. */
+  prefetchCount: 256,
   /** The same where they have inputs, which cannot be spilled meanwhile. */
-  handOverWithInputs: 64,
-  /** Results of the orders that wait in one slot: they come even if the worker pauses. */
-  handOverBytes: 4 * MiB,
-  /** A running order is overdue when it takes this much longer than its tasks did so far. */
+  prefetchCountWithInputs: 64,
+  /** Results of the executions that wait in one slot: they come even if the worker pauses. */
+  prefetchBytes: 4 * MiB,
+  /** A running execution is overdue when it takes this much longer than its tasks did so far. */
   overdueMs: knownMs,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
   readAheadTasks: 1,
@@ -143,9 +143,9 @@ export const execLimits = Object.freeze({
   copyAheadBytes: 16 * MiB,
   /** Values up to this many bytes travel with the message that reports them. */
   inlineBytes: 64 * KiB,
-  /** Orders that one thread may hold; more wait here. */
+  /** Executions that one thread may hold; more wait here. */
   cells: 512,
-  /** Bytes of one cell: the state of an order and, when it fits, its result. */
+  /** Bytes of one cell: the state of an execution and, when it fits, its result. */
   cellBytes: KiB,
   /** Between the AbortSignal of a cancelled task and the end of its executor. */
   cancelGraceMs: 500,

@@ -179,14 +179,14 @@ class Run {
   }
 
   answerGather(): void {
-    const order = this.gathers.shift();
-    if (order === undefined) return;
+    const request = this.gathers.shift();
+    if (request === undefined) return;
     const values = new Map(
-      order.keys
+      request.keys
         .filter((key) => /memory|inline/.test(this.scheduler.tasks.get(key) ?? ""))
         .map((key) => [key, payloadOf(key)] as const),
     );
-    this.do({ type: "gathered", gatherId: order.gatherId, values });
+    this.do({ type: "gathered", gatherId: request.gatherId, values });
   }
 
   reconnect(): void {

@@ -1,8 +1,8 @@
-// Values that did not come inline: fetched when somebody waits for them, many keys per order,
+// Values that did not come inline: fetched when somebody waits for them, many keys per request,
 // repeated with growing pauses, given up after a named number of failures.
 import { type Serialized, type TaskKey, wireKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
-import type { ClientState, FutureEntry, GatherOrder, Turn } from "./state.js";
+import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";
 
 export function wanted(turn: Turn, keys: readonly TaskKey[]): void {
   for (const key of keys) {
@@ -71,7 +71,7 @@ export function gatherFailed(turn: Turn, gatherId: number, message: string): voi
   }
 }
 
-/** Entries that still wait for this order. */
+/** Entries that still wait for this request. */
 function endGather(state: ClientState, gatherId: number): FutureEntry[] {
   const keys = state.gathers.get(gatherId) ?? [];
   state.gathers.delete(gatherId);
@@ -97,23 +97,23 @@ export function giveUp(turn: Turn, entry: FutureEntry, message: string): void {
   turn.out.values.push({ key: entry.key, value: null, message });
 }
 
-/** Turns what is due into orders; runs once per step. */
-export function orderGathers(turn: Turn): void {
+/** Turns what is due into requests; runs once per step. */
+export function requestGathers(turn: Turn): void {
   const { state, nowMs, out } = turn;
   if (state.gatherAtMs.size === 0) return;
-  let order: TaskKey[] | undefined;
+  let request: TaskKey[] | undefined;
   for (const [key, atMs] of state.gatherAtMs) {
     if (atMs > nowMs) continue;
     state.gatherAtMs.delete(key);
     const entry = state.futures.get(key);
     if (entry === undefined || entry.status !== "finished") continue;
-    if (order === undefined || order.length >= clientLimits.gatherKeys) {
+    if (request === undefined || request.length >= clientLimits.gatherKeys) {
       state.lastGatherId += 1;
-      order = [];
-      state.gathers.set(state.lastGatherId, order);
-      out.gather.push({ gatherId: state.lastGatherId, keys: order, holder: entry.holder });
-    } else (out.gather.at(-1) as GatherOrder).holder = null;
-    order.push(key);
+      request = [];
+      state.gathers.set(state.lastGatherId, request);
+      out.gather.push({ gatherId: state.lastGatherId, keys: request, holder: entry.holder });
+    } else (out.gather.at(-1) as GatherRequest).holder = null;
+    request.push(key);
     entry.gatherId = state.lastGatherId;
   }
 }

@@ -1,5 +1,8 @@
 // The client core as a whole, for its shell and for the simulator.
+/** @deprecated Use `GatherRequest`. */
+
 export { GcTrigger } from "./gc-trigger.js";
+export type { GatherRequest as GatherOrder } from "./state.js";
 export {
   type ClientEvent,
   type ClientLogEntry,
@@ -8,7 +11,7 @@ export {
   type Delivered,
   type FutureEntry,
   type FutureStatus,
-  type GatherOrder,
+  type GatherRequest,
   type Link,
   newOutbox,
   newState,

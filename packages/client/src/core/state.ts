@@ -35,7 +35,7 @@ export interface FutureEntry {
   holder: string | null;
   /** Somebody waits for the value. */
   wanted: boolean;
-  /** The gather order it is part of, 0 for none. */
+  /** The gather request it is part of, 0 for none. */
   gatherId: number;
   /** Gathers that did not bring the value. */
   failedGathers: number;
@@ -88,7 +88,7 @@ export interface ClientState {
   receivedSequence: number;
   gathers: Map<number, TaskKey[]>;
   lastGatherId: number;
-  /** Keys that wait for a gather order, and since or until when. */
+  /** Keys that wait for a gather request, and since or until when. */
   gatherAtMs: Map<TaskKey, number>;
   /** Forced cancels made without a connection. */
   owedCancels: TaskKey[];
@@ -188,9 +188,9 @@ export type ClientEvent =
   | { type: "connected"; link: Link; isNew?: boolean }
   | { type: "disconnected"; link: Link }
   | { type: "scheduler-messages"; link: Link; messages: readonly SchedulerToClient[] }
-  /** A gather order was answered; keys of the order that are not in `values` were missing. */
+  /** A gather request was answered; keys of the request that are not in `values` were missing. */
   | { type: "gathered"; gatherId: number; values: ReadonlyMap<TaskKey, Serialized> }
-  /** A gather order could not be carried out at all (connection lost, timeout). */
+  /** A gather request could not be carried out at all (connection lost, timeout). */
   | { type: "gather-failed"; gatherId: number; message: string }
   /** No connection will come any more: everything unsettled is cancelled. */
   | { type: "closed"; reason: string };
@@ -202,10 +202,10 @@ export type ClientEvent =
 export type RemoteBytes = Serialized | Pickled | Uint8Array;
 
 /** An rpc `gather` of these keys is wanted; answered with `gathered` or `gather-failed`. */
-export interface GatherOrder {
+export interface GatherRequest {
   gatherId: number;
   keys: TaskKey[];
-  /** Of an order for one key: the worker that had it when it was finished, if it is known. */
+  /** Of a request for one key: the worker that had it when it was finished, if it is known. */
   holder: string | null;
 }
 
@@ -234,7 +234,7 @@ export interface ClientLogEntry {
 export interface ClientOutbox {
   /** For the connection of the last `connected`, in the order of facts. Empty without one. */
   toScheduler: ClientToScheduler[];
-  gather: GatherOrder[];
+  gather: GatherRequest[];
   settled: Settled[];
   values: Delivered[];
   log: ClientLogEntry[];

@@ -170,7 +170,7 @@ describe("desires", () => {
 });
 
 describe("gather", () => {
-  test("brings the values that were not inline, many keys in one order", () => {
+  test("brings the values that were not inline, many keys in one request", () => {
     const core = startConnected("x", "y");
     expect(core.run({ type: "wanted", keys: keysOf("x", "y") }).gather).toEqual([]);
     const { gather } = core.says(

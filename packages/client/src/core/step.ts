@@ -17,7 +17,7 @@ import {
   gathered,
   gatherFailed,
   giveUp,
-  orderGathers,
+  requestGathers,
   unwanted,
   wanted,
 } from "./gather.js";
@@ -49,7 +49,7 @@ export function step(
 ): void {
   const turn: Turn = { state, nowMs, out };
   for (const event of events) apply(turn, event);
-  orderGathers(turn);
+  requestGathers(turn);
   heartbeat(turn);
   out.wakeAtMs = nextWake(state);
 }
@@ -205,8 +205,8 @@ function cancelEach(turn: Turn, keys: Iterable<TaskKey>, reason: string, message
 function tellCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const most = clientLimits.keysPerMessage;
   for (let end = keys.length; end > 0; end -= most) {
-    const part = keys.slice(Math.max(0, end - most), end).map(wireKey);
-    turn.out.toScheduler.push({ op: "cancel-keys", keys: part, force });
+    const some = keys.slice(Math.max(0, end - most), end).map(wireKey);
+    turn.out.toScheduler.push({ op: "cancel-keys", keys: some, force });
   }
 }
 

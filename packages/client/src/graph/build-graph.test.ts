@@ -26,7 +26,7 @@ test("calls come back in order with their template, and travel through the wire 
   expect(read.graph?.dependencies).toBeNull();
 });
 
-test("dependencies inside and outside, of items and of templates", () => {
+test("dependencies inside and outside, of packedArgs and of templates", () => {
   const shared = template("g", ["data-1"]);
   const graph = buildGraph([
     batchOf([
@@ -61,13 +61,13 @@ test("slabs stay within their limit, and one huge item does not break up the oth
 test("a buffer given to many calls is copied and sent once", () => {
   const array = new Uint8Array(2000).fill(7);
   const other = array.subarray(0, 1000);
-  const items = withOwnBuffers([
+  const packedArgs = withOwnBuffers([
     packed("a", [], [array]),
     packed("b", [], [other, array.subarray()]),
     packed("c"),
   ]);
   const keys = ["a", "b", "c"].map(taskKey);
-  const graph = buildGraph([{ ...batchOf([]), keys, items }]);
+  const graph = buildGraph([{ ...batchOf([]), keys, packedArgs }]);
   array.fill(0);
   expect(graph.buffers?.frames.length).toBe(2);
   const calls = readGraph(graph);

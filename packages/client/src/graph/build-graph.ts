@@ -10,8 +10,13 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
-import { type CallBatch, itemBytes, type PackedTemplate, type PackedValue } from "./call-batch.js";
 import { SharedBuffers } from "./references.js";
+import {
+  documentBytes,
+  type PackedTemplate,
+  type PackedValue,
+  type TaskBatch,
+} from "./task-batch.js";
 
 /**
  * Builds one graph. A key that occurs twice is one task.
@@ -20,7 +25,7 @@ import { SharedBuffers } from "./references.js";
  * @param held - keys to desire although their batch is not desired
  */
 export function buildGraph(
-  batches: readonly CallBatch[],
+  batches: readonly TaskBatch[],
   held: ReadonlySet<TaskKey> = new Set(),
 ): NativeGraph {
   const columns = new GraphColumns();
@@ -30,7 +35,7 @@ export function buildGraph(
 
 class GraphColumns {
   readonly #indexOf = new Map<TaskKey, number>();
-  readonly #items: PackedValue[] = [];
+  readonly #packedArgs: PackedValue[] = [];
   readonly #templates = new Interned<PackedTemplate>();
   readonly #constraints = new Interned<ConstraintSpec>();
   readonly #templateOf = new Column<number>();
@@ -40,19 +45,19 @@ class GraphColumns {
   readonly #buffers = new SharedBuffers();
   #desired: number[] = [];
 
-  add(batch: CallBatch, held: ReadonlySet<TaskKey>): void {
-    const first = this.#items.length;
+  add(batch: TaskBatch, held: ReadonlySet<TaskKey>): void {
+    const first = this.#packedArgs.length;
     for (let i = 0; i < batch.keys.length; i++) {
       const key = batch.keys[i] as TaskKey;
-      const index = this.#items.length;
+      const index = this.#packedArgs.length;
       if (this.#indexOf.has(key)) continue;
       this.#indexOf.set(key, index);
-      const item = batch.items[i] as PackedValue;
-      this.#items.push(item);
-      this.#buffers.add(index, item);
+      const args = batch.packedArgs[i] as PackedValue;
+      this.#packedArgs.push(args);
+      this.#buffers.add(index, args);
       if (batch.desired || held.has(key)) this.#desired.push(index);
     }
-    const count = this.#items.length - first;
+    const count = this.#packedArgs.length - first;
     if (count === 0) return;
     const { retries, userPriority } = batch.options;
     const constraint = constraintOf(batch);
@@ -69,9 +74,9 @@ class GraphColumns {
 
   finish(): NativeGraph {
     const index = new DependencyIndex(this.#indexOf);
-    const rows = dependencyRows(this.#items, index);
+    const rows = dependencyRows(this.#packedArgs, index);
     const templates = this.#templates.values.map((each) => wireTemplate(each, index));
-    const slabs = layOutSlabs(this.#items);
+    const slabs = layOutSlabs(this.#packedArgs);
     const { frames, ofTask } = this.#buffers;
     return {
       templates,
@@ -83,7 +88,7 @@ class GraphColumns {
       buffers: frames.length === 0 ? null : Serialized.acme(frames),
       buffer_of: ofTask,
       dependencies: rows === null ? null : Serialized.acme(rows),
-      desired: this.#desired.length === this.#items.length ? "all" : this.#desired,
+      desired: this.#desired.length === this.#packedArgs.length ? "all" : this.#desired,
       constraints: this.#constraints.values.map((each) => each),
       constraint_of: this.#constraintOf.dense(),
       retries: this.#retries.sparse(0),
@@ -93,7 +98,7 @@ class GraphColumns {
 }
 
 /** Without a language workers of ours are meant. */
-function constraintOf({ template, options }: CallBatch): ConstraintSpec | null {
+function constraintOf({ template, options }: TaskBatch): ConstraintSpec | null {
   return template.lang === undefined
     ? options.constraint
     : { ...options.constraint, lang: template.lang };
@@ -138,51 +143,51 @@ interface GraphUpdates {
 }
 
 /** @param batches - every call after those it needs */
-export function planUpdates(batches: readonly CallBatch[]): GraphUpdates {
-  const parts = cut(batches);
-  const heldOfPart =
-    parts.length === 1 || batches.every(({ desired }) => desired)
-      ? parts.map(() => new Set<TaskKey>())
-      : findHeld(parts);
-  const updates = parts.map((part, i) => {
-    const held = heldOfPart[i] as Set<TaskKey>;
+export function planUpdates(batches: readonly TaskBatch[]): GraphUpdates {
+  const groups = splitGraph(batches);
+  const heldOfUpdate =
+    groups.length === 1 || batches.every(({ desired }) => desired)
+      ? groups.map(() => new Set<TaskKey>())
+      : findHeld(groups);
+  const updates = groups.map((group, i) => {
+    const held = heldOfUpdate[i] as Set<TaskKey>;
     // Not flatMap, which calls into the runtime of V8 for each key.
     const desired: TaskKey[] = [];
-    for (const batch of part) if (batch.desired) for (const key of batch.keys) desired.push(key);
+    for (const batch of group) if (batch.desired) for (const key of batch.keys) desired.push(key);
     for (const key of held) desired.push(key);
-    return { graph: buildGraph(part, held), desired };
+    return { graph: buildGraph(group, held), desired };
   });
-  return { updates, held: heldOfPart.flatMap((held) => [...held]) };
+  return { updates, held: heldOfUpdate.flatMap((held) => [...held]) };
 }
 
-function cut(batches: readonly CallBatch[]): CallBatch[][] {
-  const parts: CallBatch[][] = [[]];
+function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
+  const updates: TaskBatch[][] = [[]];
   const buffers = new Set<Uint8Array>();
   let tasks = 0;
   let bytes = 0;
   for (const batch of batches) {
     let start = 0;
-    for (let i = 0; i < batch.items.length; i++) {
-      const item = batch.items[i] as PackedValue;
+    for (let i = 0; i < batch.packedArgs.length; i++) {
+      const args = batch.packedArgs[i] as PackedValue;
       // The first goes whatever its size, and those that share its buffers go with it.
-      if (tasks > 0) bytes += bytesBeyond(buffers, item);
+      if (tasks > 0) bytes += bytesBeyond(buffers, args);
       if (tasks >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
-        parts.at(-1)?.push(...slice(batch, start, i));
-        parts.push([]);
+        updates.at(-1)?.push(...slice(batch, start, i));
+        updates.push([]);
         start = i;
         tasks = 0;
         bytes = 0;
         buffers.clear();
       }
       tasks += 1;
-      for (let at = 1; at < item.frames.length; at++) buffers.add(item.frames[at] as Uint8Array);
+      for (let at = 1; at < args.frames.length; at++) buffers.add(args.frames[at] as Uint8Array);
     }
-    parts.at(-1)?.push(...slice(batch, start, batch.items.length));
+    updates.at(-1)?.push(...slice(batch, start, batch.packedArgs.length));
   }
-  return parts;
+  return updates;
 }
 
-/** What an item adds to an update that has these buffers already. */
+/** What the arguments of a task add to an update that has these buffers already. */
 function bytesBeyond(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue): number {
   let sum = 0;
   for (const frame of frames)
@@ -190,54 +195,54 @@ function bytesBeyond(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue):
   return sum;
 }
 
-function slice(batch: CallBatch, start: number, end: number): CallBatch[] {
+function slice(batch: TaskBatch, start: number, end: number): TaskBatch[] {
   if (start === end) return [];
-  if (start === 0 && end === batch.items.length) return [batch];
+  if (start === 0 && end === batch.packedArgs.length) return [batch];
   const keys = batch.keys.slice(start, end);
-  return [{ ...batch, keys, items: batch.items.slice(start, end) }];
+  return [{ ...batch, keys, packedArgs: batch.packedArgs.slice(start, end) }];
 }
 
-function findHeld(parts: readonly CallBatch[][]): Set<TaskKey>[] {
+function findHeld(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
   const needed = new Set<TaskKey>();
-  const heldOfPart: Set<TaskKey>[] = [];
-  for (let p = parts.length - 1; p >= 0; p--) {
+  const heldOfUpdate: Set<TaskKey>[] = [];
+  for (let p = updates.length - 1; p >= 0; p--) {
     const held = new Set<TaskKey>();
-    for (const batch of parts[p] as CallBatch[]) {
+    for (const batch of updates[p] as TaskBatch[]) {
       if (batch.desired) continue;
       for (const key of batch.keys) if (needed.has(key)) held.add(key);
     }
-    heldOfPart[p] = held;
-    for (const { template, items } of parts[p] as CallBatch[]) {
-      for (const value of [template, ...items]) {
+    heldOfUpdate[p] = held;
+    for (const { template, packedArgs } of updates[p] as TaskBatch[]) {
+      for (const value of [template, ...packedArgs]) {
         for (const ref of value.refs) needed.add(taskKey(ref));
       }
     }
   }
-  return heldOfPart;
+  return heldOfUpdate;
 }
 
-// Lays items out in slabs of equally many tasks: per slab a frame of offsets and one of bytes. A
+// Lays arguments out in slabs of equally many tasks: per slab a frame of offsets and one of bytes. A
 // slab lives in the scheduler as long as one of its tasks, so slabs are kept small.
 
 interface Slabs {
   readonly slabTasks: number;
-  /** u32 offsets (count + 1) and the items, alternating. */
+  /** u32 offsets (count + 1) and the arguments, alternating. */
   readonly frames: Uint8Array[];
 }
 
-/** @param items - never empty */
-function layOutSlabs(items: readonly PackedValue[]): Slabs {
-  const slabTasks = chooseSlabTasks(items);
+/** @param arguments - never empty */
+function layOutSlabs(packedArgs: readonly PackedValue[]): Slabs {
+  const slabTasks = chooseSlabTasks(packedArgs);
   const frames: Uint8Array[] = [];
-  for (let start = 0; start < items.length; start += slabTasks) {
-    const count = Math.min(slabTasks, items.length - start);
+  for (let start = 0; start < packedArgs.length; start += slabTasks) {
+    const count = Math.min(slabTasks, packedArgs.length - start);
     const offsets = new Uint32Array(count + 1);
     for (let i = 0; i < count; i++) {
-      offsets[i + 1] = (offsets[i] as number) + itemBytes(items[start + i] as PackedValue);
+      offsets[i + 1] = (offsets[i] as number) + documentBytes(packedArgs[start + i] as PackedValue);
     }
     const bytes = new Uint8Array(offsets[count] as number);
     for (let i = 0; i < count; i++) {
-      const document = (items[start + i] as PackedValue).frames[0] as Uint8Array;
+      const document = (packedArgs[start + i] as PackedValue).frames[0] as Uint8Array;
       bytes.set(document, offsets[i] as number);
     }
     frames.push(new Uint8Array(offsets.buffer), bytes);
@@ -246,21 +251,21 @@ function layOutSlabs(items: readonly PackedValue[]): Slabs {
 }
 
 /**
- * The largest power of two whose slabs stay within the limit. One huge item must not break up all
+ * The largest power of two whose slabs stay within the limit. One huge argument must not break up all
  * the others, so it stops at a minimum.
  */
-function chooseSlabTasks(items: readonly PackedValue[]): number {
+function chooseSlabTasks(packedArgs: readonly PackedValue[]): number {
   let slabTasks: number = clientLimits.slabTasks;
-  while (slabTasks >= items.length * 2) slabTasks /= 2;
-  while (slabTasks > clientLimits.slabTasksMin && !fits(items, slabTasks)) slabTasks /= 2;
+  while (slabTasks >= packedArgs.length * 2) slabTasks /= 2;
+  while (slabTasks > clientLimits.slabTasksMin && !fits(packedArgs, slabTasks)) slabTasks /= 2;
   return Math.max(1, slabTasks);
 }
 
-function fits(items: readonly PackedValue[], slabTasks: number): boolean {
+function fits(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
   let bytes = 0;
-  for (let i = 0; i < items.length; i++) {
+  for (let i = 0; i < packedArgs.length; i++) {
     if (i % slabTasks === 0) bytes = 0;
-    bytes += itemBytes(items[i] as PackedValue);
+    bytes += documentBytes(packedArgs[i] as PackedValue);
     if (bytes > clientLimits.slabBytes) return false;
   }
   return true;
@@ -301,15 +306,15 @@ class DependencyIndex {
 
 /** Two frames, u32 offsets (n + 1) and u32 indices, or null if no task needs another. */
 function dependencyRows(
-  items: readonly PackedValue[],
+  packedArgs: readonly PackedValue[],
   index: DependencyIndex,
 ): [Uint8Array, Uint8Array] | null {
-  if (items.every((item) => item.refs.length === 0)) return null;
-  const offsets = new Uint32Array(items.length + 1);
+  if (packedArgs.every((args) => args.refs.length === 0)) return null;
+  const offsets = new Uint32Array(packedArgs.length + 1);
   const indices: number[] = [];
-  for (let i = 0; i < items.length; i++) {
-    const item = items[i] as PackedValue;
-    if (item.refs.length > 0) for (const one of index.of(item)) indices.push(one);
+  for (let i = 0; i < packedArgs.length; i++) {
+    const args = packedArgs[i] as PackedValue;
+    if (args.refs.length > 0) for (const one of index.of(args)) indices.push(one);
     offsets[i + 1] = indices.length;
   }
   return [new Uint8Array(offsets.buffer), new Uint8Array(Uint32Array.from(indices).buffer)];

@@ -1,9 +1,9 @@
-// What submit() and map() are given, read as calls: functions checked, lists turned into rows, keys named.
+// What submit() and map() are given, read as calls: functions checked, lists zipped, keys named.
 // How calls are sent is not known here.
 import { createHash, hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
-import type { PackedTemplate, PackedValue } from "./call-batch.js";
+import type { PackedTemplate, PackedValue } from "./task-batch.js";
 
 export function assertFunction(method: string, fn: unknown): void {
   if (typeof fn === "function") return;
@@ -33,9 +33,9 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
     );
   }
   const length = lists[0]?.length ?? 0;
-  const rows: unknown[][] = [];
-  for (let i = 0; i < length; i++) rows.push(lists.map((list) => list[i]));
-  return rows;
+  const ownArgs: unknown[][] = [];
+  for (let i = 0; i < length; i++) ownArgs.push(lists.map((list) => list[i]));
+  return ownArgs;
 }
 
 export function mapKeys(
@@ -64,11 +64,14 @@ const scratchBytes = 4096;
 const nameless = "anonymous";
 
 /** Keys `<name>-<hash>` of the calls of one template, from template and argument bytes. */
-export function contentKeys(template: PackedTemplate, items: readonly PackedValue[]): TaskKey[] {
+export function contentKeys(
+  template: PackedTemplate,
+  packedArgs: readonly PackedValue[],
+): TaskKey[] {
   const seed = Buffer.from(template.id, "latin1");
   const scratch = Buffer.alloc(scratchBytes);
   scratch.set(seed, 0);
-  return items.map(({ frames }) => {
+  return packedArgs.map(({ frames }) => {
     const document = frames[0] as Uint8Array;
     const end = seed.length + document.byteLength;
     let text: string;

@@ -5,7 +5,7 @@ import { packed, template } from "./fixtures/read-graph.js";
 
 test("the same content gives the same key, anything else another", () => {
   const bytes = (...values: number[]) => Uint8Array.from(values);
-  const items = [
+  const packedArgs = [
     packed("1"),
     packed("2"),
     packed("x".repeat(10_000)),
@@ -13,9 +13,12 @@ test("the same content gives the same key, anything else another", () => {
     packed("1", [], [bytes(1), bytes(2)]),
     packed("1", [], [bytes(1, 3)]),
   ];
-  const keys = [...contentKeys(template("f"), items), ...contentKeys(template("g"), items)];
-  expect(new Set(keys).size).toBe(2 * items.length);
-  expect(contentKeys(template("f"), items)).toEqual(keys.slice(0, items.length));
+  const keys = [
+    ...contentKeys(template("f"), packedArgs),
+    ...contentKeys(template("g"), packedArgs),
+  ];
+  expect(new Set(keys).size).toBe(2 * packedArgs.length);
+  expect(contentKeys(template("f"), packedArgs)).toEqual(keys.slice(0, packedArgs.length));
   expect(keys[0]).toMatch(/^f-[0-9a-f]{32}$/);
 });
 

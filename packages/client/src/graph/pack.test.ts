@@ -4,25 +4,28 @@ import { describe, expect, test } from "vitest";
 import { type Delayed, delayed } from "../delayed.js";
 import { python } from "../python/python-function.js";
 import { buildGraph, planUpdates } from "./build-graph.js";
-import type { CallBatch } from "./call-batch.js";
 import { contentKeys } from "./call-keys.js";
 import { packCalls } from "./pack.js";
 import { packerOf } from "./packers.js";
 import { type NameRemote, ref, refuseRemote } from "./references.js";
+import type { TaskBatch } from "./task-batch.js";
 import { packDelayed, packTaskGraph } from "./task-graph.js";
 
 const options = { constraint: null, retries: 0, userPriority: 0 };
 const add = (a: number, b: number): number => a + b;
-const call = async ({ template, items }: Pick<CallBatch, "template" | "items">, i = 0) => {
+const call = async (
+  { template, packedArgs }: Pick<TaskBatch, "template" | "packedArgs">,
+  i = 0,
+) => {
   const resolveRef = (key: string) => `<${key}>`;
-  const { fn, args } = await decodeCall(template.frames, items[i]!.frames, { resolveRef });
+  const { fn, args } = await decodeCall(template.frames, packedArgs[i]!.frames, { resolveRef });
   return (fn as (...args: readonly unknown[]) => unknown)(...args);
 };
 
 describe("packing calls", () => {
   test("own and shared arguments meet again where the task runs", async () => {
     const packed = await packCalls(
-      { fn: add, rows: [[1], [2]], shared: [10] },
+      { fn: add, ownArgs: [[1], [2]], shared: [10] },
       { name: refuseRemote },
     );
     expect(await call(packed, 1)).toBe(12);
@@ -39,20 +42,20 @@ describe("packing calls", () => {
       });
     };
     const join = (x: { deep: unknown[] }, y: unknown) => JSON.stringify([x, y]);
-    const calls = { fn: join, rows: [[{ deep: [ref("a")] }]], shared: [ref("b")] };
+    const calls = { fn: join, ownArgs: [[{ deep: [ref("a")] }]], shared: [ref("b")] };
     const packed = await packCalls(calls as never, { name });
     expect(attempts).toBe(4);
-    expect([packed.template.refs, packed.items[0]?.refs]).toEqual([["k-1"], ["k-1"]]);
+    expect([packed.template.refs, packed.packedArgs[0]?.refs]).toEqual([["k-1"], ["k-1"]]);
     expect(await call(packed)).toBe('[{"deep":["<k-1>"]},"<k-1>"]');
   });
 
   test("the same call has the same key, another function or argument another", async () => {
     const keyOf = async (fn: (...args: never[]) => unknown, ...row: unknown[]) => {
-      const { template, items } = await packCalls(
-        { fn, rows: [row], shared: [] },
+      const { template, packedArgs } = await packCalls(
+        { fn, ownArgs: [row], shared: [] },
         { name: refuseRemote },
       );
-      return contentKeys(template, items)[0];
+      return contentKeys(template, packedArgs)[0];
     };
     const key = await keyOf(add, 1, 2);
     expect(await keyOf(add, 1, 2)).toBe(key);
@@ -69,7 +72,9 @@ describe("packing calls", () => {
     const addK = (x: number) => x + k;
     const packed = [];
     for (k = 1; k <= 5; k++) {
-      packed.push(await packCalls({ fn: addK, rows: [[10]], shared: [] }, { name: refuseRemote }));
+      packed.push(
+        await packCalls({ fn: addK, ownArgs: [[10]], shared: [] }, { name: refuseRemote }),
+      );
     }
     const results = await Promise.all(packed.map((each) => call(each)));
     expect(results).toEqual([11, 12, 13, 14, 15]);
@@ -87,7 +92,7 @@ describe("packing calls", () => {
       captured.table.fill(10 * i);
       own.fill(100 * i);
       shared.offset = 1_000 * i;
-      packing.push(packCalls({ fn, rows: [[own]], shared: [shared] }, { name: refuseRemote }));
+      packing.push(packCalls({ fn, ownArgs: [[own]], shared: [shared] }, { name: refuseRemote }));
     }
     const results = await Promise.all(packing.map(async (packed) => call(await packed)));
     expect(results).toEqual(["1,10,100,1000", "2,20,200,2000", "3,30,300,3000"]);
@@ -103,18 +108,18 @@ describe("packing calls", () => {
     };
     const named = { unit: "before" };
     const fn = python("m:f").with({ named, later: ref("a") });
-    const packing = packerOf(fn).pack({ fn, rows: [[]], shared: [] }, { name });
+    const packing = packerOf(fn).pack({ fn, ownArgs: [[]], shared: [] }, { name });
     named.unit = "after";
     const { frames } = (await packing).template;
     expect(Buffer.concat(frames).toString("latin1")).toMatch(/unit.*before/s);
   });
 
   test("what cannot travel is refused with its path", async () => {
-    const calls = { fn: add, rows: [[{ inner: new WeakMap() }]], shared: [] };
+    const calls = { fn: add, ownArgs: [[{ inner: new WeakMap() }]], shared: [] };
     await expect(packCalls(calls as never, { name: refuseRemote })).rejects.toThrow(
       FunctionShipError,
     );
-    const remote = { fn: add, rows: [[ref("x"), 1]], shared: [] };
+    const remote = { fn: add, ownArgs: [[ref("x"), 1]], shared: [] };
     await expect(packCalls(remote as never, { name: refuseRemote })).rejects.toThrow(
       /cannot stand here/,
     );
@@ -129,7 +134,7 @@ describe("graphs of tasks", () => {
     const base = lazy(1, 2);
     const left = lazy(base, 3);
     const root = lazy(left, base);
-    const batches = await packDelayed([root as Delayed], refuseRemote, same);
+    const batches = await packDelayed([root as Delayed], { name: refuseRemote }, same);
     expect(batches.map((batch) => batch.keys[0])).toEqual([base.key, left.key, root.key]);
     expect(batches.map((batch) => batch.desired)).toEqual([false, false, true]);
     const graph = buildGraph(batches);
@@ -141,7 +146,7 @@ describe("graphs of tasks", () => {
     const lazy = delayed((x: number) => x + 1);
     let last = lazy(0);
     for (let i = 0; i < 10_000; i++) last = lazy(last);
-    const batches = await packDelayed([last as Delayed], refuseRemote, same);
+    const batches = await packDelayed([last as Delayed], { name: refuseRemote }, same);
     expect(batches.length).toBe(10_001);
     expect(batches.at(-1)?.keys).toEqual([last.key]);
   });
@@ -152,41 +157,46 @@ describe("graphs of tasks", () => {
       x: 5,
       alias: ref("total"),
     };
-    const batches = await packTaskGraph(graph, new Set(), refuseRemote, { onCluster: same });
+    const batches = await packTaskGraph(
+      graph,
+      new Set(),
+      { name: refuseRemote },
+      { onCluster: same },
+    );
     expect(batches.map((batch) => batch.keys[0])).toEqual(["x", "total", "alias"]);
     expect(await call(batches[0]!)).toBe(5);
     expect(await call(batches[2]!)).toBe("<total>");
-    expect(batches[1]?.items[0]?.refs).toEqual(["x"]);
+    expect(batches[1]?.packedArgs[0]?.refs).toEqual(["x"]);
   });
 
   test("tasks of one function keep their own arguments, however many, and their options", async () => {
     const join = (...parts: unknown[]) => parts.join();
     const first = delayed(join, { retries: 2 })(1, 2);
     const roots = [first, delayed(add)(3, 4), delayed(join)(5), delayed(join)(first, 6)];
-    const batches = await packDelayed(roots as Delayed[], refuseRemote, same);
+    const batches = await packDelayed(roots as Delayed[], { name: refuseRemote }, same);
     expect(batches.map(({ keys }) => keys)).toEqual(roots.map(({ key }) => [key]));
     expect(batches.map(({ options }) => options.retries)).toEqual([2, 0, 0, 0]);
-    expect(batches.map(({ items }) => items[0]?.refs)).toEqual([[], [], [], [first.key]]);
+    expect(batches.map(({ packedArgs }) => packedArgs[0]?.refs)).toEqual([[], [], [], [first.key]]);
     const values = await Promise.all(batches.map((batch) => call(batch)));
     expect(values).toEqual(["1,2", 7, "5", `<${first.key}>,6`]);
   });
 
   test("a cycle is refused", async () => {
     const graph = { a: [add, ref("b"), 1], b: [add, ref("a"), 1] };
-    const packed = packTaskGraph(graph, new Set(), refuseRemote, { onCluster: same });
+    const packed = packTaskGraph(graph, new Set(), { name: refuseRemote }, { onCluster: same });
     await expect(packed).rejects.toThrow(/cycle/);
   });
 });
 
 test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a free core)", async () => {
   const count = 100_000;
-  const rows = Array.from({ length: count }, (_, i) => [i, `subject-${i}`]);
+  const ownArgs = Array.from({ length: count }, (_, i) => [i, `subject-${i}`]);
   const times: number[] = [];
   for (let round = 0; round < 3; round++) {
     const start = performance.now();
-    const packed = await packCalls({ fn: add, rows, shared: [] }, { name: refuseRemote });
+    const packed = await packCalls({ fn: add, ownArgs, shared: [] }, { name: refuseRemote });
     const packedMs = performance.now() - start;
-    const keys = contentKeys(packed.template, packed.items);
+    const keys = contentKeys(packed.template, packed.packedArgs);
     const keysMs = performance.now() - start - packedMs;
     const { updates } = planUpdates([{ ...packed, keys, desired: true, options }]);
     const totalMs = performance.now() - start;

@@ -1,8 +1,8 @@
 // From a function and the arguments of its calls to bytes: one template for all calls, and the arguments of
 // each. This is the plain way; Python, commands and MPI have packers of their own (`packers.ts`).
 import { type EncodedTemplate, encodeItems, encodeTemplate, item, Snapshot } from "@acme/serialize";
-import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./call-batch.js";
 import { type NameRemote, ReferenceNames, RemoteValue } from "./references.js";
+import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./task-batch.js";
 
 /** What packing needs to know of the client and the graph that the calls are for. */
 export interface PackContext {
@@ -30,8 +30,9 @@ interface TemplateAttempt {
 }
 
 /** Packs calls of a JavaScript function. */
-export const packCalls: Pack = (calls, context) =>
-  context.packFunction?.(calls, context) ?? packWhenNamed(calls, context, packOnce);
+export function packCalls(calls: CallsToPack, context: PackContext): Promise<PackedCalls> {
+  return context.packFunction?.(calls, context) ?? packWhenNamed(calls, context, packOnce);
+}
 
 /**
  * Repeats an attempt to pack until all futures inside have keys. The calls get values as these are now,
@@ -62,16 +63,16 @@ export async function packWhenNamed<C extends CallsToPack>(
 async function packOnce(calls: CallsToPack, context: PackContext): Promise<PackingAttempt> {
   const names = new ReferenceNames(context);
   // Both begin at once, so that both see the values of this moment.
-  const [items, { template, waitFor }] = await Promise.all([
-    encodeItems(calls.rows, names),
+  const [packedArgs, { template, waitFor }] = await Promise.all([
+    encodeItems(calls.ownArgs, names),
     templateOf(calls, context),
   ]);
   const { warnings } = template;
-  return { template, items, warnings, waitFor: [...names.waitFor, ...waitFor] };
+  return { template, packedArgs, warnings, waitFor: [...names.waitFor, ...waitFor] };
 }
 
 async function templateOf(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
-  const arity = calls.rows[0]?.length ?? 0;
+  const arity = calls.ownArgs[0]?.length ?? 0;
   const byArity = context.templates?.get(calls.fn) ?? new Map<number, Promise<TemplateAttempt>>();
   const making = byArity.get(arity) ?? newTemplate(calls, arity, new ReferenceNames(context));
   context.templates?.set(calls.fn, byArity.set(arity, making));

@@ -1,7 +1,8 @@
 // Functions that are not sent as plain JavaScript, or whose calls have rules of their own, register a packer
 // when they are made: those of `python()` and `command()`. Nothing here knows what they do.
-import type { AnyFunction } from "./call-batch.js";
+
 import { type Pack, packCalls } from "./pack.js";
+import type { AnyFunction } from "./task-batch.js";
 
 /** How the calls of one function are sent. */
 export interface Packer {

@@ -4,7 +4,7 @@ import { expectKind } from "@acme/protocol";
 import type { Snapshot } from "@acme/serialize";
 import { FutureUseError } from "../errors.js";
 import { clientLimits } from "../limits.js";
-import type { PackedValue } from "./call-batch.js";
+import type { PackedValue } from "./task-batch.js";
 
 /** Anything that stands for a value which lives, or will live, on a worker. */
 export abstract class RemoteValue {
@@ -144,18 +144,18 @@ export function withOwnBuffers<V extends PackedValue>(values: readonly V[]): V[]
   });
 }
 
-/** The buffers of a graph's items. */
+/** The buffers of the arguments in a graph. */
 export class SharedBuffers {
   readonly frames: Uint8Array[] = [];
   /** For a task, which frames it needs, in order. */
   readonly ofTask = new Map<number, number[]>();
   readonly #places = new StretchMap<number>();
 
-  add(task: number, item: PackedValue): void {
-    if (item.frames.length === 1) return;
+  add(task: number, args: PackedValue): void {
+    if (args.frames.length === 1) return;
     const places: number[] = [];
-    for (let i = 1; i < item.frames.length; i++) {
-      const frame = item.frames[i] as Uint8Array;
+    for (let i = 1; i < args.frames.length; i++) {
+      const frame = args.frames[i] as Uint8Array;
       places.push(this.#places.getOrMake(frame, () => this.frames.push(frame) - 1));
     }
     this.ofTask.set(task, places);

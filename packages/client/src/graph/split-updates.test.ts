@@ -30,8 +30,8 @@ test("a long map is cut, and no call is lost or doubled", () => {
 });
 
 function cutWith(buffers: Uint8Array[]) {
-  const items = buffers.map((buffer, i) => packed(`${i}`, [], [buffer]));
-  const batch = { ...batchOf([]), keys: items.map((_, i) => taskKey(`f-${i}`)), items };
+  const packedArgs = buffers.map((buffer, i) => packed(`${i}`, [], [buffer]));
+  const batch = { ...batchOf([]), keys: packedArgs.map((_, i) => taskKey(`f-${i}`)), packedArgs };
   return planUpdates([batch]).updates.map(({ graph }) => graph.keys.length);
 }
 

@@ -4,9 +4,9 @@ import { type TaskKey, taskKey } from "@acme/protocol";
 import { Delayed } from "../delayed.js";
 import { ArgumentError } from "../errors.js";
 import { batchOptions, packerFor, type TaskOptions } from "../task-options.js";
-import type { AnyFunction, CallBatch, PackedValue } from "./call-batch.js";
 import type { PackContext } from "./pack.js";
 import { KeyReference, type RemoteValue } from "./references.js";
+import type { AnyFunction, PackedValue, TaskBatch } from "./task-batch.js";
 
 /** A task `[fn, ...args]` of an explicit graph, or a plain value. */
 export type GraphTask = readonly [AnyFunction, ...unknown[]] | unknown;
@@ -30,10 +30,10 @@ export async function packDelayed(
   roots: readonly Delayed[],
   context: PackContext,
   onCluster: KeyOnCluster,
-): Promise<CallBatch[]> {
+): Promise<TaskBatch[]> {
   const found = new Map<TaskKey, Delayed>(roots.map((root) => [root.key, root]));
   const desired = new Set(found.keys());
-  const batches = new Map<TaskKey, CallBatch>();
+  const batches = new Map<TaskKey, TaskBatch>();
   const fresh = [...found.values()];
   const name = (value: RemoteValue) => {
     if (!(value instanceof Delayed)) return context.name(value);
@@ -52,7 +52,7 @@ export async function packDelayed(
     isDesired: desired.has(key),
   });
   for (let at = 0; at < fresh.length; ) {
-    const packing: Promise<CallBatch[]>[] = [];
+    const packing: Promise<TaskBatch[]>[] = [];
     // Packing finds what is below at once, so that all calls see the values of one moment.
     while (at < fresh.length) {
       const level = fresh.slice(at).map(nodeOf);
@@ -76,7 +76,7 @@ export async function packTaskGraph(
   desired: ReadonlySet<TaskKey>,
   context: PackContext,
   { onCluster, ...options }: TaskOptions & { readonly onCluster: KeyOnCluster },
-): Promise<CallBatch[]> {
+): Promise<TaskBatch[]> {
   const name = (value: RemoteValue) => {
     if (!(value instanceof KeyReference)) return context.name(value);
     return Object.hasOwn(graph, value.key) ? onCluster(taskKey(value.key)) : value.key;
@@ -108,18 +108,18 @@ function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
  *
  * @returns a batch for each node, in their order
  */
-async function packNodes(nodes: readonly Node[], context: PackContext): Promise<CallBatch[]> {
-  const batches = new Array<CallBatch>(nodes.length);
+async function packNodes(nodes: readonly Node[], context: PackContext): Promise<TaskBatch[]> {
+  const batches = new Array<TaskBatch>(nodes.length);
   const packing = likeCalls(nodes).map(async (places) => {
     const like = places.map((at) => nodes[at] as Node);
     const [{ fn, options }] = like as [Node];
-    const calls = { fn, rows: like.map(({ args }) => args), shared: [] };
-    const { template, items } = await packerFor(fn, options).pack(calls, context);
-    for (const [row, { key, options, isDesired }] of like.entries()) {
-      batches[places[row] as number] = {
+    const calls = { fn, ownArgs: like.map(({ args }) => args), shared: [] };
+    const { template, packedArgs } = await packerFor(fn, options).pack(calls, context);
+    for (const [at, { key, options, isDesired }] of like.entries()) {
+      batches[places[at] as number] = {
         template,
         keys: [key],
-        items: [items[row] as PackedValue],
+        packedArgs: [packedArgs[at] as PackedValue],
         desired: isDesired,
         options: batchOptions(options),
       };
@@ -143,8 +143,8 @@ function likeCalls(nodes: readonly Node[]): number[][] {
 }
 
 /** Depth first without recursion, so that a chain of any length is fine. */
-function sortByNeed(batches: ReadonlyMap<TaskKey, CallBatch>): CallBatch[] {
-  const sorted: CallBatch[] = [];
+function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
+  const sorted: TaskBatch[] = [];
   const state = new Map<TaskKey, "open" | "done">();
   for (const root of batches.keys()) {
     const stack: TaskKey[] = [root];
@@ -170,9 +170,9 @@ function sortByNeed(batches: ReadonlyMap<TaskKey, CallBatch>): CallBatch[] {
   return sorted;
 }
 
-function needsOf({ template, items }: CallBatch): TaskKey[] {
+function needsOf({ template, packedArgs }: TaskBatch): TaskKey[] {
   const refs = (value: PackedValue) => value.refs.map(taskKey);
-  return [...refs(template), ...items.flatMap(refs)];
+  return [...refs(template), ...packedArgs.flatMap(refs)];
 }
 
 const itself = (value: unknown): unknown => value;

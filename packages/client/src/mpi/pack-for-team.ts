@@ -3,10 +3,10 @@
 import { runOnTeam } from "@acme/mpi/run-on-team";
 import { encodeTemplate, item, Snapshot } from "@acme/serialize";
 import { ArgumentError, FutureUseError } from "../errors.js";
-import type { AnyFunction } from "../graph/call-batch.js";
 import { packCalls } from "../graph/pack.js";
 import { type Packer, packerOf } from "../graph/packers.js";
 import { RemoteValue } from "../graph/references.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 
 /** The function is packed first, and all else is as it was before that. */
 export const teamPacker = (ranks: number): Packer => ({

@@ -1,7 +1,7 @@
 // Guessed sizes beside those of the real encoder.
 import { encodeValue } from "@acme/serialize";
 import { expect, test } from "vitest";
-import { packedBytes } from "../graph/call-batch.js";
+import { packedBytes } from "../graph/task-batch.js";
 import { CallSizes } from "./call-sizes.js";
 
 const list = <T>(length: number, make: (i: number) => T) =>

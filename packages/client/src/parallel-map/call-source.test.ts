@@ -1,6 +1,6 @@
 // Where the calls of a map come from: lists, generators, async iterables, together or alone.
 import { expect, test } from "vitest";
-import type { CallSource, Lot } from "./call-source.js";
+import type { CallSource, InputChunk } from "./call-source.js";
 import { zipInputs } from "./inputs.js";
 import { each } from "./markers.js";
 import { ParallelMap } from "./parallel-map.js";
@@ -16,14 +16,14 @@ async function* three(): AsyncGenerator<number> {
   yield* [1, 2, 3];
 }
 
-async function lotsOf(source: CallSource, wanted: number) {
-  const lots: Lot[] = [];
-  await source.read(wanted, (lot) => lots.push(lot));
-  return lots;
+async function chunksOf(source: CallSource, wanted: number) {
+  const chunks: InputChunk[] = [];
+  await source.read(wanted, (chunk) => chunks.push(chunk));
+  return chunks;
 }
 
 const take = async (source: CallSource, wanted: number) =>
-  (await lotsOf(source, wanted)).flatMap(({ rows }) => rows);
+  (await chunksOf(source, wanted)).flatMap(({ calls }) => calls);
 
 function* images() {
   for (;;) yield new Uint8Array(10e6);
@@ -36,10 +36,10 @@ async function* imagesLater() {
 test.each([images, imagesLater])("of large values few are read at a time: $name", async (make) => {
   const source = zipInputs(add, [each(make), 5]).open();
   for (const wanted of [100, 50]) {
-    const lots = await lotsOf(source, wanted);
-    expect(lots.flatMap(({ rows }) => rows).length).toBe(4);
-    expect(lots.reduce((sum, { pulled }) => sum + pulled, 0)).toBe(wanted);
-    expect(lots.some(({ isLast }) => isLast)).toBe(false);
+    const chunks = await chunksOf(source, wanted);
+    expect(chunks.flatMap(({ calls }) => calls).length).toBe(4);
+    expect(chunks.reduce((sum, { pulled }) => sum + pulled, 0)).toBe(wanted);
+    expect(chunks.some(({ isLast }) => isLast)).toBe(false);
   }
 });
 
@@ -62,8 +62,8 @@ test("an async iterable tells its end when it comes", async () => {
   const inputs = zipInputs(add, [each(three()), 5]);
   expect(inputs.count).toBe(Number.POSITIVE_INFINITY);
   expect(inputs.description).toContain("x: distributed (as they come)");
-  const lots = await lotsOf(inputs.open(), 10);
-  expect(lots.map(({ rows, isLast }) => (isLast ? "end" : rows))).toEqual([
+  const chunks = await chunksOf(inputs.open(), 10);
+  expect(chunks.map(({ calls, isLast }) => (isLast ? "end" : calls))).toEqual([
     [[1]],
     [[2]],
     [[3]],

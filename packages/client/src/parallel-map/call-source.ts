@@ -9,7 +9,7 @@ import type { CallSize } from "./core/state.js";
 import type { Lazy } from "./markers.js";
 
 /** The own values of one call. */
-export type Row = readonly unknown[];
+export type OwnArgs = readonly unknown[];
 
 /** One value per call; exactly one of `values` and `lazy`. */
 export interface Column {
@@ -38,17 +38,17 @@ interface Reader {
 const begun = new WeakSet<object>();
 
 /** Calls that were read together. */
-export interface Lot {
-  readonly rows: Row[];
-  /** One for each row; undefined: it is small. */
+export interface InputChunk {
+  readonly calls: OwnArgs[];
+  /** One for each call; undefined: it is small. */
   readonly sizes: (CallSize | undefined)[];
-  /** How many of the wanted calls it stands for: those beyond its rows have to be asked for again. */
+  /** How many of the wanted calls it stands for: those beyond its calls have to be asked for again. */
   pulled: number;
   /** There are no more. */
   readonly isLast: boolean;
 }
 
-const newLot = (): Lot => ({ rows: [], sizes: [], pulled: 0, isLast: false });
+const newChunk = (): InputChunk => ({ calls: [], sizes: [], pulled: 0, isLast: false });
 
 export class CallSource {
   readonly #isAsync: boolean;
@@ -82,28 +82,28 @@ export class CallSource {
   /**
    * Reads as many more calls as are wanted, or fewer if they are large.
    *
-   * @param onLot - gets them as soon as they are there
+   * @param onChunk - gets them as soon as they are there
    */
-  async read(count: number, onLot: (lot: Lot) => void): Promise<void> {
+  async read(count: number, onChunk: (chunk: InputChunk) => void): Promise<void> {
     this.#wanted += count;
     if (this.#isReading) return;
     this.#isReading = true;
-    let lot = newLot();
+    let chunk = newChunk();
     let bytes = 0;
     while (this.#wanted > 0) {
       const next = this.#next();
-      const row = next instanceof Promise ? await next : next;
-      if (row === undefined) return onLot({ ...lot, isLast: true });
-      const size = this.#sizes.of(row);
-      lot.sizes.push(size);
-      lot.rows.push(row);
+      const ownArgs = next instanceof Promise ? await next : next;
+      if (ownArgs === undefined) return onChunk({ ...chunk, isLast: true });
+      const size = this.#sizes.of(ownArgs);
+      chunk.sizes.push(size);
+      chunk.calls.push(ownArgs);
       bytes += size?.newBytes ?? 0;
       const pulled = bytes < mapLimits.lotBytes ? 1 : this.#wanted;
-      lot.pulled += pulled;
+      chunk.pulled += pulled;
       this.#wanted -= pulled;
       if (this.#isAsync || this.#wanted === 0) {
-        onLot(lot);
-        lot = newLot();
+        onChunk(chunk);
+        chunk = newChunk();
       }
     }
     this.#isReading = false;
@@ -116,14 +116,14 @@ export class CallSource {
   }
 
   /** The next call; undefined if there is none. */
-  #next(): Row | undefined | Promise<Row | undefined> {
+  #next(): OwnArgs | undefined | Promise<OwnArgs | undefined> {
     if (this.#given === this.#count) return undefined;
     const results = this.#readers.map(({ next }) => next());
-    if (this.#isAsync) return Promise.all(results).then((all) => this.#row(all));
-    return this.#row(results as IteratorResult<unknown>[]);
+    if (this.#isAsync) return Promise.all(results).then((all) => this.#ownArgs(all));
+    return this.#ownArgs(results as IteratorResult<unknown>[]);
   }
 
-  #row(results: readonly IteratorResult<unknown>[]): Row | undefined {
+  #ownArgs(results: readonly IteratorResult<unknown>[]): OwnArgs | undefined {
     const short = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
     if (short.length === 0) {
       this.#given += 1;

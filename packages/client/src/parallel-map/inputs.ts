@@ -5,12 +5,12 @@ import type { TypedArray } from "@acme/hdf5";
 import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../command/command.js";
 import { ArgumentError } from "../errors.js";
-import type { AnyFunction } from "../graph/call-batch.js";
 import { RemoteValue } from "../graph/references.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 import { mapLimits } from "../limits.js";
 import { isPlainObject } from "../plain-object.js";
 import { pythonFacts } from "../python/python-function.js";
-import { CallSource, type Column, isChangeable, type Row } from "./call-source.js";
+import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
 import { type ArgumentSource, assembleArguments, type CallLayout } from "./calls/make-calls.js";
 import { argumentsText } from "./map-errors.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
@@ -293,11 +293,11 @@ export function makeInputs(parts: InputParts): Inputs {
 
 /** The whole argument list of call `i`. */
 export function callArguments(inputs: Inputs, i: number): unknown[] {
-  return rowArguments(inputs, inputs.row(i));
+  return allArguments(inputs, inputs.row(i));
 }
 
 /** The whole argument list of the call with these values of its own. */
-export function rowArguments(inputs: Inputs, row: Row): unknown[] {
+export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
   return assembleArguments(inputs.layout, [...row, ...inputs.shared]);
 }
 

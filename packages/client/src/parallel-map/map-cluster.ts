@@ -15,13 +15,13 @@ import { type FilePattern, fillPatterns, readDeclared } from "../command/declare
 import { currentClient, setCurrentClient } from "../current-client.js";
 import { NoClusterError } from "../errors.js";
 import type { Future } from "../future.js";
-import type { AnyFunction } from "../graph/call-batch.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 import { isInTask } from "../in-task.js";
-import { mapLimits, recordLimits } from "../limits.js";
+import { mapCoreLimits, mapLimits, recordLimits } from "../limits.js";
 import { onTeam } from "../mpi/pack-for-team.js";
 import { calledByMap, pythonFacts } from "../python/python-function.js";
 import type { TaskOptions } from "../task-options.js";
-import type { Row } from "./call-source.js";
+import type { OwnArgs } from "./call-source.js";
 import type { ContextRules } from "./calls/current-call.js";
 import {
   type CallJob,
@@ -45,14 +45,13 @@ import {
   type Output,
   storageRules,
 } from "./compute-options.js";
-import {
-  type CallEnd,
-  type MapEvent,
-  type MapRules,
-  mapCoreLimits,
-  type RemainingTasks,
-  type TaskId,
-  type TaskOrder,
+import type {
+  CallBatch,
+  CallEnd,
+  MapEvent,
+  MapRules,
+  RemainingTasks,
+  TaskId,
 } from "./core/state.js";
 import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
@@ -227,8 +226,8 @@ async function answer(future: PromiseLike<FolderView>): Promise<FolderView | und
 
 /** Has calls made that the core of a map orders. */
 export interface CallSender {
-  /** @param rowOf - the own values of a call */
-  send(orders: readonly TaskOrder[], rowOf: (index: number) => Row): void;
+  /** @param ownArgsOf - the own values of a call */
+  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void;
   cancel(taskIds: readonly TaskId[]): void;
   /** If there is a scheduler to tell. */
   tellRemaining?(remaining: RemainingTasks): void;
@@ -431,18 +430,20 @@ export class LocalSender implements CallSender {
     this.#listener = listener;
   }
 
-  send(orders: readonly TaskOrder[], rowOf: (index: number) => Row): void {
+  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
-    for (const order of orders) {
-      this.#wanted.add(order.taskId);
-      const rows = order.indexes.map((index) => [this.#task.idOf(index), ...rowOf(index)] as const);
-      this.#make(order, rows).catch((error: unknown) => this.#listener.onFatal(error));
+    for (const batch of batches) {
+      this.#wanted.add(batch.taskId);
+      const rows = batch.indexes.map(
+        (index) => [this.#task.idOf(index), ...ownArgsOf(index)] as const,
+      );
+      this.#make(batch, rows).catch((error: unknown) => this.#listener.onFatal(error));
     }
   }
 
   async #make(
-    { taskId, indexes, attempt }: TaskOrder,
-    rows: readonly (readonly [number, ...Row])[],
+    { taskId, indexes, attempt }: CallBatch,
+    rows: readonly (readonly [number, ...OwnArgs])[],
   ) {
     const { task, shared } = this.#task;
     const report = await task({ attempt, rows }, ...(shared as never[]));

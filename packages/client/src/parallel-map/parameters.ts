@@ -1,5 +1,5 @@
 import { type Parameter, parametersOf } from "@acme/serialize";
-import type { AnyFunction } from "../graph/call-batch.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 
 /** What messages call the arguments of a function. */
 export const argumentName = (fn: AnyFunction, at: number): string =>

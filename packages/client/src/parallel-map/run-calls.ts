@@ -4,7 +4,7 @@ import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
 import type { Client } from "../client.js";
 import { adviseReader } from "./advice.js";
-import type { Lot, Row } from "./call-source.js";
+import type { InputChunk, OwnArgs } from "./call-source.js";
 import type { PythonResult } from "./calls/make-calls.js";
 import type { WrittenResult } from "./calls/result-files.js";
 import type { MapPlan } from "./compute-options.js";
@@ -20,7 +20,7 @@ import {
 } from "./core/state.js";
 import { step } from "./core/step.js";
 import type { RunFolder } from "./folder/run-folder.js";
-import { rowArguments } from "./inputs.js";
+import { allArguments } from "./inputs.js";
 import {
   type CallSender,
   type DoneCall,
@@ -61,7 +61,7 @@ export class RunCalls {
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
   /** Own values of the calls on their way. */
-  readonly #rows = new Map<number, Row>();
+  readonly #ownArgs = new Map<number, OwnArgs>();
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   #nextIndex = 0;
@@ -83,8 +83,8 @@ export class RunCalls {
 
   /** Of a call that has not ended, by its number; else undefined. */
   argumentsOf(taskId: number): readonly unknown[] | undefined {
-    const row = this.#rows.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return row && rowArguments(this.#plan.inputs, row);
+    const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
+    return ownArgs && allArguments(this.#plan.inputs, ownArgs);
   }
 
   /** Hands out what the folder has from earlier sessions, in place of making any call. */
@@ -117,7 +117,8 @@ export class RunCalls {
           },
           act: (out) => {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
-            if (out.send.length > 0) sender.send(out.send, (index) => this.#rows.get(index) as Row);
+            if (out.send.length > 0)
+              sender.send(out.send, (index) => this.#ownArgs.get(index) as OwnArgs);
             if (out.remaining !== null) sender.tellRemaining?.(out.remaining);
             this.#report.retried += out.retries.length;
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
@@ -161,19 +162,19 @@ export class RunCalls {
   }
 
   /** Calls were read from the inputs; some of them may be done since an earlier session. */
-  readonly #arrived = ({ rows, sizes: ofRows, pulled, isLast }: Lot): void => {
+  readonly #arrived = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
     const first = this.#nextIndex;
     const sizes: [number, CallSize][] = [];
     const indexes: number[] = [];
     const ends: { index: number; payload: DoneCall }[] = [];
-    for (const row of rows) {
+    for (const ownArgs of calls) {
       const index = this.#nextIndex++;
       const value = this.#folder?.done.get(index);
-      this.#rows.set(index, row);
+      this.#ownArgs.set(index, ownArgs);
       if (value !== undefined) ends.push({ index, payload: { value } });
       else {
         indexes.push(index);
-        const size = ofRows[index - first];
+        const size = ofCalls[index - first];
         if (size !== undefined) sizes.push([index, size]);
       }
     }
@@ -200,16 +201,17 @@ export class RunCalls {
   }
 
   /** The own values of a call, for the last time. */
-  #letGo(index: number): Row | undefined {
-    const row = this.#rows.get(index);
-    this.#rows.delete(index);
-    if (row !== undefined) this.#folder?.take(index, () => rowArguments(this.#plan.inputs, row));
-    return row;
+  #letGo(index: number): OwnArgs | undefined {
+    const ownArgs = this.#ownArgs.get(index);
+    this.#ownArgs.delete(index);
+    if (ownArgs !== undefined)
+      this.#folder?.take(index, () => allArguments(this.#plan.inputs, ownArgs));
+    return ownArgs;
   }
 
   #failed({ index, attempts, payload }: Outcome): object {
-    const row = this.#letGo(index);
-    const args = row === undefined ? [] : rowArguments(this.#plan.inputs, row);
+    const ownArgs = this.#letGo(index);
+    const args = ownArgs === undefined ? [] : allArguments(this.#plan.inputs, ownArgs);
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);

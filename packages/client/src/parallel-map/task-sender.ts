@@ -7,15 +7,15 @@ import { PythonException } from "@acme/python";
 import { isPromise } from "@acme/serialize";
 import type { Client } from "../client.js";
 import { CancelledError, KilledWorker } from "../errors.js";
-import {
-  type CallBatch,
-  type PackedTemplate,
-  type PackedValue,
-  packedBytes,
-} from "../graph/call-batch.js";
 import { type PackContext, packCalls, type TemplateCache } from "../graph/pack.js";
 import { packerOf } from "../graph/packers.js";
 import { KeyReference, type RemoteValue } from "../graph/references.js";
+import {
+  type PackedTemplate,
+  type PackedValue,
+  packedBytes,
+  type TaskBatch,
+} from "../graph/task-batch.js";
 import { mapLimits } from "../limits.js";
 import { lookForTeams } from "../mpi/look-for-teams.js";
 import type { FutureRecord } from "../shell/future-record.js";
@@ -23,7 +23,7 @@ import type { Session } from "../shell/session.js";
 import { packContext } from "../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../task-options.js";
 import { askForValue, failureOf, openValue } from "../values.js";
-import type { Row } from "./call-source.js";
+import type { OwnArgs } from "./call-source.js";
 import {
   assembleArguments,
   type CallsReport,
@@ -31,12 +31,12 @@ import {
   type SentCalls,
 } from "./calls/make-calls.js";
 import {
+  type CallBatch,
   type Fault,
   mayLackMemory,
   noneHeldBack,
   type RemainingTasks,
   type TaskId,
-  type TaskOrder,
 } from "./core/state.js";
 import {
   type CallSender,
@@ -76,11 +76,11 @@ export class TaskSender implements CallSender {
     void lookForTeams(client.session, task.options.ranks);
   }
 
-  /** @param rowOf - the own values of a call */
-  send(orders: readonly TaskOrder[], rowOf: (index: number) => Row): void {
-    for (const [memoryBytes, alike] of byMemory(orders)) {
+  /** @param ownArgsOf - the own values of a call */
+  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+    for (const [memoryBytes, alike] of byMemory(batches)) {
       for (const { taskId } of alike) this.#records.set(taskId, undefined);
-      this.#pack(alike, rowOf, memoryBytes).catch(this.#listener.onFatal);
+      this.#pack(alike, ownArgsOf, memoryBytes).catch(this.#listener.onFatal);
     }
   }
 
@@ -113,8 +113,8 @@ export class TaskSender implements CallSender {
   }
 
   async #pack(
-    orders: readonly TaskOrder[],
-    rowOf: (index: number) => Row,
+    batches: readonly CallBatch[],
+    ownArgsOf: (index: number) => OwnArgs,
     memoryBytes: number | null,
   ): Promise<void> {
     const { task, shared, python, idOf } = this.#task;
@@ -122,44 +122,44 @@ export class TaskSender implements CallSender {
     const options = { ...this.#task.options, ...limits };
     const context = packContext(this.#session);
     const before =
-      python && (await packPythonCalls(python, orders, { rowOf, idOf, options, context }));
-    const rows = orders.map((order): [SentCalls] => {
-      const ownOf = (index: number) => before?.rowOf(order, index) ?? rowOf(index);
-      const calls = order.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
-      return [{ attempt: order.attempt, rows: calls }];
+      python && (await packPythonCalls(python, batches, { ownArgsOf, idOf, options, context }));
+    const ownArgs = batches.map((batch): [SentCalls] => {
+      const ownOf = (index: number) => before?.ownArgsOf(batch, index) ?? ownArgsOf(index);
+      const calls = batch.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
+      return [{ attempt: batch.attempt, rows: calls }];
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
     const ofMap = { ...context, name, snapshot: this.#task.snapshot, templates: this.#templates };
-    const calls = { fn: task as (...args: never[]) => unknown, rows, shared };
-    const { template, items, warnings } = await packCalls(calls, ofMap);
+    const calls = { fn: task as (...args: never[]) => unknown, ownArgs, shared };
+    const { template, packedArgs, warnings } = await packCalls(calls, ofMap);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);
     this.#session.assertOpen();
     this.#warnOfSize(template);
-    this.#tellSize(orders, items);
+    this.#tellSize(batches, packedArgs);
     // Where the calls run was the user's choice; their results are stored anywhere.
     const placed = python === undefined ? options : { priority: options.priority };
-    const batch = { orders, template, items, before: before?.batch, options: placed };
+    const packed = { batches, template, packedArgs, before: before?.tasks, options: placed };
     this.#post(
-      batch,
-      orders.map((order) => keyOf(this.#task, order)),
+      packed,
+      batches.map((batch) => keyOf(this.#task, batch)),
     );
   }
 
-  #post(batch: PackedOrders, keys: readonly TaskKey[]): void {
-    const { orders, template, items, before, options } = batch;
+  #post(packed: PackedBatches, keys: readonly TaskKey[]): void {
+    const { batches, template, packedArgs, before, options } = packed;
     const session = this.#session;
-    const own = { template, keys, items, desired: true, options: batchOptions(options) };
+    const own = { template, keys, packedArgs, desired: true, options: batchOptions(options) };
     session.graphs.add({
       batches: [...(before === undefined ? [] : [before]), { ...own, reusesTemplate: true }],
       keys,
       onPosted: (records) => {
         const cancelled: TaskKey[] = [];
-        for (let i = 0; i < orders.length; i++) {
-          const { taskId } = orders[i] as TaskOrder;
+        for (let i = 0; i < batches.length; i++) {
+          const { taskId } = batches[i] as CallBatch;
           const record = records[i] as FutureRecord;
           const sent = { record, connection: session.connectionChanges };
-          if (this.#records.has(taskId)) this.#await(orders[i] as TaskOrder, sent);
+          if (this.#records.has(taskId)) this.#await(batches[i] as CallBatch, sent);
           else {
             cancelled.push(record.key);
             session.release(record);
@@ -170,7 +170,7 @@ export class TaskSender implements CallSender {
     });
   }
 
-  #await({ taskId, indexes }: TaskOrder, sent: SentTask): void {
+  #await({ taskId, indexes }: CallBatch, sent: SentTask): void {
     const { record, connection } = sent;
     this.#records.set(taskId, sent);
     this.#sentCount += 1;
@@ -217,7 +217,7 @@ export class TaskSender implements CallSender {
 
   async #gaveNothing(
     type: "task-failed" | "task-forgotten",
-    { taskId, indexes }: Pick<TaskOrder, "taskId" | "indexes">,
+    { taskId, indexes }: Pick<CallBatch, "taskId" | "indexes">,
     error: Error,
   ): Promise<void> {
     // Once the client is closed every failure is only that.
@@ -267,10 +267,10 @@ export class TaskSender implements CallSender {
     this.#session.warnOnce("large-shared", message);
   }
 
-  #tellSize(orders: readonly TaskOrder[], items: readonly PackedValue[]): void {
+  #tellSize(batches: readonly CallBatch[], packedArgs: readonly PackedValue[]): void {
     let bytes = 0;
-    for (const { frames } of items) for (const frame of frames) bytes += frame.byteLength;
-    const calls = orders.reduce((sum, { indexes }) => sum + indexes.length, 0);
+    for (const { frames } of packedArgs) for (const frame of frames) bytes += frame.byteLength;
+    const calls = batches.reduce((sum, { indexes }) => sum + indexes.length, 0);
     this.#listener.onEvent({ type: "packed", bytesPerCall: bytes / calls });
   }
 }
@@ -282,68 +282,73 @@ interface SentTask {
   readonly connection: number;
 }
 
-interface PackedOrders {
-  readonly orders: readonly TaskOrder[];
+interface PackedBatches {
+  readonly batches: readonly CallBatch[];
   readonly template: PackedTemplate;
-  readonly items: readonly PackedValue[];
-  readonly before: CallBatch | undefined;
+  readonly packedArgs: readonly PackedValue[];
+  readonly before: TaskBatch | undefined;
   readonly options: TaskOptions;
 }
 
 /** Unique for each call of a run and each of its attempts. */
-function keyOf({ prefix, idOf }: MapTask, { indexes, attempt }: TaskOrder): TaskKey {
+function keyOf({ prefix, idOf }: MapTask, { indexes, attempt }: CallBatch): TaskKey {
   const several = indexes.length > 1 ? `+${indexes.length - 1}` : "";
   return taskKey(
     `${prefix}-${idOf(indexes[0] as number)}${several}${attempt > 1 ? `-try${attempt}` : ""}`,
   );
 }
 
-function byMemory(orders: readonly TaskOrder[]): Map<number | null, TaskOrder[]> {
-  const groups = new Map<number | null, TaskOrder[]>();
-  for (const order of orders) {
-    const group = groups.get(order.memoryBytes);
-    if (group === undefined) groups.set(order.memoryBytes, [order]);
-    else group.push(order);
+function byMemory(batches: readonly CallBatch[]): Map<number | null, CallBatch[]> {
+  const groups = new Map<number | null, CallBatch[]>();
+  for (const batch of batches) {
+    const group = groups.get(batch.memoryBytes);
+    if (group === undefined) groups.set(batch.memoryBytes, [batch]);
+    else group.push(batch);
   }
   return groups;
 }
 
 interface PythonTasks {
   /** Tasks of Python's, to be posted before those that need them. */
-  readonly batch: CallBatch;
+  readonly tasks: TaskBatch;
   /** What stands for the values of a call in the task of the map. */
-  readonly rowOf: (order: TaskOrder, index: number) => Row;
+  readonly ownArgsOf: (batch: CallBatch, index: number) => OwnArgs;
 }
 
 /** Packs the Python calls of some tasks of a map. */
 async function packPythonCalls(
   { fn, layout, shared, prefix, productsOf }: PythonCallsOfMap,
-  orders: readonly TaskOrder[],
+  batches: readonly CallBatch[],
   given: {
-    readonly rowOf: (index: number) => Row;
+    readonly ownArgsOf: (index: number) => OwnArgs;
     readonly idOf: (index: number) => number;
     readonly options: TaskOptions;
     readonly context: PackContext;
   },
 ): Promise<PythonTasks> {
-  const { rowOf, idOf, context } = given;
-  const argumentsOf = (index: number) => assembleArguments(layout, [...rowOf(index), ...shared]);
+  const { ownArgsOf, idOf, context } = given;
+  const argumentsOf = (index: number) =>
+    assembleArguments(layout, [...ownArgsOf(index), ...shared]);
   const { executor: _, ...options } = given.options;
-  const keyOf = ({ taskId }: TaskOrder, index: number): TaskKey =>
+  const keyOf = ({ taskId }: CallBatch, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);
-  const calls = orders.flatMap((order) => order.indexes.map((index) => ({ order, index })));
-  const rows = calls.map(({ order, index }) => [idOf(index), order.attempt, ...argumentsOf(index)]);
-  const { template, items } = await packerOf(fn).pack({ fn, rows, shared: [] }, context);
+  const calls = batches.flatMap((batch) => batch.indexes.map((index) => ({ batch, index })));
+  const ownArgs = calls.map(({ batch, index }) => [
+    idOf(index),
+    batch.attempt,
+    ...argumentsOf(index),
+  ]);
+  const { template, packedArgs } = await packerOf(fn).pack({ fn, ownArgs, shared: [] }, context);
   return {
-    batch: {
+    tasks: {
       template,
-      keys: calls.map(({ order, index }) => keyOf(order, index)),
-      items,
+      keys: calls.map(({ batch, index }) => keyOf(batch, index)),
+      packedArgs,
       desired: false,
       options: batchOptions(options),
     },
-    rowOf: (order, index) => [
-      new KeyReference(keyOf(order, index)),
+    ownArgsOf: (batch, index) => [
+      new KeyReference(keyOf(batch, index)),
       productsOf(idOf(index), argumentsOf(index)),
     ],
   };

@@ -5,7 +5,7 @@ import { LocalCluster } from "@acme/cluster";
 import { askUser, hasTerminal } from "../ask-user.js";
 import { Client } from "../client.js";
 import { ArgumentError } from "../errors.js";
-import type { AnyFunction } from "../graph/call-batch.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 import type { All } from "../known-options.js";
 import { mapLimits } from "../limits.js";
 import { CurrentCall } from "./calls/current-call.js";

@@ -1,5 +1,5 @@
 import { renamePath } from "@acme/serialize";
-import type { AnyFunction } from "../graph/call-batch.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 import type { MapPlan } from "./compute-options.js";
 import type { Inputs } from "./inputs.js";
 import { argumentName } from "./parameters.js";

@@ -1,17 +1,17 @@
-// Packs calls of Python functions in the form of all other calls: a template and an item per call,
-// whose parts together are the pickle of a task. Everything in it is copied or written at once.
+// Packs calls of Python functions in the form of all other calls: a template, and arguments per call,
+// which together are the pickle of a task. Everything in it is copied or written at once.
 import { CallWriter, jsCallable, type PickleNode } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
+import { type Pack, type PackContext, packWhenNamed } from "../graph/pack.js";
+import type { Packer } from "../graph/packers.js";
+import { ReferenceNames, RemoteValue, withOwnBuffers } from "../graph/references.js";
 import type {
   CallsToPack,
   PackedTemplate,
   PackedValue,
   PackingAttempt,
-} from "../graph/call-batch.js";
-import { type Pack, type PackContext, packWhenNamed } from "../graph/pack.js";
-import type { Packer } from "../graph/packers.js";
-import { ReferenceNames, RemoteValue, withOwnBuffers } from "../graph/references.js";
+} from "../graph/task-batch.js";
 import { namedIn, type PythonFacts } from "./python-facts.js";
 
 /** A Python function, which is a task of its own so that its text is sent once. */
@@ -50,15 +50,20 @@ interface CallsToPickle extends CallsToPack {
 }
 
 function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
-  const { fn, rows, shared, target, keywords, lang } = calls;
+  const { fn, ownArgs, shared, target, keywords, lang } = calls;
   const names = new ReferenceNames(context);
   const writer = new CallWriter({ target: target(names), shared, keywords }, names.refOf);
-  const items = rows.map((row) => writer.item(row));
+  const packedArgs = ownArgs.map((args) => writer.item(args));
   const waitFor = [...names.waitFor];
   const own = <V extends PackedValue>(values: readonly V[]) =>
     waitFor.length > 0 ? values : withOwnBuffers(values);
   const [template] = own([{ ...writer.template, name: fn.name, lang }]);
-  return { template: template as PackedTemplate, items: own(items), warnings: [], waitFor };
+  return {
+    template: template as PackedTemplate,
+    packedArgs: own(packedArgs),
+    warnings: [],
+    waitFor,
+  };
 }
 
 /**

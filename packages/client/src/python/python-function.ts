@@ -8,8 +8,8 @@ import { readPythonFile } from "@acme/config";
 import { expectKind } from "@acme/protocol";
 import { KeywordArguments, type PythonCallRules, type PythonSource } from "@acme/python";
 import { ArgumentError } from "../errors.js";
-import type { AnyFunction } from "../graph/call-batch.js";
 import { registerPacker } from "../graph/packers.js";
+import type { AnyFunction } from "../graph/task-batch.js";
 import { pythonPacker } from "./pack-python.js";
 import type { PythonFacts, PythonTarget } from "./python-facts.js";
 

@@ -2,8 +2,8 @@
 // long as the session remembers it, so that a thousand calls ship their file once.
 import { internalKey, type TaskKey, taskKey } from "@acme/protocol";
 import { CallWriter, sourceCall } from "@acme/python";
-import type { PackedTemplate, PackedValue } from "../graph/call-batch.js";
 import { contentKeys } from "../graph/call-keys.js";
+import type { PackedTemplate, PackedValue } from "../graph/task-batch.js";
 import { clientLimits } from "../limits.js";
 import type { FutureRecord } from "../shell/future-record.js";
 import type { GraphQueue } from "../shell/graph-queue.js";
@@ -73,8 +73,8 @@ export class SessionSources {
   }
 
   #send(facts: PythonFacts): TaskKey {
-    const { template, items } = packSource(facts);
-    const key = contentKeys(template, items)[0] ?? taskKey(template.id);
+    const { template, packedArgs } = packSource(facts);
+    const key = contentKeys(template, packedArgs)[0] ?? taskKey(template.id);
     this.#keys.set(facts.rules ?? facts.target, key);
     const before = this.#held.get(key);
     if (before !== undefined && this.#isThere(before)) return key;
@@ -82,7 +82,7 @@ export class SessionSources {
     this.#held.set(key, { record: before?.record ?? null, connection });
     const options = { constraint: null, retries: 0, userPriority: 0 };
     this.#owner.graphs.add({
-      batches: [{ template, keys: [key], items, desired: true, options }],
+      batches: [{ template, keys: [key], packedArgs, desired: true, options }],
       keys: [key],
       isAgain: before !== undefined,
       onPosted: ([record]) => this.#hold(key, { record: record as FutureRecord, connection }),
@@ -104,12 +104,12 @@ export class SessionSources {
 /** The task that makes a function. */
 function packSource(facts: PythonFacts): {
   readonly template: PackedTemplate;
-  readonly items: readonly PackedValue[];
+  readonly packedArgs: readonly PackedValue[];
 } {
   const source = namedIn(facts);
   const called = { place: placeOf(facts.target), rules: facts.rules };
   const { target, args } = sourceCall(source, called);
   const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
   const name = internalKey(`source-${source.name}`);
-  return { template: { ...writer.template, name, lang: "py" }, items: [writer.item([])] };
+  return { template: { ...writer.template, name, lang: "py" }, packedArgs: [writer.item([])] };
 }

@@ -2,12 +2,12 @@
 // updates. Calls whose keys are all known already only add a desire.
 import type { TaskKey } from "@acme/protocol";
 import { planUpdates } from "../graph/build-graph.js";
-import type { CallBatch } from "../graph/call-batch.js";
+import type { TaskBatch } from "../graph/task-batch.js";
 import type { FutureRecord } from "./future-record.js";
 import type { StepLoop } from "./step-loop.js";
 
 export interface QueuedCalls {
-  readonly batches: readonly CallBatch[];
+  readonly batches: readonly TaskBatch[];
   /** Keys that get a future each, in order. */
   readonly keys: readonly TaskKey[];
   readonly onPosted: (records: readonly FutureRecord[]) => void;
@@ -49,7 +49,7 @@ export class GraphQueue {
     const queued = this.#queued.splice(0);
     clearImmediate(this.#turn);
     this.#turn = undefined;
-    let together: CallBatch[] = [];
+    let together: TaskBatch[] = [];
     const adopted: (() => void)[] = [];
     for (const { batches, keys, onPosted, isAgain = false } of queued) {
       const known = !isAgain && keys.every((key) => this.#records.isLive(key));
@@ -71,7 +71,7 @@ export class GraphQueue {
     this.#loop.now();
   }
 
-  #post(batches: readonly CallBatch[]): void {
+  #post(batches: readonly TaskBatch[]): void {
     if (batches.length === 0) return;
     const { updates, held } = planUpdates(batches);
     const reusable = new Set(batches.flatMap((one) => (one.reusesTemplate ? one.template.id : [])));
@@ -82,7 +82,7 @@ export class GraphQueue {
   }
 }
 
-function tasksWithoutFuture(batches: readonly CallBatch[]): number {
+function tasksWithoutFuture(batches: readonly TaskBatch[]): number {
   let tasks = 0;
   for (const { desired, keys } of batches) if (!desired) tasks += keys.length;
   return tasks;

@@ -22,7 +22,7 @@ import {
   type WireValue,
   wireKey,
 } from "@acme/protocol";
-import type { ClientOutbox, GatherOrder } from "../core/index.js";
+import type { ClientOutbox, GatherRequest } from "../core/index.js";
 import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
@@ -467,7 +467,7 @@ export class Session {
 
   #carryOut(out: ClientOutbox): void {
     if (out.toScheduler.length > 0) this.#link?.send(out.toScheduler);
-    for (const order of out.gather) void this.#gather(order);
+    for (const request of out.gather) void this.#gather(request);
     for (const settled of out.settled) {
       // It runs again, and may be waited for.
       if (settled.status === "lost" || settled.status === "pending") this.#awake?.touch();
@@ -482,8 +482,8 @@ export class Session {
     }
   }
 
-  async #gather(order: GatherOrder): Promise<void> {
-    const event = await runGather(order, this.#pool, this.address, this.workers);
+  async #gather(request: GatherRequest): Promise<void> {
+    const event = await runGather(request, this.#pool, this.address, this.workers);
     this.#loop.post(event);
   }
 

@@ -5,9 +5,9 @@ import type { TaskKey } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
 import { CallTimeoutError, TooManyPendingError } from "../errors.js";
 import { Loans } from "../future.js";
-import type { CallBatch, CallsToPack } from "../graph/call-batch.js";
 import { contentKeys } from "../graph/call-keys.js";
 import type { PackContext } from "../graph/pack.js";
+import type { CallsToPack, TaskBatch } from "../graph/task-batch.js";
 import { lookForTeams } from "../mpi/look-for-teams.js";
 import { packByName } from "../python/pack-python.js";
 import { batchOptions, type CallLimits, packerFor, type TaskOptions } from "../task-options.js";
@@ -29,11 +29,14 @@ export function submitCalls(
   keys: readonly TaskKey[] | null,
   options: TaskOptions & CallLimits,
 ): Submission {
-  return submitBatches(session, calls.rows.length, keys, options, async (context) => {
-    const { template, items, warnings } = await packerFor(calls.fn, options).pack(calls, context);
+  return submitBatches(session, calls.ownArgs.length, keys, options, async (context) => {
+    const { template, packedArgs, warnings } = await packerFor(calls.fn, options).pack(
+      calls,
+      context,
+    );
     for (const { code, message } of warnings) session.warnOnce(code, message);
-    const named = keys ?? contentKeys(template, items);
-    return [{ template, keys: named, items, desired: true, options: batchOptions(options) }];
+    const named = keys ?? contentKeys(template, packedArgs);
+    return [{ template, keys: named, packedArgs, desired: true, options: batchOptions(options) }];
   });
 }
 
@@ -48,7 +51,7 @@ export function submitBatches(
   count: number,
   keys: readonly TaskKey[] | null,
   limits: CallLimits & Pick<TaskOptions, "signal">,
-  pack: (context: PackContext) => Promise<readonly CallBatch[]>,
+  pack: (context: PackContext) => Promise<readonly TaskBatch[]>,
 ): Submission {
   const { maxPending = session.maxPending } = limits;
   session.assertOpen();

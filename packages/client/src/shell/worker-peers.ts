@@ -9,7 +9,7 @@ import {
   type WireMap,
   wireKey,
 } from "@acme/protocol";
-import type { ClientEvent, GatherOrder } from "../core/index.js";
+import type { ClientEvent, GatherRequest } from "../core/index.js";
 import { clientLimits } from "../limits.js";
 
 type Values = ReadonlyMap<TaskKey, Serialized>;
@@ -116,7 +116,7 @@ export function bytesOf(values: Values): number {
   return bytes;
 }
 
-// Carries out one gather order: from the workers directly, and what is left through the scheduler,
+// Carries out one gather request: from the workers directly, and what is left through the scheduler,
 // which answers with all values or a list of what is missing, so that the rest is asked for again.
 
 /**
@@ -125,7 +125,7 @@ export function bytesOf(values: Values): number {
  * @param peers - undefined: everything goes through the scheduler
  */
 export async function runGather(
-  { gatherId, keys, holder }: GatherOrder,
+  { gatherId, keys, holder }: GatherRequest,
   pool: RpcPool,
   address: string,
   peers: WorkerPeers | undefined,
@@ -180,7 +180,7 @@ interface Batch {
 
 /** @returns what came; not necessarily all */
 async function gatherDirect(
-  { keys, holder }: Pick<GatherOrder, "keys" | "holder">,
+  { keys, holder }: Pick<GatherRequest, "keys" | "holder">,
   pool: RpcPool,
   address: string,
   peers: WorkerPeers,

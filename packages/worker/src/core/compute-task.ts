@@ -1,5 +1,5 @@
 // The scheduler's word on tasks: compute them, free them, abort them, keep copies of them. What
-// each order means in each state of a task. Corresponds to the stimulus handlers of dask's worker
+// each message means in each state of a task. Corresponds to the stimulus handlers of dask's worker
 // state machine.
 import { type SchedulerToWorker, taskKey, type WireKey } from "@acme/protocol";
 import { addHolders, replaceHolders } from "./fetching.js";
@@ -21,12 +21,12 @@ import {
 
 export function computeTask(core: Core, message: ComputeTask): void {
   const task = obtainTask(core, message.key);
-  if (takesNoWork(core) && task.state !== "memory" && task.order === null) {
+  if (takesNoWork(core) && task.state !== "memory" && task.execution === null) {
     send(core, { op: "reschedule", key: message.key, stimulus_id: core.stimulusId });
     reconsider(core, task);
     return;
   }
-  if (task.order !== null) answerSteals(core, task.order, task.state);
+  if (task.execution !== null) answerSteals(core, task.execution, task.state);
   task.runId = message.run_id;
   switch (task.state) {
     case "memory":
@@ -61,7 +61,7 @@ export function computeTask(core: Core, message: ComputeTask): void {
 // A run that was only cancelled is taken up again; one that was aborted, or a fetch, has to end.
 function resume(core: Core, task: Task, message: ComputeTask): void {
   const { previous } = task;
-  if (previous !== null && previous !== "flight" && task.order?.aborted === false) {
+  if (previous !== null && previous !== "flight" && task.execution?.aborted === false) {
     move(core, task, previous);
     // Nobody has heard this of the new run, and what the task waits for may need its slot.
     if (previous === "long-running") sendSeceded(core, task, null);
@@ -85,12 +85,12 @@ export function cancelCompute(core: Core, wire: WireKey, abort: boolean): void {
   const task = findTask(core, wire);
   if (task === undefined) return;
   if (isUnstarted(task)) giveUp(core, task);
-  const { state, order } = task;
-  if (!abort || order === null) return;
+  const { state, execution } = task;
+  if (!abort || execution === null) return;
   if (state !== "cancelled") freeTask(core, task);
-  if (order.aborted) return;
-  order.aborted = true;
-  core.out.exec.push({ type: "cancel", orderId: order.orderId });
+  if (execution.aborted) return;
+  execution.aborted = true;
+  core.out.exec.push({ type: "cancel", executionId: execution.executionId });
 }
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;

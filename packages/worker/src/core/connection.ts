@@ -81,9 +81,9 @@ export function tellLoss(core: Core): void {
 // Running tasks and values are offered at the next registration; the rest is not ours any more,
 // nor is what was to run again once an aborted run has ended.
 function giveUpUnstarted(core: Core): void {
-  for (const order of core.state.orders.values()) order.steals = null;
+  for (const execution of core.state.executions.values()) execution.steals = null;
   for (const task of [...core.state.tasks.values()]) {
-    const runs = task.order !== null && task.next !== "waiting";
+    const runs = task.execution !== null && task.next !== "waiting";
     if (task.state !== "memory" && !runs) freeTask(core, task);
   }
   for (const task of [...core.state.tasks.values()]) if (isUnstarted(task)) giveUp(core, task);
@@ -170,12 +170,12 @@ export function leaveRequested(core: Core, graceMs: number, reason: string): voi
   const { state } = core;
   const deadline = core.nowMs + graceMs;
   state.leaveAtMs = Math.min(state.leaveAtMs ?? deadline, deadline);
-  log(core, "info", "Leaving", { reason, graceMs, orders: state.orders.size });
+  log(core, "info", "Leaving", { reason, graceMs, executions: state.executions.size });
   handBack(core);
 }
 
 /** The scheduler sets our status, for example because it retires us. */
-export function statusOrdered(core: Core, status: WorkerStatus): void {
+export function statusRequested(core: Core, status: WorkerStatus): void {
   const { state } = core;
   if (status === "closing_gracefully") {
     handBack(core);
@@ -202,7 +202,7 @@ function handBack(core: Core): void {
   for (const task of [...state.tasks.values()]) dropUnwanted(core, task);
 }
 
-/** What has not started runs elsewhere; a handed over order that comes back follows it. */
+/** What has not started runs elsewhere; a handed over execution that comes back follows it. */
 export function handBackUnstarted(core: Core): void {
   const { state } = core;
   for (const task of [...state.tasks.values()]) {
@@ -210,19 +210,20 @@ export function handBackUnstarted(core: Core): void {
     send(core, { op: "reschedule", key: task.wire, stimulus_id: core.stimulusId });
     giveUp(core, task);
   }
-  for (const order of state.orders.values()) if (!isHead(core, order)) retract(core, order);
+  for (const execution of state.executions.values())
+    if (!isHead(core, execution)) retract(core, execution);
 }
 
 /** Done as soon as nothing runs and nothing here is needed elsewhere, or time is up. */
 export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
-  if (state.orders.size === 0 && (state.link === null || state.mayGo || !hasValues(core))) {
+  if (state.executions.size === 0 && (state.link === null || state.mayGo || !hasValues(core))) {
     leaveNow(core, "Left: everything is handed over");
     return;
   }
   if (core.nowMs < state.leaveAtMs) return;
-  leaveNow(core, `Left: time was up with ${state.orders.size} orders running`);
+  leaveNow(core, `Left: time was up with ${state.executions.size} executions running`);
 }
 
 function hasValues(core: Core): boolean {
@@ -237,10 +238,10 @@ export function leaveNow(core: Core, message: string): void {
 }
 
 /** The scheduler's `close`: of this worker alone, or of everybody. */
-export function closeOrdered(core: Core, reason: string): void {
+export function closeRequested(core: Core, reason: string): void {
   const { state } = core;
   // The answer to our own leaving does not wait for tasks, but their clients should hear how they end.
-  if (reason === "left" && state.leaveAtMs !== null && state.orders.size > 0) {
+  if (reason === "left" && state.leaveAtMs !== null && state.executions.size > 0) {
     state.mayGo = true;
     state.leaveAtMs = Math.min(state.leaveAtMs, core.nowMs + state.limits.lastTasksMs);
     return;

@@ -13,7 +13,7 @@ import type {
 /** Number of one connection to the scheduler, counting up; messages of an older one are dropped. */
 export type Link = number;
 /** Number of one hand-over of a task to an executor; never used twice. */
-export type OrderId = number;
+export type ExecutionId = number;
 /** Number of one `get_data` sent to a peer. */
 export type FetchId = number;
 /** Number of one rpc that a peer sent us, chosen by the shell. */
@@ -30,7 +30,7 @@ export interface Span {
   readonly stopMs: number;
 }
 
-/** A task ran to its end; the value waits in the executor room under the order's number. */
+/** A task ran to its end; the value waits in the executor room under the execution's number. */
 export interface OkOutcome {
   type: "ok";
   nbytes: number;
@@ -48,7 +48,7 @@ export interface OkOutcome {
 /** The task threw, or its executor died with it. */
 export interface FailedOutcome {
   /**
-   * `died`: the thread or process ended while this order was the one running. `only-python`:
+   * `died`: the thread or process ended while this execution was the one running. `only-python`:
    * nothing of it was run.
    */
   type: "error" | "died" | "only-python";
@@ -65,7 +65,7 @@ export interface FailedOutcome {
 }
 
 /**
- * How an order ended; every order ends exactly once. `returned`: handed over, never started.
+ * How an execution ended; every execution ends exactly once. `returned`: handed over, never started.
  * `rescheduled`: the task asked to run elsewhere. `aborted`: stopped because of a `cancel`.
  */
 export type Outcome =
@@ -91,17 +91,17 @@ export type WorkerEvent =
       workers?: number | undefined;
     }
   /** The value of an `ok` that is not kept by the step that sees this event is to be dropped. */
-  | { type: "executed"; orderId: OrderId; outcome: Outcome }
-  /** The answer to a `retract` that came too late; the order's outcome follows when it ends. */
-  | { type: "claimed"; orderId: OrderId }
+  | { type: "executed"; executionId: ExecutionId; outcome: Outcome }
+  /** The answer to a `retract` that came too late; the execution's outcome follows when it ends. */
+  | { type: "claimed"; executionId: ExecutionId }
   /**
-   * The task left its slot and goes on elsewhere. Orders behind it are `returned` first;
+   * The task left its slot and goes on elsewhere. Executions behind it are `returned` first;
    * `executor-ready` follows when the slot can run again.
    */
-  | { type: "seceded"; orderId: OrderId }
-  /** The slot accepts orders: at first, and after `executor-lost` or `seceded`. */
+  | { type: "seceded"; executionId: ExecutionId }
+  /** The slot accepts executions: at first, and after `executor-lost` or `seceded`. */
   | { type: "executor-ready"; slot: SlotNumber }
-  /** The slot accepts no orders for now. The fate of its orders is told by `executed`. */
+  /** The slot accepts no executions for now. The fate of its executions is told by `executed`. */
   | { type: "executor-lost"; slot: SlotNumber }
   /** `arrived` (bytes per key) may lack keys that the peer no longer has. */
   | {

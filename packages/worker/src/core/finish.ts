@@ -1,70 +1,70 @@
-// The end of an order: a value, an error, or nothing. What it means depends on whether the task
+// The end of an execution: a value, an error, or nothing. What it means depends on whether the task
 // is still wanted; what is reported carries the run id of the latest request.
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForOthers } from "./only-python.js";
 import { answerSteals, takeFromSlot, useResources } from "./slots.js";
 import { type Core, send, takesNoWork } from "./state.js";
-import type { Order, Task } from "./task.js";
+import type { Execution, Task } from "./task.js";
 import { giveUp, keepValue, makeReady, move, release } from "./task-machine.js";
 
 const noMetadata: ReadonlyMap<string, unknown> = new Map();
 /** Weight of the newest duration in the moving average, as in dask. */
 const newestWeight = 0.5;
 
-/** An order ended. One that is not known any more ended before; its value is not kept. */
-export function orderEnded(core: Core, orderId: number, outcome: Outcome): void {
-  const order = core.state.orders.get(orderId);
-  if (order === undefined) return;
-  const { task } = order;
-  const stolen = answerAtEnd(core, order, outcome);
-  core.state.orders.delete(orderId);
-  takeFromSlot(core, order);
-  useResources(core, order, -1);
-  task.order = null;
-  if (outcome.type === "ok") learn(order, outcome.stopMs - outcome.startMs, outcome.nbytes);
+/** An execution ended. One that is not known any more ended before; its value is not kept. */
+export function executionEnded(core: Core, executionId: number, outcome: Outcome): void {
+  const execution = core.state.executions.get(executionId);
+  if (execution === undefined) return;
+  const { task } = execution;
+  const stolen = answerAtEnd(core, execution, outcome);
+  core.state.executions.delete(executionId);
+  takeFromSlot(core, execution);
+  useResources(core, execution, -1);
+  task.execution = null;
+  if (outcome.type === "ok") learn(execution, outcome.stopMs - outcome.startMs, outcome.nbytes);
   switch (task.state) {
     case "executing":
     case "long-running":
-      stolen ? giveUp(core, task) : endRun(core, task, order, outcome);
+      stolen ? giveUp(core, task) : endExecution(core, task, execution, outcome);
       return;
     case "cancelled":
       giveUp(core, task);
       return;
     case "resumed":
-      endResumed(core, task, order, outcome);
+      endResumed(core, task, execution, outcome);
       return;
     default:
-      throw new RangeError(`An order of a task in state ${task.state} ended: ${task.key}`);
+      throw new RangeError(`An execution of a task in state ${task.state} ended: ${task.key}`);
   }
 }
 
-// A steal request that waited for this: an order that comes back unstarted can be stolen.
-function answerAtEnd(core: Core, order: Order, outcome: Outcome): boolean {
-  if (order.steals === null) return false;
-  const { task } = order;
+// A steal request that waited for this: an execution that comes back unstarted can be stolen.
+function answerAtEnd(core: Core, execution: Execution, outcome: Outcome): boolean {
+  if (execution.steals === null) return false;
+  const { task } = execution;
   const unstarted = outcome.type === "returned" && task.state === "executing";
   if (!unstarted) {
-    answerSteals(core, order, task.state);
+    answerSteals(core, execution, task.state);
     return false;
   }
-  answerSteals(core, order, task.computation?.constraint == null ? "ready" : "constrained");
+  answerSteals(core, execution, task.computation?.constraint == null ? "ready" : "constrained");
   return true;
 }
 
-function endRun(core: Core, task: Task, order: Order, outcome: Outcome): void {
+function endExecution(core: Core, task: Task, execution: Execution, outcome: Outcome): void {
   switch (outcome.type) {
     case "ok":
-      keepResult(core, task, order, outcome);
+      keepResult(core, task, execution, outcome);
       sendFinished(core, task, outcome.inline);
       return;
     case "only-python":
       if (core.state.link === null || holdForOthers(core, task)) runAgain(core, task);
-      else failRun(core, task, order, outcome);
+      else failExecution(core, task, execution, outcome);
       return;
     case "error":
     case "died":
-      failRun(core, task, order, outcome);
+      failExecution(core, task, execution, outcome);
       return;
     case "rescheduled":
       move(core, task, "rescheduled");
@@ -79,8 +79,8 @@ function endRun(core: Core, task: Task, order: Order, outcome: Outcome): void {
   }
 }
 
-function failRun(core: Core, task: Task, order: Order, outcome: FailedOutcome): void {
-  sendErred(core, task, order, outcome);
+function failExecution(core: Core, task: Task, execution: Execution, outcome: FailedOutcome): void {
+  sendErred(core, task, execution, outcome);
   move(core, task, "error");
 }
 
@@ -101,24 +101,24 @@ function runAgain(core: Core, task: Task): void {
   else release(core, task);
 }
 
-function endResumed(core: Core, task: Task, order: Order, outcome: Outcome): void {
+function endResumed(core: Core, task: Task, execution: Execution, outcome: Outcome): void {
   if (task.next === "waiting") {
     release(core, task);
     return;
   }
-  if (outcome.type === "ok" && !order.aborted) {
-    keepResult(core, task, order, outcome);
+  if (outcome.type === "ok" && !execution.aborted) {
+    keepResult(core, task, execution, outcome);
     send(core, { op: "add-keys", keys: [task.wire], stimulus_id: core.stimulusId });
     return;
   }
   giveUp(core, task);
 }
 
-function keepResult(core: Core, task: Task, order: Order, outcome: OkOutcome): void {
+function keepResult(core: Core, task: Task, execution: Execution, outcome: OkOutcome): void {
   const { typename, startMs, stopMs, wireType, metadata } = outcome;
   task.finished = { typename, startMs, stopMs, wireType, metadata };
   core.state.executed += 1;
-  keepValue(core, task, { source: "order", id: order.orderId, nbytes: outcome.nbytes });
+  keepValue(core, task, { source: "execution", id: execution.executionId, nbytes: outcome.nbytes });
 }
 
 /** Reports a task in memory, with the run id it was last asked for. */
@@ -140,7 +140,7 @@ export function sendFinished(core: Core, task: Task, inline: Serialized | undefi
   send(core, message);
 }
 
-function sendErred(core: Core, task: Task, order: Order, outcome: FailedOutcome): void {
+function sendErred(core: Core, task: Task, execution: Execution, outcome: FailedOutcome): void {
   const message = {
     op: "task-erred" as const,
     key: task.wire,
@@ -149,7 +149,7 @@ function sendErred(core: Core, task: Task, order: Order, outcome: FailedOutcome)
     traceback: outcome.traceback as Uint8Array | Serialized | null,
     exception_text: outcome.exceptionText,
     traceback_text: outcome.tracebackText,
-    thread: order.slot,
+    thread: execution.slot,
     startstops: startstops(core, task, outcome),
     stimulus_id: core.stimulusId,
   };
@@ -206,8 +206,8 @@ export function noteMove(
   moves.push(entry);
 }
 
-function learn(order: Order, durationMs: number, resultBytes: number): void {
-  const { template } = order.computation;
+function learn(execution: Execution, durationMs: number, resultBytes: number): void {
+  const { template } = execution.computation;
   if (template === null || !(durationMs >= 0)) return;
   template.resultBytes = resultBytes;
   const known = template.durationMs;
@@ -215,22 +215,22 @@ function learn(order: Order, durationMs: number, resultBytes: number): void {
     known === null ? durationMs : newestWeight * durationMs + (1 - newestWeight) * known;
 }
 
-export function orderSeceded(core: Core, orderId: number): void {
-  const order = core.state.orders.get(orderId);
-  if (order === undefined || order.seceded) return;
-  const { task } = order;
-  const slot = core.state.slots[order.slot];
-  takeFromSlot(core, order);
-  order.seceded = true;
-  order.retraction = "claimed";
+export function executionSeceded(core: Core, executionId: number): void {
+  const execution = core.state.executions.get(executionId);
+  if (execution === undefined || execution.seceded) return;
+  const { task } = execution;
+  const slot = core.state.slots[execution.slot];
+  takeFromSlot(core, execution);
+  execution.seceded = true;
+  execution.retraction = "claimed";
   if (slot !== undefined) slot.ready = false;
   if (task.state === "executing") {
     move(core, task, "long-running");
-    sendSeceded(core, task, (core.nowMs - order.startedMs) / 1_000);
+    sendSeceded(core, task, (core.nowMs - execution.startedMs) / 1_000);
   } else if (task.previous === "executing") {
     task.previous = "long-running";
   }
-  answerSteals(core, order, task.state);
+  answerSteals(core, execution, task.state);
 }
 
 /** Reports that a task has left its slot; `tookS` is null if that was told before. */

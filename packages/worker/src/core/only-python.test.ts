@@ -32,13 +32,13 @@ function take(...events: WorkerEvent[]): Outbox {
 
 const ops = (out: Outbox) => out.toScheduler.map((message) => message.op);
 const ordersOf = (out: Outbox) =>
-  out.exec.flatMap((order) => (order.type === "execute" ? [order.orderId] : []));
+  out.exec.flatMap((execution) => (execution.type === "execute" ? [execution.executionId] : []));
 
 /** The task is sent, and the executor says what it is. */
 function meet(resources: Record<string, number> | null = null): Outbox {
   const message = computeTask("t", resources === null ? {} : { resources });
-  const [orderId] = ordersOf(take(fromScheduler(0, message)));
-  return take({ type: "executed", orderId: orderId as number, outcome: onlyPython });
+  const [executionId] = ordersOf(take(fromScheduler(0, message)));
+  return take({ type: "executed", executionId: executionId as number, outcome: onlyPython });
 }
 
 describe("on dask's own scheduler", () => {

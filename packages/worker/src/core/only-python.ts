@@ -12,7 +12,7 @@ const pythonResources: ReadonlyMap<string, number> = new Map([["LANG-py", 1]]);
 const pythonConstraint = JSON.stringify([1, ...pythonResources]);
 
 /**
- * An order turned out to be Python's: from now on nothing here suffices for it.
+ * An execution turned out to be Python's: from now on nothing here suffices for it.
  *
  * @returns false if holding it would help nobody
  */

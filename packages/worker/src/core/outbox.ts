@@ -10,16 +10,16 @@ import type {
   WorkerAddress,
   WorkerToScheduler,
 } from "@acme/protocol";
-import type { FetchId, OrderId, RequestId, SlotNumber } from "./events.js";
+import type { ExecutionId, FetchId, RequestId, SlotNumber } from "./events.js";
 
 export type ExecutorKind = "thread" | "process";
 /** What to run: our own form, or a payload of a Python client. */
 export type RunSpec = NativeRunSpec | Serialized | Pickled;
 
-/** Orders of one slot are run in the order given, one at a time. */
-export interface ExecuteOrder {
+/** Tasks of one slot run in the order given, one at a time. */
+export interface ExecuteInstruction {
   type: "execute";
-  orderId: OrderId;
+  executionId: ExecutionId;
   slot: SlotNumber;
   key: TaskKey;
   runSpec: RunSpec;
@@ -31,20 +31,20 @@ export interface ExecuteOrder {
   isolate: boolean;
 }
 
-export type ExecOrder =
+export type ExecInstruction =
   | { type: "learn"; template: string; name: string; body: Serialized }
   | { type: "forget"; template: string }
-  | ExecuteOrder
+  | ExecuteInstruction
   /** AbortSignal, a grace, then kill; `executed` follows whatever happens. */
-  | { type: "cancel"; orderId: OrderId }
+  | { type: "cancel"; executionId: ExecutionId }
   /** Give it back unless it started: `executed` with `returned`, or `claimed`. */
-  | { type: "retract"; orderId: OrderId };
+  | { type: "retract"; executionId: ExecutionId };
 
-/** Where a value that enters the store waits: an order, a fetch, or an `update_data` request. */
-export type ValueSource = "order" | "fetch" | "request";
+/** Where a value that enters the store waits: an execution, a fetch, or an `update_data` request. */
+export type ValueSource = "execution" | "fetch" | "request";
 
-export type StoreOrder =
-  | { type: "keep"; key: TaskKey; source: ValueSource; id: OrderId | FetchId | RequestId }
+export type StoreInstruction =
+  | { type: "keep"; key: TaskKey; source: ValueSource; id: ExecutionId | FetchId | RequestId }
   /** Forget the value, in memory and on disk, whatever is under way. */
   | { type: "drop"; key: TaskKey }
   | { type: "spill"; key: TaskKey }
@@ -56,7 +56,7 @@ export type StoreOrder =
   | { type: "serve"; requestId: RequestId; keys: readonly TaskKey[] };
 
 /** Ask a peer for values with `get_data`; `fetched` follows. */
-export interface FetchOrder {
+export interface FetchInstruction {
   fetchId: FetchId;
   peer: WorkerAddress;
   keys: readonly TaskKey[];
@@ -92,9 +92,9 @@ export class Outbox {
   toScheduler: WorkerToScheduler[] = [];
   /** So long may these wait for others to go along with them; 0: they leave now. */
   mayWaitMs = 0;
-  store: StoreOrder[] = [];
-  exec: ExecOrder[] = [];
-  fetch: FetchOrder[] = [];
+  store: StoreInstruction[] = [];
+  exec: ExecInstruction[] = [];
+  fetch: FetchInstruction[] = [];
   replies: Reply[] = [];
   /** The heartbeat rpc to the scheduler; answered by `heartbeat-answered`. */
   calls: Extract<SchedulerRequest, { op: "heartbeat_worker" }>[] = [];

@@ -7,15 +7,15 @@ import { type Core, findTask, isUnstarted, type SlotState, send } from "./state.
 import {
   type Computation,
   comparePriority,
-  type Order,
+  type Execution,
   type Task,
   type TaskState,
 } from "./task.js";
 import { constrainedHeap, giveUp, move } from "./task-machine.js";
 import { awaitValue, pinInputs, unpinInputs } from "./values.js";
 
-/** Hands over as much as the slots take. */
-export function handOver(core: Core): void {
+/** Gives the slots as many tasks as they can run or prefetch. */
+export function fillSlots(core: Core): void {
   const { state } = core;
   takeBack(core);
   if (state.status !== "running" || state.closing) return;
@@ -87,8 +87,8 @@ export function releaseReadAhead(core: Core): void {
 
 function give(core: Core, task: Task, slot: SlotState): void {
   const computation = task.computation!;
-  const order: Order = {
-    orderId: core.state.nextOrderId++,
+  const execution: Execution = {
+    executionId: core.state.nextExecutionId++,
     task,
     slot: slot.slot,
     alsoSlots: computation.slots > 1 ? furtherSlots(core, slot, computation.slots - 1) : noSlots,
@@ -101,15 +101,16 @@ function give(core: Core, task: Task, slot: SlotState): void {
     seceded: false,
   };
   move(core, task, "executing");
-  task.order = order;
-  core.state.orders.set(order.orderId, order);
-  slot.orders.push(order);
-  slot.plannedMs += order.expectedMs ?? 0;
-  for (const other of order.alsoSlots) (core.state.slots[other] as SlotState).lentTo = order;
-  useResources(core, order, 1);
+  task.execution = execution;
+  core.state.executions.set(execution.executionId, execution);
+  slot.executions.push(execution);
+  slot.plannedMs += execution.expectedMs ?? 0;
+  for (const other of execution.alsoSlots)
+    (core.state.slots[other] as SlotState).lentTo = execution;
+  useResources(core, execution, 1);
   core.out.exec.push({
     type: "execute",
-    orderId: order.orderId,
+    executionId: execution.executionId,
     slot: slot.slot,
     key: task.key,
     runSpec: computation.runSpec,
@@ -130,8 +131,8 @@ function furtherSlots(core: Core, first: SlotState, count: number): number[] {
   return further;
 }
 
-/** @param share - 1 takes what the order needs, -1 gives it back */
-export function useResources({ state }: Core, { computation }: Order, share: 1 | -1): void {
+/** @param share - 1 takes what the execution needs, -1 gives it back */
+export function useResources({ state }: Core, { computation }: Execution, share: 1 | -1): void {
   if (computation.resources === null) return;
   for (const [name, amount] of computation.resources) {
     state.available.set(name, (state.available.get(name) ?? 0) - share * amount);
@@ -152,68 +153,69 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
   for (const slot of core.state.slots) {
     if (isIdle(slot)) {
       idle += 1;
-      if (best === null || best.orders.length > 0) best = slot;
+      if (best === null || best.executions.length > 0) best = slot;
       if (computation.slots === 1) return slot;
-    } else if (expectedMs !== null && takesMore(core, slot, task, expectedMs)) {
-      if (best === null || (best.orders.length > 0 && freeAtMs(slot) < freeAtMs(best))) best = slot;
+    } else if (expectedMs !== null && canPrefetch(core, slot, task, expectedMs)) {
+      if (best === null || (best.executions.length > 0 && freeAtMs(slot) < freeAtMs(best)))
+        best = slot;
     }
   }
   return idle < computation.slots && alone ? null : best;
 }
 
-/** When a slot with orders will be done with them, by experience. */
-const freeAtMs = (slot: SlotState): number => (slot.orders[0]?.startedMs ?? 0) + slot.plannedMs;
+/** When a slot with executions will be done with them, by experience. */
+const freeAtMs = (slot: SlotState): number => (slot.executions[0]?.startedMs ?? 0) + slot.plannedMs;
 
-function takesMore(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
+function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
   const { limits } = core.state;
-  const head = slot.orders[0];
+  const head = slot.executions[0];
   if (!slot.ready || slot.lentTo !== null || head === undefined) return false;
   if (head.expectedMs === null) return false;
   if (core.nowMs > head.startedMs + head.expectedMs + limits.overdueMs) return false;
-  if (slot.orders.length === 1 && slot.plannedMs <= limits.nextHandOverMs) return true;
+  if (slot.executions.length === 1 && slot.plannedMs <= limits.prefetchNextMs) return true;
   const hasInputs = task.dependencies.length > 0;
-  if (hasInputs && slot.orders.length >= limits.handOverWithInputs) return false;
-  if (slot.orders.length >= limits.handOverCount) return false;
+  if (hasInputs && slot.executions.length >= limits.prefetchCountWithInputs) return false;
+  if (slot.executions.length >= limits.prefetchCount) return false;
   const resultBytes = task.computation?.template?.resultBytes ?? 0;
-  if (slot.orders.length * resultBytes > limits.handOverBytes) return false;
+  if (slot.executions.length * resultBytes > limits.prefetchBytes) return false;
   const isShort = !hasInputs && expectedMs < limits.shortMs;
-  return slot.plannedMs + expectedMs <= (isShort ? limits.shortHandOverMs : limits.handOverMs);
+  return slot.plannedMs + expectedMs <= (isShort ? limits.shortPrefetchMs : limits.prefetchMs);
 }
 
-// The books: which orders each slot has, which one of them runs, and how much work that is.
+// Bookkeeping: which executions each slot has, which one of them runs, and how much work that is.
 
 /** Ready to run, and free for a task that wants it alone. */
 const isIdle = (slot: SlotState): boolean =>
-  slot.ready && slot.orders.length === 0 && slot.lentTo === null;
+  slot.ready && slot.executions.length === 0 && slot.lentTo === null;
 
-/** The order that runs in its slot; those behind it wait there. */
-export const isHead = (core: Pick<Core, "state">, order: Order): boolean =>
-  order.seceded || core.state.slots[order.slot]?.orders[0] === order;
+/** The execution that runs in its slot; those behind it wait there. */
+export const isHead = (core: Pick<Core, "state">, execution: Execution): boolean =>
+  execution.seceded || core.state.slots[execution.slot]?.executions[0] === execution;
 
-/** The order ended or went on elsewhere; the one behind it starts now. */
-export function takeFromSlot(core: Core, order: Order): void {
-  if (order.seceded) return;
-  const slot = core.state.slots[order.slot] as SlotState;
-  if (slot.orders[0] === order) {
-    slot.orders.shift();
-    const next = slot.orders[0];
+/** The execution ended or went on elsewhere; the one behind it starts now. */
+export function takeFromSlot(core: Core, execution: Execution): void {
+  if (execution.seceded) return;
+  const slot = core.state.slots[execution.slot] as SlotState;
+  if (slot.executions[0] === execution) {
+    slot.executions.shift();
+    const next = slot.executions[0];
     if (next !== undefined) next.startedMs = core.nowMs;
   } else {
-    slot.orders.splice(slot.orders.indexOf(order), 1);
+    slot.executions.splice(slot.executions.indexOf(execution), 1);
   }
   // Set anew when empty, so that rounding never adds up.
-  slot.plannedMs = slot.orders.length === 0 ? 0 : slot.plannedMs - (order.expectedMs ?? 0);
-  for (const other of order.alsoSlots) (core.state.slots[other] as SlotState).lentTo = null;
+  slot.plannedMs = slot.executions.length === 0 ? 0 : slot.plannedMs - (execution.expectedMs ?? 0);
+  for (const other of execution.alsoSlots) (core.state.slots[other] as SlotState).lentTo = null;
 }
 
-/** When the running order of a slot is overdue; null: nothing waits behind it. */
+/** When the running execution of a slot is overdue; null: nothing waits behind it. */
 export function overdueAtMs(core: Core, slot: SlotState): number | null {
-  const head = slot.orders[0];
-  if (head === undefined || slot.orders.length === 1) return null;
+  const head = slot.executions[0];
+  if (head === undefined || slot.executions.length === 1) return null;
   return head.startedMs + (head.expectedMs ?? 0) + core.state.limits.overdueMs;
 }
 
-/** Whether the executor of a slot takes orders. */
+/** Whether the executor of a slot takes executions. */
 export function setReady(core: Core, slot: SlotNumber, ready: boolean): void {
   const state = core.state.slots[slot];
   if (state !== undefined) state.ready = ready;
@@ -225,21 +227,21 @@ function takeBack(core: Core): void {
   for (const slot of slots) {
     const dueMs = overdueAtMs(core, slot) ?? Number.POSITIVE_INFINITY;
     if (core.nowMs <= dueMs && !(isPaused && waitsLong(core, slot))) continue;
-    for (const order of slot.orders.slice(1)) retract(core, order);
+    for (const execution of slot.executions.slice(1)) retract(core, execution);
   }
   if (slots.length > 1 && status === "running" && !closing) takeForIdle(core);
 }
 
-/** Asks an executor to give an order back unless it started. */
-export function retract(core: Core, order: Order): void {
-  if (order.retraction !== null || order.aborted) return;
-  order.retraction = "asked";
-  core.out.exec.push({ type: "retract", orderId: order.orderId });
+/** Asks an executor to give an execution back unless it started. */
+export function retract(core: Core, execution: Execution): void {
+  if (execution.retraction !== null || execution.aborted) return;
+  execution.retraction = "asked";
+  core.out.exec.push({ type: "retract", executionId: execution.executionId });
 }
 
 /** Quick tasks start before they could come back. */
-const waitsLong = (core: Core, { orders, plannedMs }: SlotState): boolean =>
-  orders.length > 1 && plannedMs > core.state.limits.handOverMs;
+const waitsLong = (core: Core, { executions, plannedMs }: SlotState): boolean =>
+  executions.length > 1 && plannedMs > core.state.limits.prefetchMs;
 
 function takeForIdle(core: Core): void {
   const { slots, ready, constrained } = core.state;
@@ -249,41 +251,42 @@ function takeForIdle(core: Core): void {
   for (const slot of slots) {
     if (idle <= 0) return;
     if (!waitsLong(core, slot)) continue;
-    retract(core, slot.orders.at(-1) as Order);
+    retract(core, slot.executions.at(-1) as Execution);
     idle -= 1;
   }
 }
 
-// Steal requests are answered with the state before anything is released. For an order that was
+// Steal requests are answered with the state before anything is released. For an execution that was
 // handed over but may not have started the executor is asked first.
 
 export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
-  const order = task?.order ?? null;
-  const mayWait = order !== null && order.retraction !== "claimed" && !isHead(core, order);
+  const execution = task?.execution ?? null;
+  const mayWait =
+    execution !== null && execution.retraction !== "claimed" && !isHead(core, execution);
   if (task?.state === "executing" && mayWait) {
-    order.steals ??= [];
-    order.steals.push(stimulusId);
-    retract(core, order);
+    execution.steals ??= [];
+    execution.steals.push(stimulusId);
+    retract(core, execution);
     return;
   }
   answer(core, wire, task?.state ?? null, stimulusId);
   if (task !== undefined && isUnstarted(task)) giveUp(core, task);
 }
 
-/** A retract came too late: the order runs. */
-export function orderClaimed(core: Core, orderId: number): void {
-  const order = core.state.orders.get(orderId);
-  if (order === undefined) return;
-  order.retraction = "claimed";
-  answerSteals(core, order, order.task.state);
+/** A retract came too late: the execution runs. */
+export function executionClaimed(core: Core, executionId: number): void {
+  const execution = core.state.executions.get(executionId);
+  if (execution === undefined) return;
+  execution.retraction = "claimed";
+  answerSteals(core, execution, execution.task.state);
 }
 
-/** Answers the steal requests that wait for this order. */
-export function answerSteals(core: Core, order: Order, state: TaskState): void {
-  const steals = order.steals ?? [];
-  order.steals = null;
-  for (const stimulusId of steals) answer(core, order.task.wire, state, stimulusId);
+/** Answers the steal requests that wait for this execution. */
+export function answerSteals(core: Core, execution: Execution, state: TaskState): void {
+  const steals = execution.steals ?? [];
+  execution.steals = null;
+  for (const stimulusId of steals) answer(core, execution.task.wire, state, stimulusId);
 }
 
 function answer(core: Core, key: WireKey, state: TaskState | null, stimulusId: string): void {

@@ -61,7 +61,7 @@ const managedExcess = (core: Core): number => {
 /** Whether something is to be spilled as soon as the disk takes it. */
 export const wantsSpill = (core: Core): boolean => core.state.idle.size > 0 && isTooMuch(core);
 
-/** Orders as many spills as memory asks for; the rest follows as they end. */
+/** Starts as many spills as memory asks for; the rest follows as they end. */
 export function planSpills(core: Core): void {
   const { state } = core;
   const isBlocked = core.nowMs < state.spillBlockedUntilMs;
@@ -138,7 +138,7 @@ export function loadEnded(core: Core, event: Extract<WorkerEvent, { type: "loade
   if (task?.place !== "loading") return;
   if (event.ok) {
     placeInMemory(core, task);
-    const reader = [...(task.waiters ?? [])].find((waiter) => "order" in waiter);
+    const reader = [...(task.waiters ?? [])].find((waiter) => "execution" in waiter);
     if (reader !== undefined) noteMove(core, reader, { action: "disk-read" }, event.during);
     wakeWaiters(core, task);
     return;

@@ -10,13 +10,13 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { type WorkerLimits, workerLimits } from "../limits.js";
-import type { FetchId, Link, OrderId, RequestId, SlotNumber } from "./events.js";
-import { OrderMap } from "./order-map.js";
+import type { ExecutionId, FetchId, Link, RequestId, SlotNumber } from "./events.js";
+import { ExecutionMap } from "./execution-map.js";
 import type { LogEntry, Outbox } from "./outbox.js";
 import {
+  type Execution,
   type Fetch,
   type Gather,
-  type Order,
   type Serving,
   Task,
   TaskHeap,
@@ -45,11 +45,11 @@ export interface SlotState {
   readonly slot: SlotNumber;
   ready: boolean;
   /** In the order of execution; the first is the one that runs. */
-  orders: Order[];
-  /** Sum of the expected durations of `orders`. */
+  executions: Execution[];
+  /** Sum of the expected durations of `executions`. */
   plannedMs: number;
   /** Occupied by a task that takes several slots and runs in another one. */
-  lentTo: Order | null;
+  lentTo: Execution | null;
 }
 
 export interface Peer {
@@ -86,7 +86,7 @@ export class WorkerState {
 
   readonly tasks = new Map<TaskKey, Task>();
   readonly templates = new Map<string, Template>();
-  readonly orders = new OrderMap<Order>();
+  readonly executions = new ExecutionMap<Execution>();
   readonly slots: SlotState[];
   readonly ready = new TaskHeap();
   /** Tasks that need more than one plain slot, by what they need. */
@@ -147,7 +147,7 @@ export class WorkerState {
   heartbeatSentAtMs: number | null = null;
   /** How many workers the scheduler has had lately, this one included. */
   workersThere = 0;
-  nextOrderId: OrderId = 1;
+  nextExecutionId: ExecutionId = 1;
   nextFetchId: FetchId = 1;
   nextSequence = 1;
   transfers: { incoming: number; incomingBytes: number; outgoing: number } = {
@@ -164,7 +164,7 @@ export class WorkerState {
     this.slots = Array.from({ length: options.nthreads }, (_, slot) => ({
       slot,
       ready: false,
-      orders: [],
+      executions: [],
       plannedMs: 0,
       lentTo: null,
     }));

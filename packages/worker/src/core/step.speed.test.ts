@@ -30,19 +30,19 @@ function run(batches: number): number {
   };
   timed([...begin(1), fromScheduler(0, template())], 0);
   for (let now = 0; now < batches; now++) {
-    const orders = Array.from({ length: batch }, (_, i) => computeTask(`f-${now}-${i}`));
-    timed([fromScheduler(0, ...orders)], now);
+    const executions = Array.from({ length: batch }, (_, i) => computeTask(`f-${now}-${i}`));
+    timed([fromScheduler(0, ...executions)], now);
     for (let left = batch; left > 0; ) {
       const ended: WorkerEvent[] = [];
-      for (const order of out.exec) {
-        if (order.type !== "execute") continue;
-        ended.push({ type: "executed", orderId: order.orderId, outcome });
+      for (const execution of out.exec) {
+        if (execution.type !== "execute") continue;
+        ended.push({ type: "executed", executionId: execution.executionId, outcome });
       }
       left -= ended.length;
       timed(ended, now);
       finished += out.toScheduler.length;
     }
-    const keys = orders.map((message) => message.key);
+    const keys = executions.map((message) => message.key);
     timed([fromScheduler(0, { op: "free-keys", keys, stimulus_id: "free" })], now);
   }
   expect(finished).toBeGreaterThanOrEqual(batches * batch);
@@ -53,6 +53,6 @@ function run(batches: number): number {
 it("costs a few microseconds per task", () => {
   run(300);
   const figures = [run(600), run(600), run(600)].sort((a, b) => a - b);
-  console.info(`worker core: ${figures[0]!.toFixed(2)} µs per task, order to freed`);
+  console.info(`worker core: ${figures[0]!.toFixed(2)} µs per task, from compute-task to freed`);
   expect(figures[0]).toBeLessThan(60);
 });

@@ -37,7 +37,7 @@ class Bench {
 }
 
 const executes = (out: Outbox): string[] =>
-  out.exec.flatMap((order) => (order.type === "execute" ? [order.key] : []));
+  out.exec.flatMap((one) => (one.type === "execute" ? [one.key] : []));
 
 describe("handing over", () => {
   it("takes no task for an input of its own, though it is being fetched", () => {
@@ -63,17 +63,19 @@ describe("handing over", () => {
       ),
     );
     expect(executes(out)).toEqual(["urgent"]);
-    const order: string[] = [];
-    for (let orderId = 1; orderId <= 3; orderId++) {
-      order.push(...executes(bench.step({ type: "executed", orderId, outcome: okOutcome(1, 99) })));
+    const execution: string[] = [];
+    for (let executionId = 1; executionId <= 3; executionId++) {
+      execution.push(
+        ...executes(bench.step({ type: "executed", executionId, outcome: okOutcome(1, 99) })),
+      );
     }
-    expect(order).toEqual(["second", "third", "late"]);
+    expect(execution).toEqual(["second", "third", "late"]);
   });
 
   it("is bounded by a count where tasks take no time", () => {
     const bench = new Bench(1);
     bench.step(fromScheduler(0, computeTask("first")));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(1, 0) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(1, 0) });
     const many = Array.from({ length: 292 }, (_, i) => computeTask(`k${i}`));
     expect(executes(bench.step(fromScheduler(0, ...many)))).toHaveLength(256);
     expect(taskCounts(bench.state).ready).toBe(36);
@@ -82,7 +84,7 @@ describe("handing over", () => {
   it("is bounded by a smaller count where tasks keep inputs in memory", () => {
     const bench = new Bench(1);
     bench.step(fromScheduler(0, computeTask("first")));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(1, 0) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(1, 0) });
     const many = Array.from({ length: 100 }, (_, i) =>
       computeTask(`k${i}`, { inputs: { first: [] } }),
     );
@@ -92,7 +94,7 @@ describe("handing over", () => {
   it("never gives more to a slot than it has, and spreads first", () => {
     const bench = new Bench(3);
     const out = bench.step(fromScheduler(0, computeTask("a"), computeTask("b"), computeTask("c")));
-    const slots = out.exec.flatMap((order) => (order.type === "execute" ? [order.slot] : []));
+    const slots = out.exec.flatMap((one) => (one.type === "execute" ? [one.slot] : []));
     expect(slots).toEqual([0, 1, 2]);
   });
 
@@ -112,8 +114,8 @@ describe("fetching", () => {
     const bench = new Bench(1);
     const input = (key: string, bytes: number) =>
       computeTask(`with-${key}`, { inputs: { [key]: ["p1"] }, inputBytes: bytes });
-    const orders = ["a", "b", "c"].map((key) => input(key, 20 * MiB));
-    const first = bench.step(fromScheduler(0, ...orders, input("d", 90 * MiB)));
+    const executions = ["a", "b", "c"].map((key) => input(key, 20 * MiB));
+    const first = bench.step(fromScheduler(0, ...executions, input("d", 90 * MiB)));
     expect(first.fetch.map(({ keys }) => keys)).toEqual([["a", "b"]]);
     const next = (fetchId: number) =>
       bench.step({ type: "fetched", fetchId, outcome: "ok", arrived: new Map() }).fetch;
@@ -171,7 +173,7 @@ describe("reporting", () => {
   it("reports a value again under a new run id, with what it was reported with", () => {
     const bench = new Bench(1);
     bench.step(fromScheduler(0, computeTask("a", { runId: 1 })));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(5) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(5) });
     const out = bench.step(fromScheduler(0, computeTask("a", { runId: 2 })));
     expect(out.exec).toEqual([]);
     expect(out.toScheduler).toMatchObject([
@@ -192,7 +194,7 @@ describe("reporting", () => {
     const peer = "tcp://127.0.0.1:2";
     const during = (startMs: number) => ({ startMs, stopMs: startMs + 500 });
     bench.step(fromScheduler(0, computeTask("a")));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(700, 99) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(700, 99) });
     const bytes = { key: taskKey("a"), bytes: 700, ok: true };
     bench.step({ type: "spilled", ...bytes, during: during(1_000) });
     const inputs = { a: [], b: [peer] };
@@ -200,8 +202,8 @@ describe("reporting", () => {
     const arrived = new Map([[taskKey("b"), 5]]);
     bench.step({ type: "fetched", fetchId: 1, outcome: "ok", arrived, during: during(2_000) });
     bench.step({ type: "loaded", key: taskKey("a"), ok: true, during: during(3_000) });
-    const told = (orderId: number) => {
-      const { toScheduler } = bench.step({ type: "executed", orderId, outcome: okOutcome(5) });
+    const told = (executionId: number) => {
+      const { toScheduler } = bench.step({ type: "executed", executionId, outcome: okOutcome(5) });
       const [message] = toScheduler.filter(({ op }) => op === "task-finished");
       return message?.op === "task-finished" && message.startstops.map((one) => [...one.values()]);
     };
@@ -215,9 +217,11 @@ describe("reporting", () => {
     expect(told(3)).toEqual([["compute", 1, 1.001]]);
   });
 
-  it("ignores orders it does not know and messages of an older link", () => {
+  it("ignores executions it does not know and messages of an older link", () => {
     const bench = new Bench(1);
-    expect(bench.step({ type: "executed", orderId: 9, outcome: okOutcome() }).store).toEqual([]);
+    expect(bench.step({ type: "executed", executionId: 9, outcome: okOutcome() }).store).toEqual(
+      [],
+    );
     bench.step({ type: "disconnected", link: 0, reason: "test" });
     expect(bench.step(fromScheduler(0, computeTask("a"))).exec).toEqual([]);
     expect(connection(bench.state)).toBe("disconnected");
@@ -230,7 +234,7 @@ describe("reporting", () => {
     const exception = new Uint8Array(1);
     const times = { startMs: 0, stopMs: 1 };
     const outcome = { type: "error" as const, exception, traceback: null, ...texts, ...times };
-    const [erred] = bench.step({ type: "executed", orderId: 1, outcome }).toScheduler;
+    const [erred] = bench.step({ type: "executed", executionId: 1, outcome }).toScheduler;
     const told = new Map(Object.entries(erred ?? {})).get("arguments_text");
     expect([erred?.op, told]).toEqual(["task-erred", acme ? "1, 'b'" : undefined]);
   });
@@ -243,7 +247,7 @@ describe("reporting", () => {
       const texts = { exceptionText: "Error", tracebackText: "" };
       const exception = new Uint8Array(1);
       const outcome = { type: "error" as const, exception, traceback: null, ...texts, ...times };
-      const out = bench.step({ type: "executed", orderId: i, outcome });
+      const out = bench.step({ type: "executed", executionId: i, outcome });
       expect(out.toScheduler).toMatchObject([{ op: "task-erred", exception, run_id: 1 }]);
     }
     expect(taskCounts(bench.state)).toEqual({ error: 2 });
@@ -252,7 +256,7 @@ describe("reporting", () => {
   it("brings held keys and running tasks to the next registration", () => {
     const bench = new Bench(2);
     bench.step(fromScheduler(0, computeTask("a"), computeTask("b", { runId: 8 })));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(5) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(5) });
     bench.nowMs += 500;
     expect(executingSeconds(bench.state, bench.nowMs)).toEqual(new Map([["b", 0.5]]));
     bench.step({ type: "disconnected", link: 0, reason: "test" });
@@ -287,7 +291,7 @@ describe("a paused worker", () => {
     const bench = new Bench(1, { memoryLimitBytes: 1_000 });
     const a = taskKey("a");
     bench.step(fromScheduler(0, computeTask("a")));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(700, 99) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(700, 99) });
     bench.step({ type: "spilled", key: a, bytes: 700, ok: true });
     const needs = computeTask("needs-a", { inputs: { a: [] }, priority: [1] });
     const out = bench.step(fromScheduler(0, computeTask("busy"), needs));
@@ -296,9 +300,9 @@ describe("a paused worker", () => {
     expect(bench.state.tasks.get(a)?.pins).toBe(1);
     // It waits behind the one that runs, and a paused worker starts nothing.
     expect(bench.step({ type: "memory", processBytes: 900 }).exec).toEqual([
-      { type: "retract", orderId: 3 },
+      { type: "retract", executionId: 3 },
     ]);
-    const paused = bench.step({ type: "executed", orderId: 3, outcome: { type: "returned" } });
+    const paused = bench.step({ type: "executed", executionId: 3, outcome: { type: "returned" } });
     // It is in its file still.
     expect(paused.store).toEqual([{ type: "unload", key: "a" }]);
     expect(bench.step({ type: "memory", processBytes: 100 }).store).toEqual([
@@ -313,7 +317,7 @@ describe("a full spill disk", () => {
   it("is tried again only after a while, however often memory is measured", () => {
     const bench = new Bench(1, { memoryLimitBytes: 1_000 });
     bench.step(fromScheduler(0, computeTask("a")));
-    bench.step({ type: "executed", orderId: 1, outcome: okOutcome(100) });
+    bench.step({ type: "executed", executionId: 1, outcome: okOutcome(100) });
     expect(bench.step(measured(750)).store).toEqual([{ type: "spill", key: "a" }]);
     const full = bench.step({ type: "spilled", key: taskKey("a"), bytes: 0, ok: false });
     expect(full.log.map(({ level }) => level)).toEqual(["error", "warn"]);

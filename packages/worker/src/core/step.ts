@@ -1,4 +1,4 @@
-// The worker core's one door: events in, orders out. Facts are recorded event by event; what
+// The entry of the worker's core: events in, instructions out. Facts are recorded event by event; what
 // looks at many tasks (handing over, fetching, spilling) is decided once at the end.
 // It must not know sockets, files, threads or clocks.
 import {
@@ -13,7 +13,7 @@ import * as tasks from "./compute-task.js";
 import * as connection from "./connection.js";
 import type { OpaqueBytes, RequestId, WorkerEvent } from "./events.js";
 import * as fetching from "./fetching.js";
-import { orderEnded, orderSeceded } from "./finish.js";
+import { executionEnded, executionSeceded } from "./finish.js";
 import { giveBackForPython, pythonDueMs } from "./only-python.js";
 import type { Outbox } from "./outbox.js";
 import * as slots from "./slots.js";
@@ -56,7 +56,7 @@ function decide(core: Core): void {
   giveBackForPython(core);
   spill.planSpills(core);
   connection.reportStatus(core);
-  if (!spill.spillsLag(core)) slots.handOver(core);
+  if (!spill.spillsLag(core)) slots.fillSlots(core);
   if (state.receipts.size > 0 && !spill.spillsLag(core)) sendReceipts(core);
   fetching.planFetches(core);
   fetching.refreshMissing(core);
@@ -77,7 +77,7 @@ type Handlers<Message, Tag extends keyof Message, More extends unknown[] = []> =
 };
 
 const onEvent: Required<Handlers<WorkerEvent, "type">> = {
-  executed: (core, { orderId, outcome }) => orderEnded(core, orderId, outcome),
+  executed: (core, { executionId, outcome }) => executionEnded(core, executionId, outcome),
   "scheduler-messages": (core, { link, messages }) => {
     if (link !== core.state.link) return;
     for (const message of messages) schedulerMessage(core, message);
@@ -98,8 +98,8 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
     spill.memoryMeasured(core, processBytes);
   },
   "out-of-files": connection.outOfFiles,
-  claimed: (core, { orderId }) => slots.orderClaimed(core, orderId),
-  seceded: (core, { orderId }) => orderSeceded(core, orderId),
+  claimed: (core, { executionId }) => slots.executionClaimed(core, executionId),
+  seceded: (core, { executionId }) => executionSeceded(core, executionId),
   "executor-ready": (core, { slot }) => slots.setReady(core, slot, true),
   "executor-lost": (core, { slot }) => slots.setReady(core, slot, false),
   connected: connection.connected,
@@ -127,10 +127,10 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
   "remove-replicas": (core, { keys }) => tasks.removeReplicas(core, keys),
   "refresh-who-has": (core, { who_has }) => tasks.refreshWhoHas(core, who_has),
   "remove-worker": (core, { worker }) => fetching.forgetPeer(core, workerAddress(worker)),
-  "worker-status-change": (core, { status }) => connection.statusOrdered(core, status),
+  "worker-status-change": (core, { status }) => connection.statusRequested(core, status),
   "task-template": (core, { id, name, body }) => learnTemplate(core, id, name, body),
   "forget-template": (core, { id }) => forgetTemplate(core, id),
-  close: (core, { reason = "no reason" }) => connection.closeOrdered(core, reason),
+  close: (core, { reason = "no reason" }) => connection.closeRequested(core, reason),
 };
 
 /** Rpcs of peers and of the scheduler that change something here; the shell answers all others. */
@@ -185,7 +185,7 @@ function sendReceipts(core: Core): void {
 // A task that runs here brings the value itself; what is merely awaited is settled by this.
 function giveValue(core: Core, requestId: RequestId, wire: WireKey, nbytes: number): void {
   const task = obtainTask(core, wire);
-  if (task.state === "memory" || task.order !== null) return;
+  if (task.state === "memory" || task.execution !== null) return;
   task.fetch = null;
   if (task.state !== "released" && task.state !== "flight") move(core, task, "released");
   dropComputation(core, task);
@@ -211,7 +211,7 @@ function nextWakeMs(core: Core): number | null {
   if (state.spillBlockedUntilMs > nowMs && spill.wantsSpill(core)) due(state.spillBlockedUntilMs);
   for (const peer of state.fetchable) if (peer.busyUntilMs > nowMs) due(peer.busyUntilMs);
   for (const slot of state.slots) {
-    const dueMs = slot.orders.length > 1 ? slots.overdueAtMs(core, slot) : null;
+    const dueMs = slot.executions.length > 1 ? slots.overdueAtMs(core, slot) : null;
     if (dueMs !== null && dueMs >= nowMs) due(dueMs + 1);
   }
   return wake === Number.POSITIVE_INFINITY ? null : wake;
@@ -237,8 +237,8 @@ function mayWaitMs(core: Core): number {
 function isFollowed(core: Core, { key }: Extract<WorkerToScheduler, { op: "task-finished" }>) {
   const dependents = core.state.tasks.get(taskKey(key))?.dependents;
   if (dependents == null) return false;
-  for (const { state, order } of dependents) {
-    const expectedMs = order?.expectedMs ?? null;
+  for (const { state, execution } of dependents) {
+    const expectedMs = execution?.expectedMs ?? null;
     if (state === "executing" && expectedMs !== null) return expectedMs < core.state.limits.quickMs;
   }
   return false;

@@ -9,7 +9,7 @@ import { enterMemory, leaveMemory, pinInputs, unknownBytes, unpinInputs } from "
 
 /**
  * For each state, the states that may follow it. dask's table, with what its recommendations do in
- * two moves written as two moves (through `released`), and with three edges of our own: an order
+ * two moves written as two moves (through `released`), and with three edges of our own: an execution
  * that was handed over may come back unstarted (executing to ready or constrained), and a run that
  * was aborted is waited for by the task that comes after it (resumed to waiting).
  */
@@ -327,7 +327,7 @@ export function freeTask(core: Core, task: Task): void {
       return;
     case "resumed":
       move(core, task, "cancelled");
-      if (task.order?.aborted !== false) dropComputation(core, task);
+      if (task.execution?.aborted !== false) dropComputation(core, task);
       return;
     case "fetch":
     case "missing":

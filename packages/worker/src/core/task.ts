@@ -2,7 +2,7 @@
 // and the heap of those that wait for their turn. Fields are correlated; only the task machine and
 // the files above it write them. Corresponds to TaskState of dask's worker state machine.
 import { assert, type TaskKey, type WireKey, type WorkerAddress } from "@acme/protocol";
-import type { FetchId, OkOutcome, OrderId, RequestId, SlotNumber } from "./events.js";
+import type { ExecutionId, FetchId, OkOutcome, RequestId, SlotNumber } from "./events.js";
 import type { ExecutorKind, RunSpec } from "./outbox.js";
 
 /** dask's states. */
@@ -41,8 +41,8 @@ export interface Template {
 }
 
 /** One hand-over of a task to an executor. */
-export interface Order {
-  readonly orderId: OrderId;
+export interface Execution {
+  readonly executionId: ExecutionId;
   readonly task: Task;
   readonly slot: SlotNumber;
   /** Further slots that the task occupies. */
@@ -56,11 +56,11 @@ export interface Order {
   /** A `cancel` is out: however it ends, its result is not used. */
   aborted: boolean;
   /**
-   * `asked`: a `retract` is out. `claimed`: it came too late, so the order has started, though the end
+   * `asked`: a `retract` is out. `claimed`: it came too late, so the execution has started, though the end
    * of those before it may be untold.
    */
   retraction: "asked" | "claimed" | null;
-  /** Steal requests to answer once it is known whether the order started. */
+  /** Steal requests to answer once it is known whether the execution started. */
   steals: string[] | null;
   /** No longer in its slot. */
   seceded: boolean;
@@ -128,7 +128,7 @@ export class Task {
   pinsInputs = false;
   /** Inputs still on their way from disk. */
   loading = 0;
-  order: Order | null = null;
+  execution: Execution | null = null;
   fetch: Fetch | null = null;
   /** What a cancelled or resumed task really does, and what a resumed one is to do next. */
   previous: "executing" | "long-running" | "flight" | null = null;

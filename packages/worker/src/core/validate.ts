@@ -2,7 +2,13 @@
 // in production when asked for. Corresponds to validate_state of dask's worker state machine.
 import { assert } from "@acme/protocol";
 import type { WorkerState } from "./state.js";
-import { comparePriority, type Order, type Task, type TaskHeap, type TaskState } from "./task.js";
+import {
+  comparePriority,
+  type Execution,
+  type Task,
+  type TaskHeap,
+  type TaskState,
+} from "./task.js";
 
 const computed: ReadonlySet<TaskState> = new Set([
   "waiting",
@@ -23,7 +29,7 @@ export function validate(state: WorkerState): void {
     assert(state.tasks.get(task.key) === task, "a task is found under its key");
     validateState(state, task);
     validateLinks(task);
-    validateRun(state, task);
+    validateExecution(state, task);
     const id = task.computation?.template?.id;
     if (id !== undefined) templateTasks.set(id, (templateTasks.get(id) ?? 0) + 1);
   }
@@ -50,7 +56,7 @@ function validateState(state: WorkerState, task: Task): void {
   assert((task.state === "resumed") === (task.next !== null), `resumed knows what next: ${at}`);
   const runs = task.state === "executing" || task.state === "long-running";
   const ordered = runs || (task.previous !== null && task.previous !== "flight");
-  assert(ordered === (task.order !== null), `what runs has an order: ${at}`);
+  assert(ordered === (task.execution !== null), `what runs has an execution: ${at}`);
   const unstarted = (wantsComputation && !runs) || task.next === "waiting";
   assert(!unstarted || state.link !== null, `without a scheduler nothing is to start: ${at}`);
   const flies = task.state === "flight" || task.previous === "flight";
@@ -84,12 +90,15 @@ function validateLinks(task: Task): void {
   }
 }
 
-function validateRun(state: WorkerState, task: Task): void {
-  const { order } = task;
-  if (order !== null) {
-    assert(state.orders.get(order.orderId) === order && order.task === task, "orders are found");
+function validateExecution(state: WorkerState, task: Task): void {
+  const { execution } = task;
+  if (execution !== null) {
+    assert(
+      state.executions.get(execution.executionId) === execution && execution.task === task,
+      "executions are found",
+    );
     const half = task.state === "cancelled" || task.state === "resumed";
-    assert(!order.aborted || half, `an aborted run of ${task.key} is not wanted`);
+    assert(!execution.aborted || half, `an aborted run of ${task.key} is not wanted`);
   }
   if (task.fetch !== null) {
     assert(state.fetches.get(task.fetch.fetchId) === task.fetch, "fetches are found");
@@ -129,23 +138,35 @@ function validateHeap(heap: TaskHeap, state: TaskState): void {
 
 function validateSlots(state: WorkerState): void {
   const taken = new Map<string, number>();
-  for (const order of state.orders.values()) {
-    assert(order.task.order === order, "a task knows its order");
-    const slot = state.slots[order.slot]!;
-    assert(slot.orders.includes(order) !== order.seceded, "a slot lists its orders");
-    for (const other of order.alsoSlots) {
-      const lent = state.slots[other]?.lentTo === order;
-      assert(lent !== order.seceded, "a wide order has all its slots until it secedes");
+  for (const execution of state.executions.values()) {
+    assert(execution.task.execution === execution, "a task knows its execution");
+    const slot = state.slots[execution.slot]!;
+    assert(
+      slot.executions.includes(execution) !== execution.seceded,
+      "a slot lists its executions",
+    );
+    for (const other of execution.alsoSlots) {
+      const lent = state.slots[other]?.lentTo === execution;
+      assert(lent !== execution.seceded, "a wide execution has all its slots until it secedes");
     }
-    addResources(taken, order);
+    addResources(taken, execution);
   }
   for (const slot of state.slots) {
-    for (const order of slot.orders) {
-      assert(state.orders.get(order.orderId) === order, "slots list live orders");
-      assert(order.expectedMs !== null || slot.orders.length === 1, "unknown runs stand alone");
+    for (const execution of slot.executions) {
+      assert(
+        state.executions.get(execution.executionId) === execution,
+        "slots list live executions",
+      );
+      assert(
+        execution.expectedMs !== null || slot.executions.length === 1,
+        "unknown runs stand alone",
+      );
     }
-    assert(slot.orders.length <= state.limits.handOverCount, "hand-over is bounded");
-    const sum = slot.orders.reduce((total, order) => total + (order.expectedMs ?? 0), 0);
+    assert(slot.executions.length <= state.limits.prefetchCount, "hand-over is bounded");
+    const sum = slot.executions.reduce(
+      (total, execution) => total + (execution.expectedMs ?? 0),
+      0,
+    );
     assert(Math.abs(slot.plannedMs - sum) < 1e-6, "planned work is summed");
   }
   for (const [name, total] of state.options.resources) {
@@ -155,8 +176,8 @@ function validateSlots(state: WorkerState): void {
   }
 }
 
-function addResources(taken: Map<string, number>, order: Order): void {
-  for (const [name, amount] of order.computation.resources ?? []) {
+function addResources(taken: Map<string, number>, execution: Execution): void {
+  for (const [name, amount] of execution.computation.resources ?? []) {
     taken.set(name, (taken.get(name) ?? 0) + amount);
   }
 }
@@ -202,7 +223,7 @@ function validateValues(state: WorkerState): void {
   };
   for (const task of state.tasks.values()) {
     if (task.pinsInputs) task.dependencies.forEach(addPin);
-    const mayPin = task.order !== null || state.loading.has(task) || task.heapIndex >= 0;
+    const mayPin = task.execution !== null || state.loading.has(task) || task.heapIndex >= 0;
     assert(!task.pinsInputs || mayPin, `${task.key} pins only while it runs or is about to`);
     if (state.loading.has(task)) validateLoading(task);
   }

@@ -57,11 +57,11 @@ export const story = (state: WorkerState, keys?: ReadonlySet<TaskKey>): StoryEnt
 /** Seconds that each running task has run so far. */
 export function executingSeconds(state: WorkerState, nowMs: number): Map<WireKey, number> {
   const seconds = new Map<WireKey, number>();
-  for (const order of state.orders.values()) {
-    const { task } = order;
+  for (const execution of state.executions.values()) {
+    const { task } = execution;
     const runs = task.state === "executing" || task.state === "long-running";
-    if (runs && isHead({ state }, order)) {
-      seconds.set(task.wire, Math.max(0, nowMs - order.startedMs) / 1_000);
+    if (runs && isHead({ state }, execution)) {
+      seconds.set(task.wire, Math.max(0, nowMs - execution.startedMs) / 1_000);
     }
   }
   return seconds;
@@ -86,7 +86,7 @@ export function metrics(state: WorkerState): Map<string, unknown> {
       ready: state.ready.size,
       constrained,
       loading: state.loading.size,
-      executing: state.orders.size,
+      executing: state.executions.size,
       missing: state.missing.size,
       error: state.erred.size,
       known: state.tasks.size,

@@ -1,7 +1,7 @@
 // What the control thread and one executor thread share besides batches: the data it starts with,
-// two signals, and memory that both see. There each order has a cell with its state and, when it is
-// small, its result. So an order is given back or claimed exactly once, a finished result is never
-// behind a long task, and a death tells which order was running.
+// two signals, and memory that both see. There each execution has a cell with its state and, when it is
+// small, its result. So an execution is given back or claimed exactly once, a finished result is never
+// behind a long task, and a death tells which execution was running.
 import { assert } from "@acme/protocol";
 import type { ExecLimits } from "../limits.js";
 import { type Result, valueForms } from "./messages.js";

@@ -1,5 +1,5 @@
 // What tasks can do to their executor: hang, exhaust it, end it, crash it, fail behind its back.
-// Real threads and processes; the slot must be back each time and every order end exactly once.
+// Real threads and processes; the slot must be back each time and every execution end exactly once.
 import { execFileSync } from "node:child_process";
 import {
   closeSync,
@@ -35,7 +35,7 @@ const sleep = async (ms: number) => {
   return ms;
 };
 
-/** The slot takes orders again and its executor works. */
+/** The slot takes executions again and its executor works. */
 async function expectAlive(readyCount: number): Promise<void> {
   await room.until(() => room.count("executor-ready") >= readyCount);
   const template = await room.teach(same);
@@ -54,9 +54,9 @@ it("ends a thread stuck in a loop within 2 s and gives back what waited behind i
   const behind = await room.runRows(await room.teach(same), [[1], [2]], [{}]);
   await started();
   const startMs = Date.now();
-  room.executors.apply([{ type: "cancel", orderId: stuck }]);
+  room.executors.apply([{ type: "cancel", executionId: stuck }]);
   expect((await room.outcome(stuck)).type).toBe("aborted");
-  for (const orderId of behind) expect((await room.outcome(orderId)).type).toBe("returned");
+  for (const executionId of behind) expect((await room.outcome(executionId)).type).toBe("returned");
   // How long its successor takes to start is up to the machine.
   expect(Date.now() - startMs).toBeLessThan(2_000);
   expect(room.count("executor-lost")).toBe(1);
@@ -83,28 +83,28 @@ it("aborts a task that listens to its signal before the grace is over", async ()
     [polling, "thread"],
     [listening, "process"],
   ] as const) {
-    const orderId = await room.run(template, [marker], { executor });
+    const executionId = await room.run(template, [marker], { executor });
     if (template === polling) await started();
     else while (!room.output.includes("listening")) await sleep(5);
     room.output = "";
     const startMs = Date.now();
-    room.executors.apply([{ type: "cancel", orderId }]);
-    expect((await room.outcome(orderId)).type).toBe("aborted");
+    room.executors.apply([{ type: "cancel", executionId }]);
+    expect((await room.outcome(executionId)).type).toBe("aborted");
     expect(Date.now() - startMs).toBeLessThan(10_000);
   }
   expect(room.count("executor-lost")).toBe(0);
   await expectAlive(1);
 });
 
-it("kills a child process that does not stop, and an order that waits is aborted at once", async () => {
+it("kills a child process that does not stop, and an execution that waits is aborted at once", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach(spin);
   const first = await room.run(template, [marker], { executor: "process" });
   const second = await room.run(template, [marker], { executor: "process" });
   await started();
-  room.executors.apply([{ type: "cancel", orderId: second }]);
+  room.executors.apply([{ type: "cancel", executionId: second }]);
   expect(room.outcomes.get(second)?.type).toBe("aborted");
-  room.executors.apply([{ type: "cancel", orderId: first }]);
+  room.executors.apply([{ type: "cancel", executionId: first }]);
   expect((await room.outcome(first)).type).toBe("aborted");
   await expectAlive(1);
   const again = await room.run(await room.teach(same), [8], { executor: "process" });
@@ -138,10 +138,10 @@ it("survives process.exit, after results that were not yet reported", async () =
     if (x === 3) process.exit(7);
     return x;
   });
-  const orders = await room.runRows(template, [[1], [2], [3], [4]], [{}]);
-  const outcomes = await Promise.all(orders.map((orderId) => room.outcome(orderId)));
+  const instructions = await room.runRows(template, [[1], [2], [3], [4]], [{}]);
+  const outcomes = await Promise.all(instructions.map((executionId) => room.outcome(executionId)));
   expect(outcomes.map(({ type }) => type)).toEqual(["ok", "ok", "died", "returned"]);
-  expect((await room.failure(orders[2] as number)).exceptionText).toContain("exit code 7");
+  expect((await room.failure(instructions[2] as number)).exceptionText).toContain("exit code 7");
   await expectAlive(2);
 });
 
@@ -153,8 +153,8 @@ it("survives signals that kill a child process and names them", async () => {
     for (;;);
   });
   for (const signal of ["SIGKILL", "SIGSEGV", "SIGABRT"]) {
-    const orderId = await room.run(template, [signal], { executor: "process", isolate: true });
-    const failure = await room.failure(orderId);
+    const executionId = await room.run(template, [signal], { executor: "process", isolate: true });
+    const failure = await room.failure(executionId);
     expect(failure.type).toBe("died");
     expect(failure.exceptionText).toContain(`was killed by ${signal}`);
     expect(failure.death).toBe(signal === "SIGKILL" ? "killed" : "crashed");
@@ -170,12 +170,12 @@ it("tells of a process that is ended for its memory, as whoever ends it says", a
     writeFileSync(path, String(process.pid));
     for (;;);
   });
-  const orderId = await room.run(template, [marker], { executor: "process", isolate: true });
+  const executionId = await room.run(template, [marker], { executor: "process", isolate: true });
   while (!existsSync(marker) || readFileSync(marker, "utf8") === "") await sleep(5);
   const pid = Number(readFileSync(marker, "utf8"));
   endsForMemory(pid);
   process.kill(pid, "SIGKILL");
-  const failure = await room.failure(orderId);
+  const failure = await room.failure(executionId);
   expect([failure.type, failure.death]).toEqual(["died", "memory"]);
   expect(failure.exceptionText).toContain("took more memory than its worker may have");
 });
@@ -202,8 +202,8 @@ it("runs isolated tasks in a process that no other task ever used", async () => 
   const pids = new Set<unknown>();
   let isolated = 0;
   for (const isolate of [false, false, true, true]) {
-    const orderId = await room.run(template, [], { executor: "process", isolate });
-    const [pid, seen] = (await room.value(orderId)) as [number, number];
+    const executionId = await room.run(template, [], { executor: "process", isolate });
+    const [pid, seen] = (await room.value(executionId)) as [number, number];
     pids.add(pid);
     if (isolate) expect(seen).toBe(isolated++);
   }
@@ -278,15 +278,15 @@ it("calls for help when a thread hangs in the kernel, and goes on when it ends a
     },
     [item(0), item(1)],
   );
-  const orderId = await room.run(template, [fifo, marker]);
+  const executionId = await room.run(template, [fifo, marker]);
   await started();
-  room.executors.apply([{ type: "cancel", orderId }]);
+  room.executors.apply([{ type: "cancel", executionId }]);
   await called;
   const message = "a thread did not end within 200 ms of being terminated";
-  expect(stuck).toEqual([{ slot: 0, orderId, message }]);
-  expect(room.outcomes.has(orderId)).toBe(false);
+  expect(stuck).toEqual([{ slot: 0, executionId, message }]);
+  expect(room.outcomes.has(executionId)).toBe(false);
   closeSync(openSync(fifo, "r+"));
-  expect((await room.outcome(orderId)).type).toBe("aborted");
+  expect((await room.outcome(executionId)).type).toBe("aborted");
   await expectAlive(2);
 });
 

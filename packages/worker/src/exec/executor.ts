@@ -4,11 +4,24 @@
 
 import { assert, keySplit, type WireKey, wireKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
-import type { FailedOutcome, OrderId, Outcome, SlotNumber, WorkerEvent } from "../core/events.js";
-import { OrderMap } from "../core/order-map.js";
+import type {
+  ExecutionId,
+  FailedOutcome,
+  Outcome,
+  SlotNumber,
+  WorkerEvent,
+} from "../core/events.js";
+import { ExecutionMap } from "../core/execution-map.js";
 import type { ExecLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
 import { type Cells, cellState } from "./cells.js";
+import {
+  type Execution,
+  ExecutorDiedError,
+  type ExecutorExit,
+  errorOutcome,
+  okOutcome,
+} from "./execution.js";
 import {
   type Batch,
   BatchWriter,
@@ -25,7 +38,6 @@ import {
 } from "./messages.js";
 import type { Inspected, ThreadInspector } from "./profile/inspection.js";
 import type { EndedTask } from "./profile/samples.js";
-import { ExecutorDiedError, type ExecutorExit, errorOutcome, okOutcome, type Run } from "./run.js";
 
 /** The events of the worker core that come from executors. */
 export type ExecEvent = Extract<
@@ -48,11 +60,11 @@ export interface ExecContext {
   cleansUp(ms: number): void;
   emit(event: ExecEvent): void;
   /** Ends a run: its event, and for `ok` the value that waits for the store. */
-  end(run: Run, outcome: Outcome, value?: StoredValue): void;
+  end(execution: Execution, outcome: Outcome, value?: StoredValue): void;
   /** Ends a run by an error that is not user code's. */
-  fail(run: Run, type: FailedOutcome["type"], error: Error): void;
+  fail(execution: Execution, type: FailedOutcome["type"], error: Error): void;
   output(chunk: Uint8Array, slot: SlotNumber): void;
-  stuck(slot: SlotNumber, orderId: OrderId | undefined, message: string): void;
+  stuck(slot: SlotNumber, executionId: ExecutionId | undefined, message: string): void;
 }
 
 /** What a slot is told about its executors. */
@@ -61,7 +73,7 @@ export interface ExecutorOwner {
   onReady(executor: Executor): void;
   /** A run ended: there may be room for the next. */
   onEnded(executor: Executor): void;
-  onSeceded(executor: Executor, run: Run): void;
+  onSeceded(executor: Executor, execution: Execution): void;
   /** It must be replaced. Nothing runs in it. */
   onSpoilt(executor: Executor): void;
   /** It is about to end, or has ended, and the fate of its runs is still to be told. */
@@ -73,7 +85,7 @@ export interface ExecutorOwner {
 export abstract class Executor {
   abstract readonly kind: "thread" | "process";
   /** Runs handed over, the one under way first. */
-  readonly runs = new OrderMap<Run>();
+  readonly executions = new ExecutionMap<Execution>();
   /** The slot that has it; a spare process has none yet. */
   owner: ExecutorOwner | undefined;
   /** While samples are taken: the tasks to which those belong. */
@@ -123,33 +135,33 @@ export abstract class Executor {
   /** True if it can take one more run. */
   get hasRoom(): boolean {
     if (this.#isKilled) return false;
-    if (this.#cells === null) return this.runs.size === 0;
+    if (this.#cells === null) return this.executions.size === 0;
     if (this.#freeCells.length === 0) this.#reclaimCells(this.#cells);
     return this.#freeCells.length > 0;
   }
 
   /** Hands a run over, with the next `flush`. */
-  give(run: Run): void {
-    run.cell = this.#cells === null ? -1 : this.#newCell(this.#cells);
-    const { cell, template, frames } = run;
-    const { orderId, key, dependencies } = run.order;
+  give(execution: Execution): void {
+    execution.cell = this.#cells === null ? -1 : this.#newCell(this.#cells);
+    const { cell, template, frames } = execution;
+    const { executionId, key, dependencies } = execution.instruction;
     if (template !== null && !this.#learned.has(template.number)) {
       this.#learned.add(template.number);
       this.#writer.add({ type: "learn", template: template.number, frames: template.frames });
     }
-    const inputs = run.inputs.map((value, at) => {
+    const inputs = execution.inputs.map((value, at) => {
       return this.#giveInput(dependencies[at] as string, value);
     });
     const number = template?.number ?? noTemplate;
-    this.#writer.add({ type: "run", orderId, cell, key, template: number, inputs, frames });
-    this.runs.set(orderId, run);
+    this.#writer.add({ type: "run", executionId, cell, key, template: number, inputs, frames });
+    this.executions.set(executionId, execution);
   }
 
   flush(): void {
     this.#inputs.clear();
     this.#inputCount = 0;
     if (!this.#writer.isEmpty) this.post(this.#writer.take());
-    if (this.runs.size > 1) this.#lookLater();
+    if (this.executions.size > 1) this.#lookLater();
   }
 
   forget(template: TemplateNumber): void {
@@ -158,16 +170,16 @@ export abstract class Executor {
   }
 
   /** Takes a run back; false: it has started. */
-  retract(run: Run): boolean {
-    if (!this.#cells?.swap(run.cell, cellState.handed, cellState.retracted)) return false;
-    this.#passedCells.push(run.cell);
-    this.runs.delete(run.order.orderId);
+  retract(execution: Execution): boolean {
+    if (!this.#cells?.swap(execution.cell, cellState.handed, cellState.retracted)) return false;
+    this.#passedCells.push(execution.cell);
+    this.executions.delete(execution.instruction.executionId);
     return true;
   }
 
   /** Takes back all that has not started. */
-  retractAll(): Run[] {
-    return this.runs.values().filter((run) => this.retract(run));
+  retractAll(): Execution[] {
+    return this.executions.values().filter((execution) => this.retract(execution));
   }
 
   /** Lets one take runs again whose task has seceded and ended. */
@@ -178,20 +190,20 @@ export abstract class Executor {
   }
 
   /** Tells a started run to stop, and kills the executor if it does not soon. */
-  cancel(run: Run): void {
-    if (run.cancelled) return;
-    run.cancelled = true;
-    this.#cells?.swap(run.cell, cellState.running, cellState.cancelled);
-    this.#writer.add({ type: "cancel", orderId: run.order.orderId });
+  cancel(execution: Execution): void {
+    if (execution.cancelled) return;
+    execution.cancelled = true;
+    this.#cells?.swap(execution.cell, cellState.running, cellState.cancelled);
+    this.#writer.add({ type: "cancel", executionId: execution.instruction.executionId });
     this.flush();
-    if (this.#killTimer === undefined) this.#killAfter(run, 0);
+    if (this.#killTimer === undefined) this.#killAfter(execution, 0);
   }
 
-  #killAfter(run: Run, cleanUpMs: number): void {
+  #killAfter(execution: Execution, cleanUpMs: number): void {
     clearTimeout(this.#killTimer);
     this.#killTimer = setTimeout(() => {
       this.#killTimer = undefined;
-      if (!this.runs.has(run.order.orderId)) return;
+      if (!this.executions.has(execution.instruction.executionId)) return;
       this.kill();
       this.owner?.onDoomed(this);
     }, cleanUpMs + this.context.limits.cancelGraceMs);
@@ -208,7 +220,7 @@ export abstract class Executor {
 
   /** Ends an executor that has nothing to do. */
   close(): void {
-    assert(this.runs.size === 0, "an executor with orders was closed");
+    assert(this.executions.size === 0, "an executor with executions was closed");
     if (this.#isKilled) return;
     this.#isKilled = true;
     this.finish();
@@ -220,10 +232,10 @@ export abstract class Executor {
 
   /** Keys of the tasks of maps that it runs, with the call that each is at. */
   *calls(): Generator<[WireKey, number]> {
-    for (const { cell, order } of this.runs.values()) {
+    for (const { cell, instruction } of this.executions.values()) {
       const isRunning = this.#cells?.state(cell) === cellState.running;
       if (isRunning && this.#cells.call(cell) >= 0)
-        yield [wireKey(order.key), this.#cells.call(cell)];
+        yield [wireKey(instruction.key), this.#cells.call(cell)];
     }
   }
 
@@ -235,11 +247,15 @@ export abstract class Executor {
     // While the executor rings in time, a look between its rings would be one more message.
     this.#lookTimer?.refresh();
     let ended = false;
-    for (let run = this.runs.first; run !== undefined; run = this.runs.first) {
-      if (cells.state(run.cell) !== cellState.endedHere) break;
-      const result = cells.take(run.cell);
-      this.#release(run);
-      this.#endOk(run, result);
+    for (
+      let execution = this.executions.first;
+      execution !== undefined;
+      execution = this.executions.first
+    ) {
+      if (cells.state(execution.cell) !== cellState.endedHere) break;
+      const result = cells.take(execution.cell);
+      this.#release(execution);
+      this.#endOk(execution, result);
       ended = true;
     }
     if (ended) this.owner?.onEnded(this);
@@ -251,9 +267,9 @@ export abstract class Executor {
     this.#isKilled = true;
     clearTimeout(this.#killTimer);
     clearTimeout(this.#lookTimer);
-    const runs = this.runs.values();
-    for (const { order } of runs) this.runs.delete(order.orderId);
-    for (const run of runs) this.#endLost(run, exit);
+    const executions = this.executions.values();
+    for (const { instruction } of executions) this.executions.delete(instruction.executionId);
+    for (const execution of executions) this.#endLost(execution, exit);
     this.owner?.onGone(this, exit);
   }
 
@@ -288,59 +304,64 @@ export abstract class Executor {
         this.owner?.onSpoilt(this);
         return;
       default: {
-        const run = this.runs.get(report.orderId);
-        if (run === undefined) return;
-        if (report.type === "seceded") this.owner?.onSeceded(this, run);
+        const execution = this.executions.get(report.executionId);
+        if (execution === undefined) return;
+        if (report.type === "seceded") this.owner?.onSeceded(this, execution);
         else if (report.type === "cleans-up") {
-          this.#killAfter(run, report.ms);
+          this.#killAfter(execution, report.ms);
           this.context.cleansUp(report.ms + this.context.limits.cancelGraceMs);
-        } else this.#onEnd(run, report);
+        } else this.#onEnd(execution, report);
       }
     }
   }
 
-  #onEnd(run: Run, report: Extract<Report, { orderId: OrderId }>): void {
-    this.#release(run);
+  #onEnd(execution: Execution, report: Extract<Report, { executionId: ExecutionId }>): void {
+    this.#release(execution);
     if (report.type === "outdated") {
       // Its successor gets the run. This one, which is told to be spoilt next, gets no other.
       this.context.logger?.info(
-        { slot: run.order.slot, key: run.order.key },
+        { slot: execution.instruction.slot, key: execution.instruction.key },
         "Modules were edited: the executor that has them is replaced",
       );
-      this.context.end(run, { type: "returned" });
+      this.context.end(execution, { type: "returned" });
       return;
     }
-    if (report.type === "ok") this.#endOk(run, report);
+    if (report.type === "ok") this.#endOk(execution, report);
     else if ("frames" in report) {
-      this.#noteEnd(run, report.stopMs);
-      this.context.end(run, errorOutcome(report));
-    } else this.context.end(run, { type: report.type as "rescheduled" | "aborted" });
+      this.#noteEnd(execution, report.stopMs);
+      this.context.end(execution, errorOutcome(report));
+    } else this.context.end(execution, { type: report.type as "rescheduled" | "aborted" });
     this.owner?.onEnded(this);
   }
 
-  #noteEnd({ order }: Run, stopMs: number): void {
+  #noteEnd({ instruction }: Execution, stopMs: number): void {
     const tasks = this.endedTasks;
     if (tasks === undefined) return;
-    const functionName = keySplit(order.key);
+    const functionName = keySplit(instruction.key);
     const last = tasks.at(-1);
     if (last?.functionName === functionName) last.stopMs = stopMs;
     else if (tasks.length < this.context.limits.sampledTasks) tasks.push({ functionName, stopMs });
   }
 
-  #endOk(run: Run, result: Result): void {
-    this.#noteEnd(run, result.stopMs);
+  #endOk(execution: Execution, result: Result): void {
+    this.#noteEnd(execution, result.stopMs);
     const value = payloadOf(result);
-    this.context.end(run, okOutcome(result, value, this.context.limits.inlineBytes), value);
+    this.context.end(execution, okOutcome(result, value, this.context.limits.inlineBytes), value);
   }
 
   // The executor is gone: the state of the cell tells how far each of its runs had come.
-  #endLost(run: Run, exit: ExecutorExit): void {
+  #endLost(execution: Execution, exit: ExecutorExit): void {
     const unseen = this.#hasStarted ? cellState.running : cellState.free;
-    const state = this.#cells?.state(run.cell) ?? unseen;
+    const state = this.#cells?.state(execution.cell) ?? unseen;
     const wasRunning = state === cellState.running || state === cellState.cancelled;
-    if (run.cancelled) this.context.end(run, { type: "aborted" });
-    else if (this.#cells !== null && !wasRunning) this.context.end(run, { type: "returned" });
-    else this.context.fail(run, wasRunning ? "died" : "error", new ExecutorDiedError(run, exit));
+    if (execution.cancelled) this.context.end(execution, { type: "aborted" });
+    else if (this.#cells !== null && !wasRunning) this.context.end(execution, { type: "returned" });
+    else
+      this.context.fail(
+        execution,
+        wasRunning ? "died" : "error",
+        new ExecutorDiedError(execution, exit),
+      );
   }
 
   // The executor says nothing between tasks that it expects to be quick. One that is not must not
@@ -350,21 +371,21 @@ export abstract class Executor {
     this.#lookTimer ??= setTimeout(() => {
       this.#lookTimer = undefined;
       this.lookAtCells();
-      if (this.runs.size > 1) this.#lookLater();
+      if (this.executions.size > 1) this.#lookLater();
     }, this.context.limits.lookMs);
   }
 
-  #release(run: Run): void {
-    this.runs.delete(run.order.orderId);
-    if (run.cell >= 0) this.#freeCells.push(run.cell);
-    if (!run.cancelled) return;
+  #release(execution: Execution): void {
+    this.executions.delete(execution.instruction.executionId);
+    if (execution.cell >= 0) this.#freeCells.push(execution.cell);
+    if (!execution.cancelled) return;
     clearTimeout(this.#killTimer);
     this.#killTimer = undefined;
   }
 
   #newCell(cells: Cells): number {
     const cell = this.#freeCells.pop();
-    assert(cell !== undefined, "an order was given to an executor without room");
+    assert(cell !== undefined, "an execution was given to an executor without room");
     cells.setCall(cell, -1);
     cells.setState(cell, cellState.handed);
     return cell;
@@ -382,7 +403,7 @@ export abstract class Executor {
     if (known?.value === value) return known.number;
     const number = this.#inputCount++;
     const { form, frames } = formed(value);
-    const isNext = this.kind === "thread" && this.runs.size === 1;
+    const isNext = this.kind === "thread" && this.executions.size === 1;
     const copies = isNext ? this.context.copiesAhead.of(frames) : null;
     if (copies === null) this.#inputs.set(key, { number, value });
     const own = this.kind === "process" || copies !== null;

@@ -10,17 +10,19 @@ import { textOfArguments } from "./inside/task-values.js";
 let room: Room;
 afterEach(() => room.close());
 
-it("runs a thousand orders over four slots, each once and in order within its slot", async () => {
+it("runs a thousand executions over four slots, each once and in order within its slot", async () => {
   room = await Room.open({ nthreads: 4 });
   const template = await room.teach((x: number) => x * 2);
   const rows = Array.from({ length: 1_000 }, (_, x) => [x]);
   const slots = rows.map((_, x) => ({ slot: x % 4 }));
-  const orders = await room.runRows(template, rows, slots);
-  const values = await Promise.all(orders.map((orderId) => room.value(orderId)));
+  const instructions = await room.runRows(template, rows, slots);
+  const values = await Promise.all(instructions.map((executionId) => room.value(executionId)));
   expect(values).toEqual(rows.map(([x]) => (x as number) * 2));
-  const ended = room.events.flatMap((event) => (event.type === "executed" ? [event.orderId] : []));
+  const ended = room.events.flatMap((event) =>
+    event.type === "executed" ? [event.executionId] : [],
+  );
   for (let slot = 0; slot < 4; slot++) {
-    const mine = ended.filter((orderId) => (orderId - 1) % 4 === slot);
+    const mine = ended.filter((executionId) => (executionId - 1) % 4 === slot);
     expect(mine).toEqual([...mine].sort((a, b) => a - b));
   }
   expect(room.executors.waitingResults).toBe(0);
@@ -42,12 +44,12 @@ it("names types, gives small values inline and measures the run", async () => {
     large: "Float64Array",
   };
   for (const [kind, name] of Object.entries(names)) {
-    const orderId = await room.run(template, [kind]);
-    const outcome = await room.ok(orderId);
+    const executionId = await room.run(template, [kind]);
+    const outcome = await room.ok(executionId);
     expect(outcome.typename).toBe(name);
     expect(outcome.stopMs).toBeGreaterThanOrEqual(outcome.startMs);
     expect(Math.abs(outcome.startMs - Date.now())).toBeLessThan(10_000);
-    const result = room.executors.takeResult(orderId) as Serialized;
+    const result = room.executors.takeResult(executionId) as Serialized;
     expect(outcome.nbytes).toBe(result.nbytes);
     expect(outcome.inline).toBe(kind === "large" ? undefined : result);
   }
@@ -68,10 +70,10 @@ it("gives each task a large input of its own, copied before or when it begins", 
   );
   const withInput = { dependencies: ["big"] };
   // The first runs when the others come: one by itself, then three together.
-  const orders = [await room.run(spoil, [100], withInput)];
-  orders.push(await room.run(spoil, [0], withInput));
-  orders.push(...(await room.runRows(spoil, [[0], [0], [0]], [withInput])));
-  const fresh = await Promise.all(orders.map((orderId) => room.value(orderId)));
+  const instructions = [await room.run(spoil, [100], withInput)];
+  instructions.push(await room.run(spoil, [0], withInput));
+  instructions.push(...(await room.runRows(spoil, [[0], [0], [0]], [withInput])));
+  const fresh = await Promise.all(instructions.map((executionId) => room.value(executionId)));
   expect(fresh).toEqual([true, true, true, true, true]);
   expect((room.store.get("big") as Serialized).frames.at(-1)?.every((byte) => byte === 1)).toBe(
     true,
@@ -110,13 +112,13 @@ it("moves large arrays through shared memory in both directions", async () => {
     { refOf: (value: object) => (value instanceof Ref ? value.key : undefined) },
   );
   for (let turn = 0; turn < 2; turn++) {
-    const orderId = await room.run(reader, [], { dependencies: ["big"] });
-    expect(await room.value(orderId)).toEqual([7e6, false]);
+    const executionId = await room.run(reader, [], { dependencies: ["big"] });
+    expect(await room.value(executionId)).toEqual([7e6, false]);
   }
   // The executor saw this very memory: it was handed over, not copied here.
   new Float64Array(array.buffer, array.byteOffset, 1e6).fill(1);
-  const orderId = await room.run(reader, [], { dependencies: ["big"] });
-  expect(await room.value(orderId)).toEqual([1e6, false]);
+  const executionId = await room.run(reader, [], { dependencies: ["big"] });
+  expect(await room.value(executionId)).toEqual([1e6, false]);
 });
 
 class Ref {
@@ -139,8 +141,8 @@ it("gives inputs to threads and processes, and large arguments of rows", async (
   const row = [new Float32Array(50_000)];
   for (const executor of ["thread", "process"] as const) {
     const options = { executor, dependencies: ["a", "b"] };
-    const orders = await room.runRows(add, [row, row, row], [options]);
-    for (const orderId of orders) expect(await room.value(orderId)).toBe(50_022);
+    const instructions = await room.runRows(add, [row, row, row], [options]);
+    for (const executionId of instructions) expect(await room.value(executionId)).toBe(50_022);
   }
 });
 
@@ -198,9 +200,9 @@ it("tells a task its key and address, and sends its output to the worker's stder
     return [task.key, task.workerAddress, task.signal.aborted, task.isCancelled];
   }, []);
   for (const executor of ["thread", "process"] as const) {
-    const orderId = await room.run(template, [], { executor });
-    const key = `task-${orderId}`;
-    expect(await room.value(orderId)).toEqual([key, "tcp://10.0.0.1:4000", false, false]);
+    const executionId = await room.run(template, [], { executor });
+    const key = `task-${executionId}`;
+    expect(await room.value(executionId)).toEqual([key, "tcp://10.0.0.1:4000", false, false]);
     while (!room.output.includes(`hello from ${key}`)) await new Promise((r) => setTimeout(r, 5));
   }
 });
@@ -211,9 +213,9 @@ it("costs the control thread little for a task that does nothing", async () => {
   const rows = Array.from({ length: 64 }, (_, x) => [x]);
   await room.runRows(template, rows, [{}]);
   const batch = async () => {
-    const orders = await room.runRows(template, rows, [{}]);
-    await room.outcome(orders.at(-1) as number);
-    for (const orderId of orders) room.executors.takeResult(orderId);
+    const instructions = await room.runRows(template, rows, [{}]);
+    await room.outcome(instructions.at(-1) as number);
+    for (const executionId of instructions) room.executors.takeResult(executionId);
   };
   for (let i = 0; i < 50; i++) await batch();
   const startMs = performance.now();
@@ -233,7 +235,7 @@ it("shows each slot its own GPUs, in threads and in child processes", async () =
   room = await Room.open({ nthreads: 2, gpus: ["4", "5", "6"] });
   const see = await room.teach((_: number) => process.env.CUDA_VISIBLE_DEVICES);
   for (const executor of ["thread", "process"] as const) {
-    const orders = await room.runRows(
+    const instructions = await room.runRows(
       see,
       [[0], [0]],
       [
@@ -241,7 +243,7 @@ it("shows each slot its own GPUs, in threads and in child processes", async () =
         { slot: 1, executor },
       ],
     );
-    const values = await Promise.all(orders.map((orderId) => room.value(orderId)));
+    const values = await Promise.all(instructions.map((executionId) => room.value(executionId)));
     expect(values).toEqual(["4,5", "6"]);
   }
 });

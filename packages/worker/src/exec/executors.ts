@@ -1,10 +1,10 @@
-// The executors of one worker: takes the core's orders, spreads them over the slots, keeps results
+// The executors of one worker: takes the core's instructions, spreads tasks over the slots, keeps results
 // until the store wants them, and posts what happened. User code runs nowhere else. It must not
 // know the core's state, the network or the store.
 //
 // The shell builds one `Executors`, queues each event for its next turn, hands `out.exec` to
 // `apply` after every step (after `out.store`), and after a step that saw an `ok` outcome calls
-// `takeResult(orderId)` once, for the store to keep or for nobody.
+// `takeResult(executionId)` once, for the store to keep or for nobody.
 import { availableParallelism } from "node:os";
 import {
   assert,
@@ -15,29 +15,29 @@ import {
   type WireKey,
 } from "@acme/protocol";
 import { type Logger, machineMemoryBytes } from "@acme/runtime";
-import type { FailedOutcome, OrderId, Outcome, SlotNumber } from "../core/events.js";
-import { OrderMap } from "../core/order-map.js";
-import type { ExecOrder, ExecuteOrder } from "../core/outbox.js";
+import type { ExecutionId, FailedOutcome, Outcome, SlotNumber } from "../core/events.js";
+import { ExecutionMap } from "../core/execution-map.js";
+import type { ExecInstruction, ExecuteInstruction } from "../core/outbox.js";
 import { type ExecLimits, execLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
+import {
+  type Execution,
+  failedForPython,
+  failedOutcome,
+  type KnownTemplate,
+  TaskRefusedError,
+} from "./execution.js";
 import { CopiesAhead, type ExecContext, type ExecEvent } from "./executor.js";
 import { type ClusterContact, type JobSignal, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";
 import type { CallTree, SampleQuery } from "./profile/samples.js";
-import {
-  failedForPython,
-  failedOutcome,
-  type KnownTemplate,
-  type Run,
-  TaskRefusedError,
-} from "./run.js";
 import { Slot, SpareProcess } from "./slot.js";
 import { slotEnvironments } from "./start.js";
 
 export interface ExecutorsOptions {
   /** One thread each. */
   readonly nthreads: number;
-  /** The value of an input, as the store holds it; read while orders are applied. */
+  /** The value of an input, as the store holds it; read while instructions are applied. */
   readonly inputs: (key: TaskKey) => StoredValue | undefined;
   /** Called for each event, also from within `apply`: queue it, do not step the core in it. */
   readonly onEvent: (event: ExecEvent) => void;
@@ -64,7 +64,7 @@ export interface ExecutorsOptions {
 /** A thread that does not end although it was terminated: only a new process helps. */
 export interface StuckExecutor {
   readonly slot: SlotNumber;
-  readonly orderId: OrderId | undefined;
+  readonly executionId: ExecutionId | undefined;
   readonly message: string;
 }
 
@@ -74,9 +74,9 @@ export class Executors {
   readonly #context: ExecContext;
   readonly #spares: SpareProcess;
   readonly #slots: readonly Slot[];
-  readonly #runs = new OrderMap<Run>();
+  readonly #executions = new ExecutionMap<Execution>();
   readonly #templates = new Map<string, KnownTemplate>();
-  readonly #results = new Map<OrderId, StoredValue>();
+  readonly #results = new Map<ExecutionId, StoredValue>();
   readonly #touched = new Set<Slot>();
   readonly #sampler: Sampler;
   #nextTemplate = 1;
@@ -98,25 +98,25 @@ export class Executors {
   }
 
   /**
-   * Does what a step of the core ordered. Values of inputs are read during the call.
+   * Does what a step of the core asks for. Values of inputs are read during the call.
    *
-   * @param orders - `out.exec`, first to last; not kept
+   * @param instructions - `out.exec`, first to last; not kept
    */
-  apply(orders: readonly ExecOrder[]): void {
-    for (const order of orders) this.#apply(order);
+  apply(instructions: readonly ExecInstruction[]): void {
+    for (const instruction of instructions) this.#apply(instruction);
     for (const slot of this.#touched) slot.flush();
     this.#touched.clear();
   }
 
   /**
-   * The encoded value of an order whose outcome was `ok`; it is kept here no longer.
+   * The encoded value of an execution whose outcome was `ok`; it is kept here no longer.
    *
-   * @param orderId - number of the order
+   * @param executionId - number of the execution
    * @returns undefined if it was taken or dropped before
    */
-  takeResult(orderId: OrderId): StoredValue | undefined {
-    const value = this.#results.get(orderId);
-    this.#results.delete(orderId);
+  takeResult(executionId: ExecutionId): StoredValue | undefined {
+    const value = this.#results.get(executionId);
+    this.#results.delete(executionId);
     return value;
   }
 
@@ -146,25 +146,26 @@ export class Executors {
     await Promise.all(this.#slots.map((slot) => slot.close()));
   }
 
-  #apply(order: ExecOrder): void {
-    switch (order.type) {
+  #apply(instruction: ExecInstruction): void {
+    switch (instruction.type) {
       case "learn":
-        this.#learn(order.template, order.name, order.body);
+        this.#learn(instruction.template, instruction.name, instruction.body);
         return;
       case "forget":
-        this.#forget(order.template);
+        this.#forget(instruction.template);
         return;
       case "execute":
-        this.#execute(order);
+        this.#execute(instruction);
         return;
       case "cancel":
       case "retract": {
-        const run = this.#runs.get(order.orderId);
-        if (run !== undefined) this.#slotOf(run.order)[order.type](run);
+        const execution = this.#executions.get(instruction.executionId);
+        if (execution !== undefined)
+          this.#slotOf(execution.instruction)[instruction.type](execution);
         return;
       }
       default:
-        assertNever(order);
+        assertNever(instruction);
     }
   }
 
@@ -186,20 +187,20 @@ export class Executors {
     }
   }
 
-  #execute(order: ExecuteOrder): void {
-    const run = this.#prepare(order);
-    if (run instanceof TaskRefusedError) {
-      this.#fail(order, "error", run);
+  #execute(instruction: ExecuteInstruction): void {
+    const execution = this.#prepare(instruction);
+    if (execution instanceof TaskRefusedError) {
+      this.#fail(instruction, "error", execution);
       return;
     }
-    this.#runs.set(order.orderId, run);
-    const slot = this.#slotOf(order);
-    slot.add(run);
+    this.#executions.set(instruction.executionId, execution);
+    const slot = this.#slotOf(instruction);
+    slot.add(execution);
     this.#touched.add(slot);
   }
 
-  #prepare(order: ExecuteOrder): Run | TaskRefusedError {
-    const { key, runSpec } = order;
+  #prepare(instruction: ExecuteInstruction): Execution | TaskRefusedError {
+    const { key, runSpec } = instruction;
     let template: KnownTemplate | null = null;
     let frames: readonly Uint8Array[];
     if ("template" in runSpec) {
@@ -212,29 +213,29 @@ export class Executors {
     } else if (runSpec instanceof Pickled) {
       frames = [runSpec.headerBytes, ...runSpec.frames];
     } else return new TaskRefusedError(key, "its run spec is of a kind that is not known here");
-    const inputs = order.dependencies.map((dependency) => {
+    const inputs = instruction.dependencies.map((dependency) => {
       const value = this.#options.inputs(dependency);
       assert(value !== undefined, `input ${dependency} of ${key} is not in memory`);
       return value;
     });
-    return { order, template, frames, inputs, cell: -1, cancelled: false };
+    return { instruction, template, frames, inputs, cell: -1, cancelled: false };
   }
 
-  #slotOf(order: ExecuteOrder): Slot {
-    const slot = this.#slots[order.slot];
-    assert(slot !== undefined, `there is no slot ${order.slot}`);
+  #slotOf(instruction: ExecuteInstruction): Slot {
+    const slot = this.#slots[instruction.slot];
+    assert(slot !== undefined, `there is no slot ${instruction.slot}`);
     return slot;
   }
 
-  #fail(order: ExecuteOrder, type: FailedOutcome["type"], error: Error): void {
-    if ("template" in order.runSpec) this.#end(order, failedOutcome(type, error));
-    else void failedForPython(type, error).then((outcome) => this.#end(order, outcome));
+  #fail(instruction: ExecuteInstruction, type: FailedOutcome["type"], error: Error): void {
+    if ("template" in instruction.runSpec) this.#end(instruction, failedOutcome(type, error));
+    else void failedForPython(type, error).then((outcome) => this.#end(instruction, outcome));
   }
 
-  #end({ orderId }: ExecuteOrder, outcome: Outcome, value?: StoredValue): void {
-    this.#runs.delete(orderId);
-    if (value !== undefined) this.#results.set(orderId, value);
-    this.#options.onEvent({ type: "executed", orderId, outcome });
+  #end({ executionId }: ExecuteInstruction, outcome: Outcome, value?: StoredValue): void {
+    this.#executions.delete(executionId);
+    if (value !== undefined) this.#results.set(executionId, value);
+    this.#options.onEvent({ type: "executed", executionId, outcome });
   }
 
   #newContext(): ExecContext {
@@ -254,12 +255,12 @@ export class Executors {
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
       emit: onEvent,
-      end: ({ order }, outcome, value) => this.#end(order, outcome, value),
-      fail: ({ order }, type, error) => this.#fail(order, type, error),
+      end: ({ instruction }, outcome, value) => this.#end(instruction, outcome, value),
+      fail: ({ instruction }, type, error) => this.#fail(instruction, type, error),
       output: onOutput ?? ((chunk) => void process.stderr.write(chunk)),
-      stuck: (slot, orderId, message) => {
-        logger?.error({ slot, orderId }, message);
-        onStuck?.({ slot, orderId, message });
+      stuck: (slot, executionId, message) => {
+        logger?.error({ slot, executionId }, message);
+        onStuck?.({ slot, executionId, message });
       },
     };
   }

@@ -1,4 +1,4 @@
-// Orders on their way: taken back or claimed exactly once, seceding, closing, rescheduling.
+// Executions on their way: taken back or claimed exactly once, seceding, closing, rescheduling.
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -18,23 +18,27 @@ const busy = (ms: number) => {
   return ms;
 };
 
-it("gives each retracted order back or tells that it was claimed, never both", async () => {
+it("gives each retracted execution back or tells that it was claimed, never both", async () => {
   room = await Room.open({ nthreads: 2 });
   const template = await room.teach(busy);
   let returned = 0;
   for (let round = 0; round < 30; round++) {
     const rows = Array.from({ length: 40 }, () => [0.02]);
-    const orders = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
+    const instructions = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
     await new Promise((resolve) => setImmediate(resolve));
     const before = room.events.length;
-    room.executors.apply(orders.map((orderId) => ({ type: "retract" as const, orderId })));
+    room.executors.apply(
+      instructions.map((executionId) => ({ type: "retract" as const, executionId })),
+    );
     const answers = room.events.slice(before);
-    const outcomes = await Promise.all(orders.map((orderId) => room.outcome(orderId)));
-    for (const [at, orderId] of orders.entries()) {
-      const claimed = answers.some((e) => e.type === "claimed" && e.orderId === orderId);
+    const outcomes = await Promise.all(
+      instructions.map((executionId) => room.outcome(executionId)),
+    );
+    for (const [at, executionId] of instructions.entries()) {
+      const claimed = answers.some((e) => e.type === "claimed" && e.executionId === executionId);
       if (claimed) expect(outcomes[at]?.type).toBe("ok");
       if (outcomes[at]?.type === "returned") returned += 1;
-      room.executors.takeResult(orderId);
+      room.executors.takeResult(executionId);
     }
   }
   expect(returned).toBeGreaterThan(0);
@@ -46,10 +50,10 @@ it("reports what ended before a long task without waiting for it", async () => {
   const template = await room.teach(busy);
   await room.ok(await room.run(template, [0]));
   const startMs = performance.now();
-  const orders = await room.runRows(template, [[0], [0], [0], [1_500]], [{}]);
-  for (const orderId of orders.slice(0, 3)) await room.ok(orderId);
+  const instructions = await room.runRows(template, [[0], [0], [0], [1_500]], [{}]);
+  for (const executionId of instructions.slice(0, 3)) await room.ok(executionId);
   expect(performance.now() - startMs).toBeLessThan(1_000);
-  await room.ok(orders[3] as number);
+  await room.ok(instructions[3] as number);
 });
 
 it("reports what ended before a task that waits for long, though its like did not", async () => {
@@ -58,9 +62,9 @@ it("reports what ended before a task that waits for long, though its like did no
     (ms: number) => new Promise((resolve) => setTimeout(resolve, ms)),
   );
   await room.ok(await room.run(template, [0]));
-  const orders = await room.runRows(template, [[0], [0], [60_000], [0], [0], [0]], [{}]);
-  for (const orderId of orders.slice(0, 2)) await room.ok(orderId);
-  expect(room.outcomes.has(orders[2] as number)).toBe(false);
+  const instructions = await room.runRows(template, [[0], [0], [60_000], [0], [0], [0]], [{}]);
+  for (const executionId of instructions.slice(0, 2)) await room.ok(executionId);
+  expect(room.outcomes.has(instructions[2] as number)).toBe(false);
 });
 
 it("tells the ends of short tasks together, but before it has run out of them", async () => {
@@ -70,9 +74,9 @@ it("tells the ends of short tasks together, but before it has run out of them", 
   const template = await room.teach(busy);
   await room.ok(await room.run(template, [1]));
   const rows = [...Array.from({ length: 11 }, () => [20]), [60_000]];
-  const orders = await room.runRows(template, rows, [{}]);
-  await room.ok(orders[0] as number);
-  const ended = orders.filter((orderId) => room.outcomes.has(orderId)).length;
+  const instructions = await room.runRows(template, rows, [{}]);
+  await room.ok(instructions[0] as number);
+  const ended = instructions.filter((executionId) => room.outcomes.has(executionId)).length;
   expect(ended).toBe(11);
 });
 
@@ -117,20 +121,21 @@ it("reports what ended in a cell behind an error that was posted", async () => {
     return x;
   });
   await room.ok(await room.run(template, [0]));
-  const orders = await room.runRows(template, [[0], [1], [2], [3]], [{}]);
+  const instructions = await room.runRows(template, [[0], [1], [2], [3]], [{}]);
   // Nothing is looked at before all of them have ended: one bell stands for all.
   busy(500);
   const types = [];
-  for (const orderId of orders) types.push((await room.outcome(orderId)).type);
+  for (const executionId of instructions) types.push((await room.outcome(executionId)).type);
   expect(types).toEqual(["ok", "error", "ok", "ok"]);
 });
 
-it("holds back more orders than a thread takes at once", async () => {
+it("holds back more executions than a thread takes at once", async () => {
   room = await Room.open({ nthreads: 1, limits: { cells: 4 } });
   const template = await room.teach((x: number) => x);
   const rows = Array.from({ length: 50 }, (_, x) => [x]);
-  const orders = await room.runRows(template, rows, [{}]);
-  for (const [x, orderId] of orders.entries()) expect(await room.value(orderId)).toBe(x);
+  const instructions = await room.runRows(template, rows, [{}]);
+  for (const [x, executionId] of instructions.entries())
+    expect(await room.value(executionId)).toBe(x);
 });
 
 it("keeps the order of a slot across its thread and its process", async () => {
@@ -138,13 +143,13 @@ it("keeps the order of a slot across its thread and its process", async () => {
   const template = await room.teach((x: number) => x);
   const kinds = ["thread", "process", "process", "thread", "thread", "process"] as const;
   const rows = kinds.map((_, x) => [x]);
-  const orders = await room.runRows(
+  const instructions = await room.runRows(
     template,
     rows,
     kinds.map((executor) => ({ executor })),
   );
-  for (const orderId of orders) await room.ok(orderId);
-  expect([...room.outcomes.keys()]).toEqual(orders);
+  for (const executionId of instructions) await room.ok(executionId);
+  expect([...room.outcomes.keys()]).toEqual(instructions);
 });
 
 it("opens the slot again while a task that seceded goes on", async () => {
@@ -161,15 +166,17 @@ it("opens the slot again while a task that seceded goes on", async () => {
   for (const executor of ["thread", "process"] as const) {
     const ready = room.count("executor-ready");
     const mayEnd = join(folder, executor);
-    const orderId = await room.run(leaver, [mayEnd], { executor });
+    const executionId = await room.run(leaver, [mayEnd], { executor });
     const behind = await room.run(quick, [1], { executor });
-    await room.until(() => room.events.some((e) => e.type === "seceded" && e.orderId === orderId));
+    await room.until(() =>
+      room.events.some((e) => e.type === "seceded" && e.executionId === executionId),
+    );
     expect((await room.outcome(behind)).type).toBe("returned");
     await room.until(() => room.count("executor-ready") > ready);
     expect(await room.value(await room.run(quick, [2], { executor }))).toBe(2);
-    expect(room.outcomes.has(orderId)).toBe(false);
+    expect(room.outcomes.has(executionId)).toBe(false);
     writeFileSync(mayEnd, "");
-    expect(await room.value(orderId)).toBe("left");
+    expect(await room.value(executionId)).toBe("left");
   }
 });
 
@@ -179,10 +186,10 @@ it("aborts a task that seceded without touching the slot", async () => {
     Reflect.get(globalThis, Symbol.for("acme.task")).secede();
     for (;;) await new Promise((resolve) => setTimeout(resolve, 50));
   }, []);
-  const orderId = await room.run(template);
+  const executionId = await room.run(template);
   await room.until(() => room.count("executor-ready") === 2);
-  room.executors.apply([{ type: "cancel", orderId }]);
-  expect((await room.outcome(orderId)).type).toBe("aborted");
+  room.executors.apply([{ type: "cancel", executionId }]);
+  expect((await room.outcome(executionId)).type).toBe("aborted");
   expect(room.count("executor-lost")).toBe(0);
 });
 
@@ -211,9 +218,9 @@ it("cancels what runs when it closes, and gives back the rest", async () => {
     while (!(heedsSignal && signal.aborted)) await sleep(5);
   });
   const rows = [[true], [false], [true], [true]];
-  const orders = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
+  const instructions = await room.runRows(template, rows, [{ slot: 0 }, { slot: 1 }]);
   while (room.output !== "begun\nbegun\n") await sleep(5);
   await room.executors.close();
-  const types = orders.map((orderId) => room.outcomes.get(orderId)?.type);
+  const types = instructions.map((executionId) => room.outcomes.get(executionId)?.type);
   expect(types).toEqual(["aborted", "aborted", "returned", "returned"]);
 });

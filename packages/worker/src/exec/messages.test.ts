@@ -20,14 +20,14 @@ const commands: Command[] = [
   { type: "input", key: "in \ud800 é", form: 1, own: false, frames: [frame(64)] },
   {
     type: "run",
-    orderId: 2 ** 40,
+    executionId: 2 ** 40,
     cell: -1,
     key: "x",
     template: 7,
     frames: [frame(5), frame(200)],
     inputs: [0],
   },
-  { type: "cancel", orderId: 2 ** 40 },
+  { type: "cancel", executionId: 2 ** 40 },
   { type: "forget", template: 7 },
 ];
 
@@ -35,7 +35,7 @@ const reports: Report[] = [
   { type: "ready" },
   {
     type: "ok",
-    orderId: 1,
+    executionId: 1,
     typename: "number",
     startMs: 0.5,
     stopMs: 1e12,
@@ -44,7 +44,7 @@ const reports: Report[] = [
   },
   {
     type: "error",
-    orderId: 2,
+    executionId: 2,
     exceptionText: "Error: é",
     tracebackText: "at x\n",
     startMs: 1,
@@ -52,10 +52,10 @@ const reports: Report[] = [
     form: 2,
     frames: [frame(1)],
   },
-  { type: "rescheduled", orderId: 3 },
-  { type: "aborted", orderId: 4 },
-  { type: "seceded", orderId: 5 },
-  { type: "outdated", orderId: 6 },
+  { type: "rescheduled", executionId: 3 },
+  { type: "aborted", executionId: 4 },
+  { type: "seceded", executionId: 5 },
+  { type: "outdated", executionId: 6 },
   { type: "stray", text: "late" },
   { type: "spoilt" },
 ];

@@ -11,7 +11,7 @@ import {
   Serialized,
   WireFormatError,
 } from "@acme/protocol";
-import type { OrderId } from "../core/events.js";
+import type { ExecutionId } from "../core/events.js";
 import { execLimits } from "../limits.js";
 
 /** How the frames of a value are to be read. */
@@ -63,7 +63,7 @@ export interface InputCommand extends FormedValue {
 
 export interface RunCommand {
   readonly type: "run";
-  readonly orderId: OrderId;
+  readonly executionId: ExecutionId;
   /** The place of its state in memory both sides see; -1: there is none. */
   readonly cell: number;
   readonly key: string;
@@ -92,7 +92,7 @@ export type Command =
   | { type: "forget"; template: TemplateNumber }
   | InputCommand
   | RunCommand
-  | { type: "cancel"; orderId: OrderId }
+  | { type: "cancel"; executionId: ExecutionId }
   /** It has a slot again after a task has seceded; the runs before this were all taken back. */
   | { type: "rejoin" }
   /** The answer to a report that asks for it. */
@@ -113,7 +113,7 @@ export interface ErrorReport extends FormedValue {
    * ended.
    */
   readonly type: "error" | "only-python" | "died";
-  readonly orderId: OrderId;
+  readonly executionId: ExecutionId;
   readonly exceptionText: string;
   readonly tracebackText: string;
   readonly argumentsText?: string | undefined;
@@ -122,23 +122,23 @@ export interface ErrorReport extends FormedValue {
 }
 
 export type Report =
-  /** Code is loaded, orders can come. */
+  /** Code is loaded, executions can come. */
   | { type: "ready" }
-  | ({ type: "ok"; orderId: OrderId } & Result)
+  | ({ type: "ok"; executionId: ExecutionId } & Result)
   | ErrorReport
   /**
    * `aborted`: it ended after it had been told to stop. `outdated`: not begun, since modules that
    * it needs were edited after the executor had loaded them.
    */
-  | { type: "rescheduled" | "aborted" | "outdated" | "seceded"; orderId: OrderId }
+  | { type: "rescheduled" | "aborted" | "outdated" | "seceded"; executionId: ExecutionId }
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
   | { type: "asks-signal" }
   /** A cancelled task needs this long to stop its programs. */
-  | { type: "cleans-up"; orderId: OrderId; ms: number }
+  | { type: "cleans-up"; executionId: ExecutionId; ms: number }
   /** Something failed outside of any task; told once, the executor is replaced after it. */
   | { type: "stray"; text: string }
-  /** Not to be given further orders: its state is doubtful. Nothing runs in it any more. */
+  /** Not to be given further executions: its state is doubtful. Nothing runs in it any more. */
   | { type: "spoilt" };
 
 /** Several messages on their way: each as JSON, with the lengths of its frames in their place. */
@@ -151,8 +151,8 @@ export interface Batch {
 }
 
 /** A run in a batch: most messages are one, and names of fields would be most of what it costs. */
-type RunRow = [
-  orderId: OrderId,
+type PackedRunCommand = [
+  executionId: ExecutionId,
   cell: number,
   key: string,
   template: TemplateNumber,
@@ -219,8 +219,15 @@ export class BatchWriter {
       const share = message.type === "input" && message.own ? passFrame : this.#share;
       const frames = message.frames.map((frame) => this.#place(frame, share));
       if (message.type === "run") {
-        const { orderId, cell, key, template, inputs } = message;
-        this.#messages.push([orderId, cell, key, template, inputs, frames] satisfies RunRow);
+        const { executionId, cell, key, template, inputs } = message;
+        this.#messages.push([
+          executionId,
+          cell,
+          key,
+          template,
+          inputs,
+          frames,
+        ] satisfies PackedRunCommand);
       } else this.#messages.push({ ...message, frames });
     }
   }
@@ -267,10 +274,10 @@ export function readBatch<Message extends Command | Report>(batch: Batch): Messa
     assert(at <= bytes.byteLength, "a batch has too few bytes");
     return bytes.subarray(at - length, at);
   };
-  const messageOf = (one: RunRow | { frames?: number[] }): object => {
+  const messageOf = (one: PackedRunCommand | { frames?: number[] }): object => {
     if (!Array.isArray(one)) return one.frames ? { ...one, frames: one.frames.map(frameOf) } : one;
-    const { 0: orderId, 1: cell, 2: key, 3: template, 4: inputs, 5: lengths } = one;
-    return { type: "run", orderId, cell, key, template, inputs, frames: lengths.map(frameOf) };
+    const { 0: executionId, 1: cell, 2: key, 3: template, 4: inputs, 5: lengths } = one;
+    return { type: "run", executionId, cell, key, template, inputs, frames: lengths.map(frameOf) };
   };
   return JSON.parse(text).map(messageOf);
 }

@@ -3,10 +3,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { fileURLToPath } from "node:url";
+import { type ExecutorExit, endedWith, failedWith, memoryAdvice, outOfHeap } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, batchParser, passFrame, writeBatch } from "./messages.js";
 import { type Inspected, inspectedChild } from "./profile/inspection.js";
-import { type ExecutorExit, endedWith, failedWith, memoryAdvice, outOfHeap } from "./run.js";
 import { entryFiles, heapMiB, inheritedExecArgv, type SlotEnvironment } from "./start.js";
 
 const heapIsFull = /heap limit|out of memory/i;

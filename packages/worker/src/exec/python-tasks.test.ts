@@ -48,10 +48,10 @@ interface Task {
   readonly executor?: "thread" | "process";
 }
 
-let lastOrder = 0;
+let lastExecution = 0;
 
 /** Gives the room a task that calls an export of the module above, or anything else. */
-function order(func: string | PickleNode, task: Task = {}): number {
+function instruction(func: string | PickleNode, task: Task = {}): number {
   const callable =
     typeof func === "string" ? jsCallable({ module: `${folder}/tasks.mjs`, export: func }) : func;
   const spec = new PyObject("new", pyGlobal("dask._task_spec", "Task"), []);
@@ -61,33 +61,33 @@ function order(func: string | PickleNode, task: Task = {}): number {
     ...[...before, new PyTuple(args), callable, "k"],
     new Map<PickleNode, PickleNode>(Object.entries(kwargs)),
   ]);
-  lastOrder += 1;
+  lastExecution += 1;
   room.executors.apply([
     {
       type: "execute",
-      orderId: lastOrder,
+      executionId: lastExecution,
       slot: 0,
-      key: `task-${lastOrder}` as TaskKey,
+      key: `task-${lastExecution}` as TaskKey,
       runSpec: Pickled.of(writePickle(spec).bytes),
       dependencies: dependencies as TaskKey[],
       executor,
       isolate: false,
     },
   ]);
-  return lastOrder;
+  return lastExecution;
 }
 
 const ref = (key: string) => pyCall("dask._task_spec", "TaskRef", key);
 
-async function result(orderId: number): Promise<Serialized> {
-  await room.ok(orderId);
-  return room.executors.takeResult(orderId) as Serialized;
+async function result(executionId: number): Promise<Serialized> {
+  await room.ok(executionId);
+  return room.executors.takeResult(executionId) as Serialized;
 }
 
-async function failure(orderId: number): Promise<FailedOutcome> {
-  const outcome = await room.outcome(orderId);
+async function failure(executionId: number): Promise<FailedOutcome> {
+  const outcome = await room.outcome(executionId);
   if ("exception" in outcome) return outcome;
-  throw new Error(`order ${orderId} ended as ${outcome.type}`);
+  throw new Error(`instruction ${executionId} ended as ${outcome.type}`);
 }
 
 describe.each(["thread", "process"] as const)("in a %s", (executor) => {
@@ -95,9 +95,9 @@ describe.each(["thread", "process"] as const)("in a %s", (executor) => {
     room = await Room.open({ nthreads: 1 });
     await room.put("ours", 40);
     const dependencies = ["ours"];
-    const sum = order("add", { args: [ref("ours"), 2], dependencies, executor });
+    const sum = instruction("add", { args: [ref("ours"), 2], dependencies, executor });
     expect(readPython(await result(sum))).toBe(42);
-    expect(readPython(await result(order("later", { args: [1], executor })))).toEqual([
+    expect(readPython(await result(instruction("later", { args: [1], executor })))).toEqual([
       1,
       { n: 1 },
     ]);
@@ -110,9 +110,9 @@ describe.each(["thread", "process"] as const)("in a %s", (executor) => {
     room.store.set("small", encodeNumpy(Int32Array.of(1, 2)));
     room.store.set("large", stored);
     const task = (key: string) => ({ args: [ref(key)], dependencies: [key], executor });
-    const small = await result(order("scale", { ...task("small"), kwargs: { by: 3 } }));
+    const small = await result(instruction("scale", { ...task("small"), kwargs: { by: 3 } }));
     expect(decodeNumpy(small)).toMatchObject({ dtype: "<i4", data: Int32Array.of(3, 6) });
-    const again = decodeNumpy(await result(order("same", task("large"))));
+    const again = decodeNumpy(await result(instruction("same", task("large"))));
     expect(again.shape).toEqual([100, 1000]);
     expect(again.data[99_999]).toBe(1.5);
     expect(large[0]).toBe(1.5);
@@ -120,7 +120,7 @@ describe.each(["thread", "process"] as const)("in a %s", (executor) => {
 
   it("fails with an exception that any Python raises", async () => {
     room = await Room.open({ nthreads: 1 });
-    const { type, exception, exceptionText } = await failure(order("fail", { executor }));
+    const { type, exception, exceptionText } = await failure(instruction("fail", { executor }));
     expect([type, exceptionText]).toEqual(["error", "RangeError: too far"]);
     expect(readPythonException(exception as Serialized)).toMatchObject({
       pythonType: "builtins.RuntimeError",
@@ -134,12 +134,14 @@ describe("what Python made", () => {
     room = await Room.open({ nthreads: 1 });
     const model = pyCall("sklearn.model", "Model", 1);
     // What Python does to get it: take the run spec, and of that the first argument.
-    const inline = await result(order("same", { args: [model] }));
+    const inline = await result(instruction("same", { args: [model] }));
     const made = readPickle(inline.frames[0] as Uint8Array) as PyObject;
     expect(made.isMadeBy("operator", "getitem")).toBe(true);
     expect(made.args[1]).toBe(0);
     room.store.set("model", inline);
-    const stored = await result(order("same", { args: [ref("model")], dependencies: ["model"] }));
+    const stored = await result(
+      instruction("same", { args: [ref("model")], dependencies: ["model"] }),
+    );
     expect(stored.frames).toEqual(inline.frames);
   });
 
@@ -156,7 +158,7 @@ describe("what Python made", () => {
 describe("what cannot be", () => {
   it("is Python's to run: nothing of it runs here", async () => {
     room = await Room.open({ nthreads: 1 });
-    const outcome = await failure(order(pyGlobal("builtins", "len"), { args: [[1]] }));
+    const outcome = await failure(instruction(pyGlobal("builtins", "len"), { args: [[1]] }));
     expect(outcome.type).toBe("only-python");
     expect(outcome.exceptionText).toMatch(/calls builtins.len, which is Python's.*\n.*LANG-py/);
     expect(readPythonException(outcome.exception as Serialized).message).toContain("builtins.len");
@@ -164,19 +166,21 @@ describe("what cannot be", () => {
 
   it("has no form in Python, is no export, or is no run spec of a known dask", async () => {
     room = await Room.open({ nthreads: 1 });
-    expect((await failure(order("closure"))).exceptionText).toContain(
+    expect((await failure(instruction("closure"))).exceptionText).toContain(
       "a function has no form in Python",
     );
-    expect((await failure(order("gone"))).exceptionText).toContain("exports no function 'gone'");
+    expect((await failure(instruction("gone"))).exceptionText).toContain(
+      "exports no function 'gone'",
+    );
     const strange = pyCall("dask._task_spec", "Novelty", 1);
-    expect((await failure(order("same", { args: [strange] }))).exceptionText).toContain(
+    expect((await failure(instruction("same", { args: [strange] }))).exceptionText).toContain(
       "dask's Novelty is not known here",
     );
   });
 
   it("is the death of the process that ran it, told to Python too", async () => {
     room = await Room.open({ nthreads: 1 });
-    const { type, exception } = await failure(order("die", { executor: "process" }));
+    const { type, exception } = await failure(instruction("die", { executor: "process" }));
     expect(type).toBe("died");
     expect(readPythonException(exception as Serialized).message).toMatch(/was killed by SIGKILL/);
   });

@@ -53,13 +53,14 @@ it("ends a thread that rests when memory is short", async () => {
   expect(await threadsOf(4, "nothing", async () => room.executors.collectGarbage())).toBe(4);
 });
 
-it("never runs what it gave back, and has its cells for other orders", async () => {
+it("never runs what it gave back, and has its cells for other executions", async () => {
   room = await Room.open({ nthreads: 1, limits: { cells: 4 } });
   const template = await room.teach(secedes);
   for (let turn = 1; turn <= 12; turn++) {
     const [first, ...behind] = await room.runRows(template, Array(4).fill(["nothing"]), []);
     await room.ok(first as number);
-    for (const orderId of behind) expect((await room.outcome(orderId)).type).toBe("returned");
+    for (const executionId of behind)
+      expect((await room.outcome(executionId)).type).toBe("returned");
     await vi.waitFor(() => expect(room.count("executor-ready")).toBe(turn + 1), 10_000);
     expect(room.count("seceded")).toBe(turn);
   }

@@ -1,10 +1,10 @@
-// One slot: does its runs in the order given, one at a time, in its thread or in a child process,
+// One slot: does its executions in the order given, one at a time, in its thread or in a child process,
 // and replaces executors that die, are killed or are left by a task that secedes.
 import type { SlotNumber } from "../core/events.js";
+import type { Execution, ExecutorExit } from "./execution.js";
 import type { ExecContext, Executor, ExecutorOwner } from "./executor.js";
 import type { TemplateNumber } from "./messages.js";
 import { ProcessExecutor } from "./process-executor.js";
-import type { ExecutorExit, Run } from "./run.js";
 import type { SlotEnvironment } from "./start.js";
 import { ThreadExecutor } from "./thread-executor.js";
 
@@ -13,7 +13,7 @@ export class Slot implements ExecutorOwner {
   readonly #context: ExecContext;
   readonly #spares: SpareProcess;
   readonly #environment: SlotEnvironment;
-  readonly #queue: Run[] = [];
+  readonly #queue: Execution[] = [];
   /** All that are not gone, also those that are ending or were left. */
   readonly #executors = new Set<Executor>();
   /** Threads whose task has seceded and ended, the latest last, each with the timer that ends it. */
@@ -21,7 +21,7 @@ export class Slot implements ExecutorOwner {
   #thread: Executor | undefined;
   #child: Executor | undefined;
   #childIsForSuspects = false;
-  /** The core was told that orders may come. */
+  /** The core was told that executions may come. */
   #isOpen = false;
   #failedStarts = 0;
   #startTimer: NodeJS.Timeout | undefined;
@@ -47,21 +47,22 @@ export class Slot implements ExecutorOwner {
   }
 
   /** Takes a run; `flush` hands it over. */
-  add(run: Run): void {
-    const impossible = this.#isClosing || (!this.#isOpen && run.order.executor === "thread");
-    if (impossible) this.#context.end(run, { type: "returned" });
-    else this.#queue.push(run);
+  add(execution: Execution): void {
+    const impossible =
+      this.#isClosing || (!this.#isOpen && execution.instruction.executor === "thread");
+    if (impossible) this.#context.end(execution, { type: "returned" });
+    else this.#queue.push(execution);
   }
 
   /** Gives a run back unless it has started. */
-  retract(run: Run): void {
-    if (this.#takeBack(run)) this.#context.end(run, { type: "returned" });
-    else this.#context.emit({ type: "claimed", orderId: run.order.orderId });
+  retract(execution: Execution): void {
+    if (this.#takeBack(execution)) this.#context.end(execution, { type: "returned" });
+    else this.#context.emit({ type: "claimed", executionId: execution.instruction.executionId });
   }
 
-  cancel(run: Run): void {
-    if (this.#takeBack(run)) this.#context.end(run, { type: "aborted" });
-    else this.#executorOf(run)?.cancel(run);
+  cancel(execution: Execution): void {
+    if (this.#takeBack(execution)) this.#context.end(execution, { type: "aborted" });
+    else this.#executorOf(execution)?.cancel(execution);
   }
 
   forget(template: TemplateNumber): void {
@@ -70,11 +71,11 @@ export class Slot implements ExecutorOwner {
 
   /** Hands over what can be handed over. */
   flush(): void {
-    for (let run = this.#queue[0]; run !== undefined; run = this.#queue[0]) {
-      const executor = this.#executorFor(run);
+    for (let execution = this.#queue[0]; execution !== undefined; execution = this.#queue[0]) {
+      const executor = this.#executorFor(execution);
       if (executor === undefined) break;
       this.#queue.shift();
-      executor.give(run);
+      executor.give(execution);
     }
     this.#thread?.flush();
     this.#child?.flush();
@@ -92,10 +93,12 @@ export class Slot implements ExecutorOwner {
     clearTimeout(this.#idleTimer);
     this.#returnWaiting();
     for (const executor of this.#executors) {
-      for (const run of executor.runs.values()) executor.cancel(run);
+      for (const execution of executor.executions.values()) executor.cancel(execution);
     }
     // An executor whose task does not stop in its time is killed by `cancel`.
-    await this.#until(() => this.executors.every((one) => one.runs.size === 0 || !one.isReady));
+    await this.#until(() =>
+      this.executors.every((one) => one.executions.size === 0 || !one.isReady),
+    );
     for (const executor of this.#executors) executor.kill();
     await this.#until(() => this.#executors.size === 0, this.#context.limits.stuckMs);
   }
@@ -107,16 +110,16 @@ export class Slot implements ExecutorOwner {
   }
 
   onEnded(executor: Executor): void {
-    if (executor.runs.size === 0) this.#onIdle(executor);
+    if (executor.executions.size === 0) this.#onIdle(executor);
     if (this.#queue.length > 0) this.flush();
     this.#onChange?.();
   }
 
-  onSeceded(executor: Executor, { order }: Run): void {
+  onSeceded(executor: Executor, { instruction }: Execution): void {
     if (executor !== this.#thread && executor !== this.#child) return;
     this.#isOpen = false;
     this.#returnWaiting();
-    this.#context.emit({ type: "seceded", orderId: order.orderId });
+    this.#context.emit({ type: "seceded", executionId: instruction.executionId });
     if (executor === this.#thread) this.#followThread();
     else {
       this.#child = undefined;
@@ -152,26 +155,27 @@ export class Slot implements ExecutorOwner {
     this.#onChange?.();
   }
 
-  #executorFor(run: Run): Executor | undefined {
+  #executorFor(execution: Execution): Executor | undefined {
     const thread = this.#thread;
-    if (run.order.executor === "thread") {
-      if (this.#child !== undefined && this.#child.runs.size > 0) return undefined;
+    if (execution.instruction.executor === "thread") {
+      if (this.#child !== undefined && this.#child.executions.size > 0) return undefined;
       return thread?.isReady && thread.hasRoom ? thread : undefined;
     }
-    if (thread !== undefined && thread.runs.size > 0) return undefined;
-    const child = this.#childFor(run);
+    if (thread !== undefined && thread.executions.size > 0) return undefined;
+    const child = this.#childFor(execution);
     return child.hasRoom ? child : undefined;
   }
 
-  #childFor(run: Run): Executor {
+  #childFor(execution: Execution): Executor {
     clearTimeout(this.#idleTimer);
     const known = this.#child;
     if (known !== undefined) {
       // Suspects follow each other in one child, but never share it with ordinary tasks.
-      if (run.order.isolate === this.#childIsForSuspects || known.runs.size > 0) return known;
+      if (execution.instruction.isolate === this.#childIsForSuspects || known.executions.size > 0)
+        return known;
       known.close();
     }
-    this.#childIsForSuspects = run.order.isolate;
+    this.#childIsForSuspects = execution.instruction.isolate;
     this.#child = this.#own(this.#spares.take(this.#environment));
     return this.#child;
   }
@@ -182,16 +186,16 @@ export class Slot implements ExecutorOwner {
     return executor;
   }
 
-  #executorOf(run: Run): Executor | undefined {
+  #executorOf(execution: Execution): Executor | undefined {
     for (const executor of this.#executors)
-      if (executor.runs.has(run.order.orderId)) return executor;
+      if (executor.executions.has(execution.instruction.executionId)) return executor;
     return undefined;
   }
 
   /** False: it has started. */
-  #takeBack(run: Run): boolean {
-    const at = this.#queue.indexOf(run);
-    if (at < 0) return this.#executorOf(run)?.retract(run) === true;
+  #takeBack(execution: Execution): boolean {
+    const at = this.#queue.indexOf(execution);
+    if (at < 0) return this.#executorOf(execution)?.retract(execution) === true;
     this.#queue.splice(at, 1);
     return true;
   }
@@ -253,8 +257,8 @@ export class Slot implements ExecutorOwner {
 
   #returnWaiting(): void {
     const handed = [...this.#executors].flatMap((executor) => executor.retractAll());
-    for (const run of [...handed, ...this.#queue.splice(0)]) {
-      this.#context.end(run, { type: "returned" });
+    for (const execution of [...handed, ...this.#queue.splice(0)]) {
+      this.#context.end(execution, { type: "returned" });
     }
   }
 

@@ -2,10 +2,10 @@
 // tells why it ended. Corresponds to a slot of dask's thread pool, except that it can be killed.
 import type { Worker } from "node:worker_threads";
 import { bell, Cells, collect, type ThreadData } from "./cells.js";
+import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, isBatch, movedWith, shareFrame } from "./messages.js";
 import type { Inspected, ThreadInspector } from "./profile/inspection.js";
-import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./run.js";
 import { entryFiles, type SlotEnvironment, startThread } from "./start.js";
 
 export class ThreadExecutor extends Executor {
@@ -54,9 +54,10 @@ export class ThreadExecutor extends Executor {
   protected terminate(): void {
     const { stuckMs } = this.context.limits;
     this.#stuckTimer = setTimeout(() => {
-      const run = this.runs.first;
+      const execution = this.executions.first;
       const what = `a thread did not end within ${stuckMs} ms of being terminated`;
-      if (this.owner !== undefined) this.context.stuck(this.owner.number, run?.order.orderId, what);
+      if (this.owner !== undefined)
+        this.context.stuck(this.owner.number, execution?.instruction.executionId, what);
     }, stuckMs);
     void this.#worker.terminate();
   }

@@ -104,7 +104,7 @@ const messages: Readonly<Record<string, ToMessage>> = {
 
 const executed = (command: Command, outcome: Outcome): WorkerEvent => ({
   type: "executed",
-  orderId: id(command),
+  executionId: id(command),
   outcome,
 });
 
@@ -134,8 +134,8 @@ const events: Readonly<Record<string, (command: Command) => WorkerEvent>> = {
   returned: (command) => executed(command, { type: "returned" }),
   rescheduled: (command) => executed(command, { type: "rescheduled" }),
   aborted: (command) => executed(command, { type: "aborted" }),
-  claimed: (command) => ({ type: "claimed", orderId: id(command) }),
-  seceded: (command) => ({ type: "seceded", orderId: id(command) }),
+  claimed: (command) => ({ type: "claimed", executionId: id(command) }),
+  seceded: (command) => ({ type: "seceded", executionId: id(command) }),
   "executor-ready": (command) => ({ type: "executor-ready", slot: id(command) }),
   "executor-lost": (command) => ({ type: "executor-lost", slot: id(command) }),
   fetched: (command) => fetched(command, "ok"),

@@ -1,9 +1,15 @@
 // Stands in for shell, executors, store and peers in the random test of the worker core: does
-// what the outbox says at random times and with random outcomes, and checks that each order makes
+// what the outbox says at random times and with random outcomes, and checks that each instruction makes
 // sense where it arrives.
 import { assert, type TaskKey, type WorkerToScheduler } from "@acme/protocol";
-import type { OrderId, Outcome, WorkerEvent } from "../core/events.js";
-import type { ExecOrder, ExecuteOrder, FetchOrder, Outbox, StoreOrder } from "../core/outbox.js";
+import type { ExecutionId, Outcome, WorkerEvent } from "../core/events.js";
+import type {
+  ExecInstruction,
+  ExecuteInstruction,
+  FetchInstruction,
+  Outbox,
+  StoreInstruction,
+} from "../core/outbox.js";
 import { failed, okOutcome } from "./messages.js";
 
 /** A seeded generator: one seed, one run. */
@@ -36,18 +42,18 @@ export class Random {
 }
 
 interface Running {
-  order: ExecuteOrder;
+  instruction: ExecuteInstruction;
   cancelled: boolean;
   retracted: boolean;
   seceded: boolean;
 }
 
 export class FakeShell {
-  readonly running = new Map<OrderId, Running>();
+  readonly running = new Map<ExecutionId, Running>();
   readonly store = new Map<TaskKey, "memory" | "spilling" | "disk" | "loading">();
   /** Values in a file, wherever else they are. */
   readonly filed = new Set<TaskKey>();
-  readonly fetches: FetchOrder[] = [];
+  readonly fetches: FetchInstruction[] = [];
   readonly serving: number[] = [];
   readonly templates = new Set<string>();
   /** Steal requests without an answer yet. */
@@ -63,8 +69,8 @@ export class FakeShell {
 
   /** Takes over what one step put out. */
   act(out: Outbox): void {
-    for (const order of out.store) this.#store(order);
-    for (const order of out.exec) this.#exec(order);
+    for (const instruction of out.store) this.#store(instruction);
+    for (const instruction of out.exec) this.#exec(instruction);
     this.fetches.push(...out.fetch);
     for (const { requestId } of out.replies) this.#answered(requestId);
     for (const message of out.toScheduler) {
@@ -78,32 +84,32 @@ export class FakeShell {
     assert(this.waiting.delete(requestId), "each request is answered once");
   }
 
-  #store(order: StoreOrder): void {
-    switch (order.type) {
+  #store(instruction: StoreInstruction): void {
+    switch (instruction.type) {
       case "keep":
-        assert(!this.store.has(order.key), "a value is kept once");
-        this.store.set(order.key, "memory");
+        assert(!this.store.has(instruction.key), "a value is kept once");
+        this.store.set(instruction.key, "memory");
         return;
       case "drop":
-        assert(this.store.delete(order.key), "only kept values are dropped");
-        this.filed.delete(order.key);
+        assert(this.store.delete(instruction.key), "only kept values are dropped");
+        this.filed.delete(instruction.key);
         return;
       case "spill":
-        this.#move(order.key, "memory", "spilling");
+        this.#move(instruction.key, "memory", "spilling");
         return;
       case "load":
-        this.#move(order.key, "disk", "loading");
+        this.#move(instruction.key, "disk", "loading");
         return;
       case "unload":
-        assert(this.filed.has(order.key), "only what is in a file leaves memory");
-        this.#move(order.key, "memory", "disk");
+        assert(this.filed.has(instruction.key), "only what is in a file leaves memory");
+        this.#move(instruction.key, "memory", "disk");
         return;
       case "serve":
-        for (const key of order.keys) {
+        for (const key of instruction.keys) {
           assert(this.store.get(key) === "memory", "served values are in memory");
         }
-        this.#answered(order.requestId);
-        this.serving.push(order.requestId);
+        this.#answered(instruction.requestId);
+        this.serving.push(instruction.requestId);
         return;
     }
   }
@@ -113,31 +119,31 @@ export class FakeShell {
     this.store.set(key, to);
   }
 
-  #exec(order: ExecOrder): void {
-    if (order.type === "learn") {
-      assert(!this.templates.has(order.template), "a template is learnt once");
-      this.templates.add(order.template);
-    } else if (order.type === "forget") {
-      assert(this.templates.delete(order.template), "only known templates are forgotten");
-    } else if (order.type === "execute") {
-      this.#execute(order);
+  #exec(instruction: ExecInstruction): void {
+    if (instruction.type === "learn") {
+      assert(!this.templates.has(instruction.template), "a template is learnt once");
+      this.templates.add(instruction.template);
+    } else if (instruction.type === "forget") {
+      assert(this.templates.delete(instruction.template), "only known templates are forgotten");
+    } else if (instruction.type === "execute") {
+      this.#execute(instruction);
     } else {
-      const running = this.running.get(order.orderId);
-      assert(running !== undefined, "only live orders are cancelled or retracted");
-      if (order.type === "cancel") running.cancelled = true;
+      const running = this.running.get(instruction.executionId);
+      assert(running !== undefined, "only live executions are cancelled or retracted");
+      if (instruction.type === "cancel") running.cancelled = true;
       else running.retracted = true;
     }
   }
 
-  #execute(order: ExecuteOrder): void {
-    assert(!this.lostSlots.has(order.slot), "nothing is handed over to a lost slot");
-    assert("template" in order.runSpec, "native run specs only");
-    assert(this.templates.has(order.runSpec.template), "executors know the template");
-    for (const key of order.dependencies) {
+  #execute(instruction: ExecuteInstruction): void {
+    assert(!this.lostSlots.has(instruction.slot), "nothing is handed over to a lost slot");
+    assert("template" in instruction.runSpec, "native run specs only");
+    assert(this.templates.has(instruction.runSpec.template), "executors know the template");
+    for (const key of instruction.dependencies) {
       assert(this.store.get(key) === "memory", `the input ${key} is in memory`);
     }
-    this.running.set(order.orderId, {
-      order,
+    this.running.set(instruction.executionId, {
+      instruction,
       cancelled: false,
       retracted: false,
       seceded: false,
@@ -164,9 +170,9 @@ export class FakeShell {
       yield { type: "executor-ready", slot };
     }
     while (this.running.size > 0) {
-      const [orderId] = this.running.keys();
-      this.running.delete(orderId!);
-      yield { type: "executed", orderId: orderId!, outcome: okOutcome() };
+      const [executionId] = this.running.keys();
+      this.running.delete(executionId!);
+      yield { type: "executed", executionId: executionId!, outcome: okOutcome() };
     }
     while (this.fetches.length > 0) yield this.#fetched()!;
     for (let event = this.#stored(); event !== null; event = this.#stored()) yield event;
@@ -176,19 +182,19 @@ export class FakeShell {
   #end(): WorkerEvent | null {
     const live = [...this.running.keys()];
     if (live.length === 0) return null;
-    const orderId = this.#random.pick(live);
-    const running = this.running.get(orderId)!;
+    const executionId = this.#random.pick(live);
+    const running = this.running.get(executionId)!;
     if (running.retracted && this.#random.chance(0.5)) {
       running.retracted = false;
-      return { type: "claimed", orderId };
+      return { type: "claimed", executionId };
     }
     if (!running.seceded && !running.retracted && this.#random.chance(0.1)) {
       running.seceded = true;
-      this.lostSlots.add(running.order.slot);
-      return { type: "seceded", orderId };
+      this.lostSlots.add(running.instruction.slot);
+      return { type: "seceded", executionId };
     }
-    this.running.delete(orderId);
-    return { type: "executed", orderId, outcome: this.#outcome(running) };
+    this.running.delete(executionId);
+    return { type: "executed", executionId, outcome: this.#outcome(running) };
   }
 
   #outcome(running: Running): Outcome {

@@ -1,9 +1,9 @@
 // What a step put out, as lines of text: for scenarios, so only what matters to a reader.
 // Changes nothing in the outbox, and nothing is parsed again.
 import type { WorkerToScheduler } from "@acme/protocol";
-import type { ExecOrder, Outbox, StoreOrder } from "../core/outbox.js";
+import type { ExecInstruction, Outbox, StoreInstruction } from "../core/outbox.js";
 
-/** One line per order, message and reply, in the order in which they are done. */
+/** One line per instruction, message and reply, in the order in which they are done. */
 export function outboxLines(out: Outbox): string[] {
   return [
     ...out.store.map(storeLine),
@@ -21,20 +21,23 @@ export function outboxLines(out: Outbox): string[] {
   ];
 }
 
-function storeLine(order: StoreOrder): string {
-  if (order.type === "keep") return `keep ${order.key} from ${order.source} ${order.id}`;
-  if (order.type === "serve") return `serve ${order.requestId}: ${order.keys.join(" ")}`;
-  return `${order.type} ${order.key}`;
+function storeLine(instruction: StoreInstruction): string {
+  if (instruction.type === "keep")
+    return `keep ${instruction.key} from ${instruction.source} ${instruction.id}`;
+  if (instruction.type === "serve")
+    return `serve ${instruction.requestId}: ${instruction.keys.join(" ")}`;
+  return `${instruction.type} ${instruction.key}`;
 }
 
-function execLine(order: ExecOrder): string {
-  if (order.type !== "execute") {
-    return `${order.type} ${"orderId" in order ? `#${order.orderId}` : order.template}`;
+function execLine(instruction: ExecInstruction): string {
+  if (instruction.type !== "execute") {
+    return `${instruction.type} ${"executionId" in instruction ? `#${instruction.executionId}` : instruction.template}`;
   }
-  const words = [`execute #${order.orderId} ${order.key} slot=${order.slot}`];
-  if (order.dependencies.length > 0) words.push(`inputs=${order.dependencies.join(",")}`);
-  if (order.executor === "process") words.push("in its own process");
-  if (order.isolate) words.push("isolated");
+  const words = [`execute #${instruction.executionId} ${instruction.key} slot=${instruction.slot}`];
+  if (instruction.dependencies.length > 0)
+    words.push(`inputs=${instruction.dependencies.join(",")}`);
+  if (instruction.executor === "process") words.push("in its own process");
+  if (instruction.isolate) words.push("isolated");
   return words.join(" ");
 }
 

@@ -22,7 +22,7 @@ class RandomRun {
   readonly state = worker(3, {
     memoryLimitBytes: 2_000,
     resources: new Map([["GPU", 2]]),
-    limits: { erredTasksKept: 4, handOverCount: 4, outgoingConnections: 4, fetchBytes: 300 },
+    limits: { erredTasksKept: 4, prefetchCount: 4, outgoingConnections: 4, fetchBytes: 300 },
   });
   nowMs = 1_000_000;
   link = 0;
@@ -248,7 +248,7 @@ describe("a worker core under random events", () => {
       const happened = run.shell.happen();
       run.nowMs = Math.min(run.nowMs + run.random.below(100), deadlineMs);
       out = run.step(happened === null ? [] : [happened]);
-      expect(out.exec.filter((order) => order.type === "execute")).toEqual([]);
+      expect(out.exec.filter((execution) => execution.type === "execute")).toEqual([]);
       expect(out.fetch).toEqual([]);
     }
     expect(out.left).toMatchObject({ reason: "asked", exitCode: 0 });

@@ -15,7 +15,7 @@ import {
   workerRequest,
 } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
-import type { FetchOrder } from "../core/outbox.js";
+import type { FetchInstruction } from "../core/outbox.js";
 import { shellLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
 
@@ -133,8 +133,11 @@ interface FetchOptions {
   onEvent: (event: WorkerEvent) => void;
 }
 
-export async function fetchValues(order: FetchOrder, options: FetchOptions): Promise<void> {
-  const { fetchId, peer, keys } = order;
+export async function fetchValues(
+  instruction: FetchInstruction,
+  options: FetchOptions,
+): Promise<void> {
+  const { fetchId, peer, keys } = instruction;
   const values = new Map<TaskKey, StoredValue>();
   let outcome: "ok" | "busy" | "failed" = "failed";
   const startMs = Date.now();

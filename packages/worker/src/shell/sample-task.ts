@@ -1,4 +1,4 @@
-// A task from its order to its release, on a worker core that nobody sees: what is on the way of
+// A task from its request to its release, on a worker core that nobody sees: what is on the way of
 // every task runs for the first time here, and is compiled before the first task waits for it. Must
 // not touch the worker that it runs in.
 import {
@@ -33,8 +33,8 @@ export function runSampleTask(): WorkerState {
     { type: "executor-ready", slot: 0 },
     { type: "connected", link, acme: true, heartbeatIntervalMs: 1_000 },
   );
-  hear({ type: "scheduler-messages", link, messages: received(order) });
-  hear({ type: "executed", orderId: 1, outcome });
+  hear({ type: "scheduler-messages", link, messages: received(request) });
+  hear({ type: "executed", executionId: 1, outcome });
   hear({ type: "scheduler-messages", link, messages: received(release) });
   return state;
 }
@@ -45,7 +45,7 @@ function received(messages: readonly object[]): SchedulerToWorker[] {
   return maps.map((map) => schedulerToWorker.read(map) as SchedulerToWorker);
 }
 
-const order = [
+const request = [
   { op: "task-template", id: "f", name: "f", body: Serialized.acme([new Uint8Array(8)]) },
   {
     op: "compute-task",

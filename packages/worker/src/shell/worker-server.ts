@@ -259,7 +259,7 @@ class RunningWorker implements WorkerServer {
     });
     this.#store = new ValueStore({
       spillFolder: workFolder,
-      takeResult: (orderId) => this.#executors.takeResult(orderId),
+      takeResult: (executionId) => this.#executors.takeResult(executionId),
       onEvent: this.#post,
       serve: (requestId, values) => this.#peers.serve(requestId, values),
       onMoved: (bytes) => {
@@ -314,7 +314,7 @@ class RunningWorker implements WorkerServer {
     this.#executors.apply(out.exec);
     this.#link.send(out.toScheduler, out.mayWaitMs);
     for (const reply of out.replies) this.#replies.answer(reply);
-    for (const order of out.fetch) void this.#fetch(order);
+    for (const instruction of out.fetch) void this.#fetch(instruction);
     for (const call of out.calls) void this.#heartbeat(call);
     this.#forgetUnkept(events);
     if (out.collectGarbage) {
@@ -336,14 +336,14 @@ class RunningWorker implements WorkerServer {
 
   #forgetUnkept(events: readonly core.WorkerEvent[]): void {
     for (const event of events) {
-      if (event.type === "executed") this.#executors.takeResult(event.orderId);
+      if (event.type === "executed") this.#executors.takeResult(event.executionId);
       else if (event.type === "fetched") this.#store.forgetUnkept("fetch", event.fetchId);
       else if (event.type === "request") this.#store.forgetUnkept("request", event.requestId);
     }
   }
 
-  #fetch(order: core.Outbox["fetch"][number]): Promise<void> {
-    return fetchValues(order, {
+  #fetch(instruction: core.Outbox["fetch"][number]): Promise<void> {
+    return fetchValues(instruction, {
       pool: this.#pool,
       who: this.address,
       offer: (fetchId, values) => this.#store.offer("fetch", fetchId, values),

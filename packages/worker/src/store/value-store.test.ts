@@ -1,4 +1,4 @@
-// The store does the core's orders one after another and tells what came of them.
+// The store does the core's instructions one after another and tells what came of them.
 import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -26,7 +26,7 @@ beforeEach(async () => {
   [events, problems, served, results] = [[], [], [], new Map()];
   store = new ValueStore({
     spillFolder,
-    takeResult: (orderId) => results.get(orderId),
+    takeResult: (executionId) => results.get(executionId),
     onEvent: (event) => events.push(event),
     serve: async (requestId, values) => {
       served.push({ requestId, keys: [...values.keys()] });
@@ -41,10 +41,10 @@ afterEach(async () => {
 
 function keepResult(key: TaskKey, text: string): void {
   results.set(1, value(text));
-  store.apply([{ type: "keep", key, source: "order", id: 1 }]);
+  store.apply([{ type: "keep", key, source: "execution", id: 1 }]);
 }
 
-it("keeps values from orders, fetches and requests", () => {
+it("keeps values from executions, fetches and requests", () => {
   store.offer("fetch", 1, new Map([[b, value("from a peer")]]));
   keepResult(a, "computed");
   store.apply([{ type: "keep", key: b, source: "fetch", id: 1 }]);

@@ -1,9 +1,9 @@
 // The values a worker holds, as frames: in memory, or on disk. Carries out the core's ordered
-// list of orders; when to spill or drop, the core has decided. Values that just arrived wait here
-// under the number of their source until an order keeps them.
+// list of instructions; when to spill or drop, the core has decided. Values that just arrived wait here
+// under the number of their source until an instruction keeps them.
 import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
-import type { StoreOrder, ValueSource } from "../core/outbox.js";
+import type { StoreInstruction, ValueSource } from "../core/outbox.js";
 import { storeLimits } from "../limits.js";
 import { type SpillFile, SpillFiles, type StoredValue } from "./spill-files.js";
 
@@ -17,8 +17,8 @@ interface Entry {
 interface ValueStoreOptions {
   /** Folder for spilled values; made when first needed, removed by `close`. */
   spillFolder: string;
-  /** The value of an order that ended well; asked once. */
-  takeResult: (orderId: number) => StoredValue | undefined;
+  /** The value of an execution that ended well; asked once. */
+  takeResult: (executionId: number) => StoredValue | undefined;
   onEvent: (event: WorkerEvent) => void;
   /** Answer a `get_data` with these values; resolves when the peer has confirmed or is gone. */
   serve: (requestId: number, values: ReadonlyMap<TaskKey, StoredValue>) => Promise<void>;
@@ -54,19 +54,20 @@ export class ValueStore {
     this.#arrived.set(`${source}:${id}`, values);
   }
 
-  /** What no order kept is forgotten; called after the step that saw the event. */
+  /** What no instruction kept is forgotten; called after the step that saw the event. */
   forgetUnkept(source: ValueSource, id: number): void {
     this.#arrived.delete(`${source}:${id}`);
   }
 
-  apply(orders: readonly StoreOrder[]): void {
-    for (const order of orders) {
-      if (order.type === "keep") this.#keep(order.key, order.source, order.id);
-      else if (order.type === "drop") this.#drop(order.key);
-      else if (order.type === "serve") this.#serve(order.requestId, order.keys);
-      else if (order.type === "spill") this.#enqueue(this.#spills, order.key);
-      else if (order.type === "load") this.#enqueue(this.#loads, order.key);
-      else this.#unload(order.key);
+  apply(instructions: readonly StoreInstruction[]): void {
+    for (const instruction of instructions) {
+      if (instruction.type === "keep")
+        this.#keep(instruction.key, instruction.source, instruction.id);
+      else if (instruction.type === "drop") this.#drop(instruction.key);
+      else if (instruction.type === "serve") this.#serve(instruction.requestId, instruction.keys);
+      else if (instruction.type === "spill") this.#enqueue(this.#spills, instruction.key);
+      else if (instruction.type === "load") this.#enqueue(this.#loads, instruction.key);
+      else this.#unload(instruction.key);
     }
   }
 
@@ -93,7 +94,7 @@ export class ValueStore {
 
   #keep(key: TaskKey, source: ValueSource, id: number): void {
     const value =
-      source === "order"
+      source === "execution"
         ? this.#options.takeResult(id)
         : this.#arrived.get(`${source}:${id}`)?.get(key);
     if (value === undefined) throw new Error(`no value of ${key} waits under ${source} ${id}`);

@@ -2,13 +2,13 @@
 // never more attempts than allowed, and no more is on its way than may be.
 import { expect, test } from "vitest";
 import {
+  type CallBatch,
   type CallEnd,
   type Fault,
   type MapEvent,
   MapOutbox,
   type MapRules,
   MapState,
-  type TaskOrder,
   validate,
 } from "./state.js";
 import { step } from "./step.js";
@@ -42,7 +42,7 @@ class AnyMap {
   readonly rules: MapRules;
   readonly state;
   readonly total: number;
-  readonly open: TaskOrder[] = [];
+  readonly open: CallBatch[] = [];
   readonly words = new Map<number, number>();
   readonly attempts = new Map<number, number>();
   end: string | null = null;
@@ -73,7 +73,7 @@ class AnyMap {
         this.open.findIndex((o) => o.taskId === id),
         1,
       );
-    for (const order of out.send) this.#sent(order);
+    for (const batch of out.send) this.#sent(batch);
     expect(this.open.length).toBeLessThanOrEqual(this.rules.parallelism ?? this.open.length);
     for (const { index, attempts } of out.outcomes) {
       this.words.set(index, (this.words.get(index) ?? 0) + 1);
@@ -95,11 +95,11 @@ class AnyMap {
     return events;
   }
 
-  #sent(order: TaskOrder): void {
-    this.open.push(order);
-    for (const index of order.indexes) expect(this.words.has(index)).toBe(false);
-    if (order.attempt > 1) expect(order.indexes).toHaveLength(1);
-    expect(order.attempt).toBeLessThanOrEqual(this.rules.retries.max + 1);
+  #sent(batch: CallBatch): void {
+    this.open.push(batch);
+    for (const index of batch.indexes) expect(this.words.has(index)).toBe(false);
+    if (batch.attempt > 1) expect(batch.indexes).toHaveLength(1);
+    expect(batch.attempt).toBeLessThanOrEqual(this.rules.retries.max + 1);
   }
 
   #event(): MapEvent | undefined {
@@ -137,14 +137,14 @@ class AnyMap {
   }
 
   #endTask(): MapEvent | undefined {
-    const [order] = this.open.splice(this.random(this.open.length), 1);
-    if (order === undefined) return undefined;
-    const { taskId } = order;
+    const [batch] = this.open.splice(this.random(this.open.length), 1);
+    if (batch === undefined) return undefined;
+    const { taskId } = batch;
     const fault = this.#fault();
     if (this.random(15) === 0) return { type: "task-failed", taskId, fault };
     if (this.random(40) === 0) return { type: "task-forgotten", taskId, fault };
-    const made = this.random(8) === 0 ? 1 + this.random(order.indexes.length) : undefined;
-    const ends = order.indexes.slice(0, made).map((index): CallEnd => {
+    const made = this.random(8) === 0 ? 1 + this.random(batch.indexes.length) : undefined;
+    const ends = batch.indexes.slice(0, made).map((index): CallEnd => {
       const durationMs = this.random(2) / 2 + this.random(20) / 10;
       if (this.random(30) === 0) return { index, ok: false, durationMs, fault };
       return { index, ok: true, durationMs, payload: index };

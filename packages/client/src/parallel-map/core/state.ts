@@ -1,6 +1,7 @@
 // The state of one map while it runs, all that can change it, and all that a step may want done.
 // Plain data: nothing is kept of a call that has ended, and what a payload is, nobody here knows.
 import type { Death } from "@acme/protocol";
+import { mapCoreLimits } from "../../limits.js";
 
 /** Number of one task; a task makes one call or several. */
 export type TaskId = number;
@@ -80,7 +81,7 @@ export type MapEvent =
   | { type: "cancel" };
 
 /** Calls that one task is to make, one after the other. */
-export interface TaskOrder {
+export interface CallBatch {
   readonly taskId: TaskId;
   readonly indexes: readonly number[];
   /** Which attempt this is, counted from 1. Calls that are tried again go alone. */
@@ -123,7 +124,7 @@ export const noneHeldBack: RemainingTasks = Object.freeze({ tasks: 0, slots: 0 }
 /** What a step wants done, in this order. */
 export class MapOutbox {
   cancel: TaskId[] = [];
-  send: TaskOrder[] = [];
+  send: CallBatch[] = [];
   remaining: RemainingTasks | null = null;
   retries: Retry[] = [];
   outcomes: Outcome[] = [];
@@ -176,53 +177,6 @@ export const mayLackMemory = (death: Death | null): boolean =>
 export function backoffAfter(attempt: number, rules: RetryRules): number {
   return Math.min(rules.backoffMaxMs, rules.backoffMs * rules.backoffFactor ** (attempt - 1));
 }
-
-export const mapCoreLimits = Object.freeze({
-  /** Calls on their way at a time, at least and per slot, unless the user says so. */
-  inFlight: 10_000,
-  inFlightPerSlot: 8,
-  /** Nor are more read while their values take this much, or sent while the copies in tasks do, … */
-  inFlightBytes: 256 * 2 ** 20,
-  /** … once each slot has this many. */
-  largePerSlot: 2,
-  /** The source is asked again when that share of what is allowed is free. */
-  refillShare: 0.25,
-  /** Calls that are sent before any has ended, each alone, to learn how long they take … */
-  pilotCalls: 8,
-  /**
-   * … and how long the others wait for that. A cluster that is up has work for all its slots
-   * meanwhile; workers that come later find more after this time at the latest.
-   */
-  pilotMs: 2_000,
-  /** Ends after which the pilot is over, at least and per slot: the first of each slot is slow. */
-  pilotEnds: 6,
-  pilotEndsPerSlot: 1.5,
-  /** Tasks of small calls on their way, per slot and at least; the next are made by what these tell. */
-  tasksPerSlot: 4,
-  tasksAtLeast: 8,
-  /** A task of several calls is to take about this long; calls of half of it go alone. */
-  taskMs: 100,
-  /** Once its calls have taken this long they are not as small as it seemed: it hands the rest back. */
-  handBackMs: 500,
-  /** The same once their results take this share of its slot's memory, where they are copied several times. */
-  handBackShare: 1 / 50,
-  /** No task is smaller than this share of what a slot has had, so that a map ends without crumbs. */
-  crumbShare: 1 / 32,
-  /** Nor is one shorter than this, since each task costs messages, … */
-  crumbMs: 10,
-  /** … unless it would then be more than this share of all calls of a slot. */
-  crumbShareMax: 1 / 8,
-  taskCalls: 1_000,
-  taskBytes: 4 * 2 ** 20,
-  /** How often a call is sent again because its scheduler was started anew or its job was signalled. */
-  forgottenTimes: 5,
-  /** How often the scheduler is told what remains; it forgets that after five times as long. */
-  remainingMs: 1_000,
-  /** Durations that are remembered. */
-  durations: 31,
-  /** Slots of a cluster that has not told. */
-  slots: 4,
-});
 
 /** Entries that are gone are cut off when there are this many, and more than those left. */
 const slack = 1_024;

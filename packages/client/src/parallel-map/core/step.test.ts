@@ -1,5 +1,6 @@
 // The core of a map, event by event: the window, retries, chunks, and how it ends.
 import { expect, test } from "vitest";
+import { mapCoreLimits } from "../../limits.js";
 import {
   type CallEnd,
   type Fault,
@@ -8,7 +9,6 @@ import {
   MapOutbox,
   type MapRules,
   MapState,
-  mapCoreLimits,
   type RetryRules,
   validate,
 } from "./state.js";
@@ -103,7 +103,7 @@ test("never has more tasks than parallelism, tried again or new, and puts small 
   const { at } = mapOf({ parallelism: 2, retries: { ...noRetries, max: 1, backoffMs: 0 } });
   at(0, { type: "slots", count: 50 });
   let tasks = at(0, arrived(range(0, 2_000)), { type: "source-ended" }).send;
-  const order: number[] = [];
+  const batch: number[] = [];
   let sent = 0;
   for (let nowMs = 1; tasks.length > 0; nowMs++) {
     expect(tasks.length).toBeLessThanOrEqual(2);
@@ -111,10 +111,10 @@ test("never has more tasks than parallelism, tried again or new, and puts small 
     const ends = tasks.map(({ taskId, indexes, attempt }) =>
       ended(taskId, ...indexes.map((i) => (i === 3 && attempt === 1 ? bad(i) : ok(i, 0.1)))),
     );
-    order.push(...tasks.flatMap(({ indexes }) => indexes));
+    batch.push(...tasks.flatMap(({ indexes }) => indexes));
     tasks = at(nowMs, ...ends).send;
   }
-  expect(new Set(order).size).toBe(2_000);
+  expect(new Set(batch).size).toBe(2_000);
   expect(sent).toBeLessThan(60);
 });
 
@@ -265,7 +265,7 @@ test("what a task hands back is spread over the slots that there are by now, as 
   const then = at(3_000, slots, ended(taskId, ok(indexes[0]!, 2_900)));
   expect(then.outcomes).toMatchObject([{ index: indexes[0], status: "done" }]);
   const again = then.send.slice(0, 40);
-  expect(again.flatMap((order) => order.indexes)).toEqual(indexes.slice(1));
+  expect(again.flatMap((batch) => batch.indexes)).toEqual(indexes.slice(1));
   expect(again.map(({ attempt }) => attempt)).toEqual(Array(40).fill(1));
 });
 
@@ -280,7 +280,7 @@ test("small calls are spread over all slots", () => {
   expect(out.send.length).toBeGreaterThanOrEqual(40);
 });
 
-test("a small map of quick calls takes few tasks, of which the last are no crumbs", () => {
+test("a small map of quick calls takes few tasks, of which the last are not tiny", () => {
   const map = mapOf();
   map.at(0, { type: "slots", count: 2 });
   const open = [...map.at(0, arrived(range(0, 500))).send];

@@ -1,8 +1,10 @@
 // Decides what a map does next: which calls go, how many in a task, what follows when tasks end. It
 // must not know functions, values, files or clusters.
 import { assertNever } from "@acme/protocol";
+import { mapCoreLimits } from "../../limits.js";
 import {
   backoffAfter,
+  type CallBatch,
   type CallEnd,
   type Fault,
   type LargeValue,
@@ -10,7 +12,6 @@ import {
   type MapEvent,
   type MapOutbox,
   type MapState,
-  mapCoreLimits,
   mayEndOtherwise,
   mayLackMemory,
   newTried,
@@ -20,7 +21,6 @@ import {
   type Queue,
   type RemainingTasks,
   type TaskId,
-  type TaskOrder,
   type Tried,
   type Turn,
 } from "./state.js";
@@ -344,13 +344,13 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
   state.copiedBytes += task.copiedBytes;
   state.sent += indexes.length;
   const tried = state.tried.get(indexes[0] as number);
-  const order: TaskOrder = {
+  const batch: CallBatch = {
     taskId,
     indexes,
     attempt: (tried?.attempts ?? 0) + 1,
     memoryBytes: tried?.memoryBytes ?? null,
   };
-  out.send.push(order);
+  out.send.push(batch);
 }
 
 /** Too little is known, and it is worth waiting a moment to know more. */
@@ -391,21 +391,22 @@ function sendable(turn: Turn): number {
 
 /** How many small calls a task makes; 1 if they are not small, or nothing is known. */
 function callsPerTask(state: MapState): number {
-  const { taskMs, taskCalls, taskBytes, crumbShare, crumbMs, crumbShareMax } = mapCoreLimits;
+  const { taskMs, taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } =
+    mapCoreLimits;
   const typicalMs = typicalDuration(state);
   if (state.rules.alone || !isSmall(typicalMs)) return 1;
   const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
   const slots = slotsFor(state);
   const left = state.waiting.length;
   const begun = state.ends + state.sent;
-  const worthwhile = Math.min(callsIn(crumbMs), ((begun + left) * crumbShareMax) / slots);
-  const crumb = Math.max(worthwhile, (begun * crumbShare) / slots);
+  const worthwhile = Math.min(callsIn(minBatchMs), ((begun + left) * minBatchShareMax) / slots);
+  const minBatch = Math.max(worthwhile, (begun * minBatchShare) / slots);
   const bounds = [
     taskCalls,
     callsIn(taskMs),
     taskBytes / Math.max(state.bytesPerCall, 1),
     // All slots get something to do, and twice, so that the faster ones can take more.
-    Math.max(left / 2 / slots, crumb),
+    Math.max(left / 2 / slots, minBatch),
   ];
   return Math.max(1, Math.floor(Math.min(...bounds)));
 }
@@ -425,7 +426,7 @@ function typicalDuration({ durations }: MapState): number | null {
 const inFlight = ({ rules, slots }: MapState): number =>
   rules.maxInFlight ?? Math.max(mapCoreLimits.inFlight, mapCoreLimits.inFlightPerSlot * slots);
 
-/** Asked for in larger lots, since each costs a message. */
+/** Asked for in larger chunks, since each costs a message. */
 function pullable(state: MapState): number {
   if (state.sourceEnded || areEnough(state, openCalls(state), state.heldBytes)) return 0;
   const allowed = inFlight(state);

@@ -16,7 +16,7 @@ import {
 } from "@acme/serialize";
 import { commandOf, commandSpec } from "../../command/command.js";
 import type { CommandSpec } from "../../command/program-result.js";
-import type { AnyFunction } from "../../graph/call-batch.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
 import { readFrames } from "../calls/result-files.js";

@@ -19,7 +19,7 @@ import { rerunLimits } from "../../limits.js";
 import { isPlainObject } from "../../plain-object.js";
 import { seed31Of, seedOf } from "../../seeds.js";
 import type { MapPlan } from "../compute-options.js";
-import { rowArguments } from "../inputs.js";
+import { allArguments } from "../inputs.js";
 import { pathsIn } from "./code-files.js";
 import { firstOf } from "./plan-text.js";
 
@@ -59,7 +59,7 @@ export function callFilesOf(
     if (spec === undefined && declared === undefined) {
       return { values: row, folder: cwd, log: undefined, needs: [], makes: [] };
     }
-    const call = { inputs: rowArguments(inputs, row), facts: callFacts(run, taskId), folder: cwd };
+    const call = { inputs: allArguments(inputs, row), facts: callFacts(run, taskId), folder: cwd };
     const line = spec && commandLine(spec, call);
     const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
     const patterns = (kind: "needs" | "makes") => {

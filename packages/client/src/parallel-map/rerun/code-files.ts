@@ -7,7 +7,7 @@ import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { CommandSpec } from "../../command/program-result.js";
 import type { Template } from "../../command/template.js";
-import type { AnyFunction } from "../../graph/call-batch.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonTarget } from "../../python/python-facts.js";
 import { pythonFacts, sourceFile } from "../../python/python-function.js";
 import { stampOf } from "../calls/file-stamp.js";

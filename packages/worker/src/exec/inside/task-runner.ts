@@ -60,7 +60,7 @@ interface Template {
 }
 
 /** A run from its arrival to its end. */
-interface TaskRun {
+interface Execution {
   readonly command: RunCommand;
   readonly inputs: readonly Input[];
   /** Made for code that asks for it. */
@@ -83,8 +83,8 @@ export class TaskRunner {
   readonly signals = new JobSignals(() => this.#port.tell({ type: "asks-signal" }));
   readonly #port: RunnerPort;
   readonly #templates = new Map<number, Template>();
-  readonly #queue: TaskRun[] = [];
-  #running: TaskRun | undefined;
+  readonly #queue: Execution[] = [];
+  #running: Execution | undefined;
   /** Tasks that asked for the cluster which runs them. */
   #askers: ((contact: ClusterContact) => void)[] = [];
   #contact: ClusterContact | undefined;
@@ -113,11 +113,12 @@ export class TaskRunner {
 
   /** An error that no task caught: it belongs to the one that runs; the executor is spoilt. */
   uncaught(error: unknown): void {
-    const run = this.#running;
-    if (run === undefined) {
+    const execution = this.#running;
+    if (execution === undefined) {
       const { exceptionText, tracebackText } = errorTexts(error);
       this.#spoil({ type: "stray", text: tracebackText || exceptionText }, -1);
-    } else this.#spoil(this.#end(run, this.#failure(run, error)), run.command.cell);
+    } else
+      this.#spoil(this.#end(execution, this.#failure(execution, error)), execution.command.cell);
   }
 
   #take(command: Command, inputs: Input[]): void {
@@ -147,7 +148,7 @@ export class TaskRunner {
         });
         return;
       case "cancel":
-        if (this.#running?.command.orderId !== command.orderId) return;
+        if (this.#running?.command.executionId !== command.executionId) return;
         this.#running.cancelled = true;
         this.#running.current?.abort();
         return;
@@ -169,23 +170,29 @@ export class TaskRunner {
     this.#draining = true;
     let nowMs = performance.now();
     let yieldedMs = nowMs;
-    for (let run = this.#queue.shift(); run !== undefined; run = this.#queue.shift()) {
-      if (!this.#port.claim(run.command.cell)) continue;
-      this.#ringBefore(run.command, nowMs);
-      run.startMs = this.#clockMs + nowMs;
-      this.#running = run;
+    for (
+      let execution = this.#queue.shift();
+      execution !== undefined;
+      execution = this.#queue.shift()
+    ) {
+      if (!this.#port.claim(execution.command.cell)) continue;
+      this.#ringBefore(execution.command, nowMs);
+      execution.startMs = this.#clockMs + nowMs;
+      this.#running = execution;
       let report: Report | undefined;
       let isReported = false;
       try {
-        report = await this.#call(run);
+        report = await this.#call(execution);
       } catch (error) {
-        report = this.#threw(run, error);
+        report = this.#threw(execution, error);
         // A map counts the interruptions of its calls itself.
         isReported = isAcmeError(error, "CALL_INTERRUPTED");
       }
-      const signal = isReported || run.ended ? undefined : this.#interruption(run);
-      if (signal && (await signal)) report = { type: "rescheduled", orderId: run.command.orderId };
-      if (report && !run.ended) this.#ended(this.#end(run, report), run.command.cell);
+      const signal = isReported || execution.ended ? undefined : this.#interruption(execution);
+      if (signal && (await signal))
+        report = { type: "rescheduled", executionId: execution.command.executionId };
+      if (report && !execution.ended)
+        this.#ended(this.#end(execution, report), execution.command.cell);
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
       this.#ring(nowMs);
@@ -223,62 +230,66 @@ export class TaskRunner {
   }
 
   /** @returns undefined: its end has been told */
-  #threw(run: TaskRun, error: unknown): Report | undefined {
-    const isOutdated = isAcmeError(error, "MODULE_OUTDATED") && !run.called && !run.ended;
-    if (!isOutdated) return this.#failure(run, error);
-    const { orderId, cell } = run.command;
+  #threw(execution: Execution, error: unknown): Report | undefined {
+    const isOutdated =
+      isAcmeError(error, "MODULE_OUTDATED") && !execution.called && !execution.ended;
+    if (!isOutdated) return this.#failure(execution, error);
+    const { executionId, cell } = execution.command;
     // Modules cannot be unloaded: a new executor runs the task, with the modules as they are now.
     // Results that nobody was told of yet would be lost with this one.
     this.#port.ring();
-    this.#spoil(this.#end(run, { type: "outdated", orderId }), cell);
+    this.#spoil(this.#end(execution, { type: "outdated", executionId }), cell);
     return undefined;
   }
 
-  async #call(run: TaskRun): Promise<Report> {
-    const { command, inputs } = run;
-    const { orderId, template: number, key } = command;
+  async #call(execution: Execution): Promise<Report> {
+    const { command, inputs } = execution;
+    const { executionId, template: number, key } = command;
     const values = inputs.length === 0 ? noValues : await decodeInputs(inputs);
     // Each task pays for its copies, so they count as its time; a function is loaded only once.
-    const inputsMs = inputs.length === 0 ? 0 : this.#nowMs() - run.startMs;
+    const inputsMs = inputs.length === 0 ? 0 : this.#nowMs() - execution.startMs;
     const resolveRef = (name: string) => inputOf(values, name, key);
     const prepared =
       number === noTemplate
         ? pythonCall(command, resolveRef, (args) => {
-            run.args = args;
+            execution.args = args;
           })
-        : this.#nativeCall(run, resolveRef);
+        : this.#nativeCall(execution, resolveRef);
     const call = isThenable(prepared) ? await prepared : prepared;
-    if (this.#isCancelled(run)) throw new Error("cancelled before it began");
-    run.startMs = this.#nowMs() - inputsMs;
-    run.called = true;
-    const returned = resolved(call(), () => this.#isCancelled(run));
+    if (this.#isCancelled(execution)) throw new Error("cancelled before it began");
+    execution.startMs = this.#nowMs() - inputsMs;
+    execution.called = true;
+    const returned = resolved(call(), () => this.#isCancelled(execution));
     const value: unknown = isThenable(returned) ? await returned : returned;
     const encoded = encodeResult(command, value);
     const { form, frames } = isPromise(encoded) ? await encoded : encoded;
-    const { startMs } = run;
+    const { startMs } = execution;
     const stopMs = this.#nowMs();
     const template = this.#templates.get(number);
     if (template !== undefined) template.expectedMs = stopMs - startMs;
-    return { type: "ok", orderId, typename: typename(value), startMs, stopMs, form, frames };
+    return { type: "ok", executionId, typename: typename(value), startMs, stopMs, form, frames };
   }
 
-  #nativeCall(run: TaskRun, resolveRef: (key: string) => unknown): Call | PromiseLike<Call> {
-    const { command } = run;
+  #nativeCall(
+    execution: Execution,
+    resolveRef: (key: string) => unknown,
+  ): Call | PromiseLike<Call> {
+    const { command } = execution;
     const template = this.#templates.get(command.template);
     if (template === undefined) {
       throw new Error(`the function of task ${command.key} was never sent to this executor`);
     }
     const toCall = ({ fn, args }: Awaited<ReturnType<typeof decodeCall>>) => {
-      run.args = args;
+      execution.args = args;
       return () => fn(...args);
     };
     const decoded = decodeCall(template.frames, command.frames, { resolveRef });
     return isThenable(decoded) ? decoded.then(toCall) : toCall(decoded);
   }
 
-  #failure({ command, inputs, args, startMs }: TaskRun, error: unknown): Report {
-    const { orderId } = command;
-    if (isAcmeError(error, "RESCHEDULE")) return { type: "rescheduled", orderId };
+  #failure({ command, inputs, args, startMs }: Execution, error: unknown): Report {
+    const { executionId } = command;
+    if (isAcmeError(error, "RESCHEDULE")) return { type: "rescheduled", executionId };
     const isLost = isAcmeError(error, "EXECUTOR_LOST");
     const type = isLost ? "died" : error instanceof ForeignTaskError ? "only-python" : "error";
     const { form, frames } = errorFor(command, error);
@@ -286,35 +297,47 @@ export class TaskRunner {
     const from = [command, ...inputs.map((input) => input.command)];
     const learned = this.#templates.get(command.template);
     const argumentsText = args && textOfArguments(args, learned ? [learned, ...from] : from);
-    return { type, orderId, ...errorTexts(error), argumentsText, startMs, stopMs, form, frames };
+    return {
+      type,
+      executionId,
+      ...errorTexts(error),
+      argumentsText,
+      startMs,
+      stopMs,
+      form,
+      frames,
+    };
   }
 
   /** The task is over; gives what is to be told of it. */
-  #end(run: TaskRun, report: Report): Report {
-    run.ended = true;
-    if (this.#running === run) this.#running = undefined;
-    return this.#isCancelled(run) ? { type: "aborted", orderId: run.command.orderId } : report;
+  #end(execution: Execution, report: Report): Report {
+    execution.ended = true;
+    if (this.#running === execution) this.#running = undefined;
+    return this.#isCancelled(execution)
+      ? { type: "aborted", executionId: execution.command.executionId }
+      : report;
   }
 
-  #interruption(run: TaskRun): ReturnType<JobSignals["during"]> {
-    return this.signals.during(this.#nowMs() - run.startMs);
+  #interruption(execution: Execution): ReturnType<JobSignals["during"]> {
+    return this.signals.during(this.#nowMs() - execution.startMs);
   }
 
-  #isCancelled(run: TaskRun): boolean {
-    return run.cancelled || this.#port.isCancelled(run.command.cell);
+  #isCancelled(execution: Execution): boolean {
+    return execution.cancelled || this.#port.isCancelled(execution.command.cell);
   }
 
-  #currentTask(run: TaskRun): CurrentTask {
-    run.current ??= new CurrentTask(run.command.key, this.#port, {
-      isCancelled: () => this.#isCancelled(run),
-      interruption: () => this.#interruption(run),
-      cleansUp: (ms) => this.#port.tell({ type: "cleans-up", orderId: run.command.orderId, ms }),
-      beginCall: (index) => this.#port.beginCall?.(run.command.cell, index),
+  #currentTask(execution: Execution): CurrentTask {
+    execution.current ??= new CurrentTask(execution.command.key, this.#port, {
+      isCancelled: () => this.#isCancelled(execution),
+      interruption: () => this.#interruption(execution),
+      cleansUp: (ms) =>
+        this.#port.tell({ type: "cleans-up", executionId: execution.command.executionId, ms }),
+      beginCall: (index) => this.#port.beginCall?.(execution.command.cell, index),
       secede: () => {
-        if (run.ended || this.#isSpoilt || this.#isAway) return;
+        if (execution.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
         this.#queue.length = 0;
-        this.#port.tell({ type: "seceded", orderId: run.command.orderId });
+        this.#port.tell({ type: "seceded", executionId: execution.command.executionId });
       },
       hold: (change) => {
         this.#held += change;
@@ -324,7 +347,7 @@ export class TaskRunner {
           if (this.#askers.push(resolve) === 1) this.#port.tell({ type: "asks-cluster" });
         }),
     });
-    return run.current;
+    return execution.current;
   }
 
   /** @param report - the last one */

@@ -90,8 +90,10 @@ it("tells tasks apart by their functions, also such that wait, and by time", asy
     { slot: 0, name: "less" },
     { slot: 1, name: "more" },
   ];
-  const orders = await room.runRows(work, [[3e6], [1e6], [3e6]], slots);
-  const ends = await Promise.all(orders.map(async (order) => (await room.ok(order)).stopMs));
+  const instructions = await room.runRows(work, [[3e6], [1e6], [3e6]], slots);
+  const ends = await Promise.all(
+    instructions.map(async (instruction) => (await room.ok(instruction)).stopMs),
+  );
   const of = (functionName: string) => room.executors.profile({ ...all, functionName });
   const [more, less] = [await of("more"), await of("less")];
   expect(countOf(more, "roots")).toBeGreaterThan(0.8 * more.count);
@@ -143,13 +145,13 @@ it("begins with a question, finds new threads, and ends by itself", async () => 
   const limits = { samplingMs: 2_000, lookForThreadsMs: 50 };
   room = await Room.open({ nthreads: 2, limits });
   const [before, forEverId] = [samplingThreads(), await room.teach(forEver)];
-  const order = await room.run(forEverId);
+  const instruction = await room.run(forEverId);
   expect(samplingThreads()).toBe(before);
   // The first answer has something in it already.
   expect((await room.executors.profile(all)).count).toBeGreaterThan(10);
   expect(samplingThreads()).toBe(before + 2);
   // The thread is killed, and another takes its place.
-  room.executors.apply([{ type: "cancel", orderId: order }]);
+  room.executors.apply([{ type: "cancel", executionId: instruction }]);
   await room.until(() => room.count("executor-ready") === 3);
   await room.run(forEverId, [], { name: "second" });
   expect((await enough(50, { ...all, functionName: "second" as never })).count).toBeGreaterThan(49);

@@ -60,7 +60,7 @@ export class Sampler {
     this.#endTimer ??= setTimeout(() => this.end(), samplingMs).unref();
     await this.#look();
     const wantsNow = query.startMs < nowMs && query.stopMs > nowMs;
-    const isBusy = this.#executors().some(({ runs }) => runs.size > 0);
+    const isBusy = this.#executors().some(({ executions }) => executions.size > 0);
     if (begins && wantsNow && isBusy) await sleep(firstSamplesMs);
     // V8 takes its time to give samples and go on. Who names a time wants all until now; who looks
     // again and again can do with some that are a little older.
@@ -119,7 +119,7 @@ export class Sampler {
     const sampled = { inspected, isAsked: true, fetchedMs: 0, tookMs: 0 };
     this.#sampled.set(executor, sampled);
     executor.endedTasks = [];
-    const orders: [string, { interval: number }?][] = [
+    const instructions: [string, { interval: number }?][] = [
       ["Profiler.enable"],
       ["Profiler.setSamplingInterval", { interval: this.#limits.sampleMs * 1000 }],
       ["Profiler.start"],
@@ -127,9 +127,9 @@ export class Sampler {
     // Compiled code does not tell which functions V8 has put into others, unless it was compiled while
     // samples are taken. Counting what is covered, for a moment, has V8 compile all anew.
     if (process.env.NODE_V8_COVERAGE === undefined) {
-      orders.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
+      instructions.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
     }
-    await answered(orders.map(([method, params]) => inspected.call(method, params)));
+    await answered(instructions.map(([method, params]) => inspected.call(method, params)));
     sampled.isAsked = false;
   }
 
@@ -153,10 +153,10 @@ export class Sampler {
     const profile = answer.profile as unknown as CpuProfile;
     await findLines(inspected, profile.nodes);
     if (executor.endedTasks === undefined) return;
-    const current = executor.runs.first;
+    const current = executor.executions.first;
     this.#samples.add(profile, {
       ended: executor.endedTasks,
-      running: current && keySplit(current.order.key),
+      running: current && keySplit(current.instruction.key),
       clockMs: Date.now() - Number(process.hrtime.bigint() / 1000n) / 1000,
     });
     executor.endedTasks = [];

@@ -1,4 +1,4 @@
-// The nanny of one worker process, as a pure core: events in, orders out. It decides when its child
+// The nanny of one worker process, as a pure core: events in, instructions out. It decides when its child
 // starts, when it has to go, what follows its exit, and when to give up. It must not know
 // processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
 import type { NannyRequest } from "@acme/protocol";

@@ -1,8 +1,8 @@
-// One run of a task on its way through the executors, and how it ended, in the words of the worker
+// One execution of a task on its way through the executors, and how it ended, in the words of the worker
 // core. It must not know which executor had it, only what that said.
 import { AcmeError, type Death, encodePlainError, keySplit, Serialized } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, SlotNumber } from "../core/events.js";
-import type { ExecuteOrder } from "../core/outbox.js";
+import type { ExecuteInstruction } from "../core/outbox.js";
 import type { StoredValue } from "../store/spill-files.js";
 import { type ErrorReport, payloadOf, type Result, type TemplateNumber } from "./messages.js";
 
@@ -14,14 +14,14 @@ export interface KnownTemplate {
   readonly frames: readonly Uint8Array[];
 }
 
-/** What the core ordered, with what is needed to hand it over. */
-export interface Run {
-  readonly order: ExecuteOrder;
+/** An instruction of the core, with what an executor needs for it. */
+export interface Execution {
+  readonly instruction: ExecuteInstruction;
   /** Null: what to call stands in `frames`, as a Python client described it. */
   readonly template: KnownTemplate | null;
-  /** The row of the call, then its large buffers; or the header and frames of a run spec. */
+  /** The arguments of the call, then its large buffers; or the header and frames of a run spec. */
   readonly frames: readonly Uint8Array[];
-  /** Read when the order came, so that the store may do as it likes afterwards. */
+  /** Read when the instruction came, so that the store may do as it likes afterwards. */
   readonly inputs: readonly StoredValue[];
   /** Its cell in the executor that has it; -1: none. */
   cell: number;
@@ -74,8 +74,8 @@ export class ExecutorDiedError extends AcmeError {
   readonly slot: SlotNumber;
   readonly death: Death;
 
-  constructor({ order, template }: Run, { who, what, advice, death }: ExecutorExit) {
-    const { key, slot } = order;
+  constructor({ instruction, template }: Execution, { who, what, advice, death }: ExecutorExit) {
+    const { key, slot } = instruction;
     super(
       `task ${key} (${template?.name ?? keySplit(key)}) died: ${who} that ran it in slot ${slot} ` +
         `${what}\n  what to do: ${advice}`,
@@ -92,7 +92,7 @@ export class TaskRefusedError extends AcmeError {
   readonly key: string;
 
   constructor(key: string, reason: string) {
-    super(`task ${key} cannot run here: ${reason}`);
+    super(`task ${key} cannot execution here: ${reason}`);
     this.key = key;
   }
 }

@@ -28,11 +28,11 @@ export interface BatchOptions {
   readonly userPriority: number;
 }
 
-/** Calls of one template; `keys[i]` names the call with `items[i]`. */
-export interface CallBatch {
+/** Calls of one template; `keys[i]` names the call with `packedArgs[i]`. */
+export interface TaskBatch {
   readonly template: PackedTemplate;
   readonly keys: readonly TaskKey[];
-  readonly items: readonly PackedValue[];
+  readonly packedArgs: readonly PackedValue[];
   /** Whether the client wants these results; others live as long as somebody needs them. */
   readonly desired: boolean;
   readonly options: BatchOptions;
@@ -40,7 +40,8 @@ export interface CallBatch {
   readonly reusesTemplate?: boolean;
 }
 
-export const itemBytes = (item: PackedValue): number => (item.frames[0] as Uint8Array).byteLength;
+export const documentBytes = (value: PackedValue): number =>
+  (value.frames[0] as Uint8Array).byteLength;
 
 export function packedBytes(value: PackedValue): number {
   let sum = 0;
@@ -51,14 +52,14 @@ export function packedBytes(value: PackedValue): number {
 export interface CallsToPack {
   readonly fn: AnyFunction;
   /** For each call its own arguments, equally many. */
-  readonly rows: readonly (readonly unknown[])[];
+  readonly ownArgs: readonly (readonly unknown[])[];
   /** Arguments that all calls share, after their own. */
   readonly shared: readonly unknown[];
 }
 
 export interface PackedCalls {
   readonly template: PackedTemplate;
-  readonly items: readonly PackedValue[];
+  readonly packedArgs: readonly PackedValue[];
   readonly warnings: readonly FunctionWarning[];
 }
 

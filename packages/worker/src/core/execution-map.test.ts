@@ -1,13 +1,13 @@
-// The table of orders beside a plain Map, on seeded histories.
+// The table of executions beside a plain Map, on seeded histories.
 import { expect, it } from "vitest";
 import { Random } from "../scenarios/fake-shell.js";
-import { OrderMap } from "./order-map.js";
+import { ExecutionMap } from "./execution-map.js";
 
-it("answers as a Map does, in whatever turn orders end", () => {
+it("answers as a Map does, in whatever turn executions end", () => {
   for (let seed = 1; seed <= 50; seed++) {
     const random = new Random(seed);
     const steps = Array.from({ length: 150 }, () => 3 - random.below(4 + (seed % 10)));
-    const [ours, plain] = [new OrderMap<object>(), new Map<number, object>()];
+    const [ours, plain] = [new ExecutionMap<object>(), new Map<number, object>()];
     let id = 0;
     for (const step of steps) {
       id += Math.max(0, step);
@@ -19,8 +19,8 @@ it("answers as a Map does, in whatever turn orders end", () => {
   }
 });
 
-it("refuses an order that comes out of turn", () => {
-  const map = new OrderMap();
+it("refuses an execution that comes out of turn", () => {
+  const map = new ExecutionMap();
   map.set(2, {});
   expect(() => map.set(1, {})).toThrow(/numbered as they come/);
 });

@@ -1,12 +1,12 @@
-// What belongs to each order while it is under way. A `Map` would do, but one whose entries come and go
+// What belongs to each execution while it is under way. A `Map` would do, but one whose entries come and go
 // leaves old tables behind that still point to them. V8 then moves all that a short task has allocated
 // into its old generation, and collects it only there.
 import { assert } from "@acme/protocol";
-import type { OrderId } from "./events.js";
+import type { ExecutionId } from "./events.js";
 
 /** Like a `Map` whose keys are added in ascending order. */
-export class OrderMap<Value extends object> {
-  readonly #ids: OrderId[] = [];
+export class ExecutionMap<Value extends object> {
+  readonly #ids: ExecutionId[] = [];
   /** Undefined where one was deleted. */
   readonly #values: (Value | undefined)[] = [];
   /** The part of both lists that is in use. */
@@ -18,24 +18,27 @@ export class OrderMap<Value extends object> {
     return this.#size;
   }
 
-  get(id: OrderId): Value | undefined {
+  get(id: ExecutionId): Value | undefined {
     const at = this.#placeOf(id);
     return at < 0 ? undefined : this.#values[at];
   }
 
-  has(id: OrderId): boolean {
+  has(id: ExecutionId): boolean {
     return this.get(id) !== undefined;
   }
 
-  set(id: OrderId, value: Value): void {
+  set(id: ExecutionId, value: Value): void {
     if (this.#end > 2 * this.#size) this.#closeGaps();
-    assert(this.#end === 0 || this.#ids[this.#end - 1]! < id, "orders are numbered as they come");
+    assert(
+      this.#end === 0 || this.#ids[this.#end - 1]! < id,
+      "executions are numbered as they come",
+    );
     this.#ids[this.#end] = id;
     this.#values[this.#end++] = value;
     this.#size += 1;
   }
 
-  delete(id: OrderId): void {
+  delete(id: ExecutionId): void {
     const at = this.#placeOf(id);
     if (at < 0 || this.#values[at] === undefined) return;
     this.#values[at] = undefined;
@@ -53,11 +56,11 @@ export class OrderMap<Value extends object> {
     return this.#values.slice(this.#first, this.#end).filter((value) => value !== undefined);
   }
 
-  #placeOf(id: OrderId): number {
+  #placeOf(id: ExecutionId): number {
     const ids = this.#ids;
     let low = this.#first;
     let high = this.#end;
-    // Most orders end in their turn, so the search begins with the oldest.
+    // Most executions end in their turn, so the search begins with the oldest.
     for (let at = low; low < high; at = (low + high) >>> 1) {
       if (ids[at] === id) return at;
       if (ids[at]! < id) low = at + 1;
