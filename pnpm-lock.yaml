@@ -453,6 +453,10 @@ importers:
         version: 1.6.32
 
   packages/hdf5:
+    dependencies:
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
     devDependencies:
       h5wasm:
         specifier: 'catalog:'
@@ -556,6 +560,9 @@ importers:
       '@acme/protocol':
         specifier: workspace:^
         version: link:../protocol
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
     devDependencies:
       fast-check:
         specifier: 'catalog:'

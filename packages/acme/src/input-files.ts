@@ -1,8 +1,9 @@
 // The files that `acme map` is told about: those that `--files` matches, and the content of lists.
 // What their text means is decided in map-inputs.ts.
+
 import { existsSync, statSync } from "node:fs";
-import { createRequire } from "node:module";
 import { isAbsolute } from "node:path";
+import { tinyglobby } from "@acme/client";
 import { homeFolder, readTextFile } from "@acme/config";
 import { isAcmeError } from "@acme/protocol";
 import { MapUsageError } from "./errors.js";
@@ -28,10 +29,9 @@ export const matchesFile = (pattern: string): boolean =>
   existsSync(pattern) || glob(pattern).length > 0;
 
 function glob(pattern: string): string[] {
-  const { globSync } = createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
   const onlyDirectories = pattern.endsWith("/");
   const how = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
-  const names = globSync(pattern, { ...how, onlyDirectories });
+  const names = tinyglobby().globSync(pattern, { ...how, onlyDirectories });
   // As a shell would give them, so that quoting a pattern does not change the inputs.
   const start = pattern.startsWith("./") ? "./" : "";
   return names.map((name) => start + (onlyDirectories ? name : name.replace(/\/$/, "")));

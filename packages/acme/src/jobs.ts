@@ -1,9 +1,11 @@
 // The jobs of this user's clusters in the queue, and whether somebody is still there to whom they
 // belong. Changes nothing.
+
 import { createInterface } from "node:readline/promises";
 import { listClusters } from "@acme/credentials";
 import { cancelJobs, type QueuedJobs, queuedJobs } from "@acme/jobqueue";
 import { UsageError } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import { NoQueueError } from "./errors.js";
 import { type ListedCluster, lookAtCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
@@ -128,5 +130,5 @@ async function isWanted(
 
 function countText(jobs: readonly ListedJobs[]): string {
   const count = jobs.reduce((sum, { refs }) => sum + refs.length, 0);
-  return `${count} job${count === 1 ? "" : "s"}`;
+  return counted(count, "job");
 }

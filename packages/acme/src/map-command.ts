@@ -1,5 +1,6 @@
 // Does what `acme map` and `acme resume` say: loads the function, makes the map, hands its results
 // on. Everything for people goes through the map's own printing, to standard error.
+
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -17,6 +18,7 @@ import {
   type StackedResults,
   workingFolderOf,
 } from "@acme/client";
+import { definedOnly, isList } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { readInputs } from "./map-inputs.js";
@@ -187,8 +189,9 @@ async function compute(
     isValues ? values(results, options.output) : places(pmap, flags, results);
   try {
     const computed = await pmap.compute<Output, OnError>({
-      ...given({ ...options, nWorkers, partition, memPerWorker, client, retries, setupTimeout }),
-      ...given({ local }),
+      // Options that are undefined count as given, where some make no sense together.
+      ...definedOnly({ ...options, nWorkers, partition, memPerWorker, client, retries }),
+      ...definedOnly({ setupTimeout, local }),
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),
@@ -208,12 +211,6 @@ async function compute(
   }
 }
 
-/** Options that are undefined count as given, where some make no sense together. */
-function given(options: ComputeMapOptions): ComputeMapOptions {
-  const entries = Object.entries(options).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(entries) as ComputeMapOptions;
-}
-
 async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client | undefined> {
   if (cluster !== undefined && scheduler !== undefined) {
     throw new MapUsageError("give --cluster or --scheduler, not both");
@@ -231,10 +228,7 @@ function values(results: readonly unknown[] | StackedResults, output: Output | u
 /** Typed arrays, sets and maps as lists, whole numbers of any size as text. */
 function plain(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
-  if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
-    return Array.from(value as unknown as ArrayLike<unknown>, plain);
-  }
-  if (Array.isArray(value) || value instanceof Set || value instanceof Map) {
+  if (isList(value) || value instanceof Set || value instanceof Map) {
     return Array.from(value as Iterable<unknown>, plain);
   }
   if (typeof value !== "object" || value === null || value instanceof Date) return value;

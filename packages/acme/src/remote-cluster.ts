@@ -1,5 +1,6 @@
 // A cluster directory on another machine, as text that a shell there prints and we read. The text
 // may have anything before it, since login scripts like to talk. Runs nothing itself.
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -13,6 +14,7 @@ import {
   writeContactFile,
 } from "@acme/credentials";
 import { UsageError } from "@acme/protocol";
+import { processExists } from "@acme/runtime";
 import { TunnelError } from "./errors.js";
 
 /** What is needed of a remote cluster. */
@@ -164,17 +166,8 @@ export function clearName(name: string): void {
 function isLeft(path: string): boolean {
   try {
     const { pid, host } = JSON.parse(readFileSync(path, "utf8")) as { pid: number; host: string };
-    return host === hostname() && !isRunning(pid);
+    return host === hostname() && !processExists(pid);
   } catch {
     return false;
-  }
-}
-
-function isRunning(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "EPERM";
   }
 }

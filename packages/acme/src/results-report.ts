@@ -11,6 +11,7 @@ import {
   verify,
 } from "@acme/client";
 import { formatBytes, shortenEnd } from "@acme/runtime/text";
+import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
@@ -94,23 +95,14 @@ function givenText(inputs: RunDescription["inputs"], index: number): string {
 
 function failuresText({ failures, failuresFile, inputs }: RunDescription): string {
   const { failuresShown, errorChars } = commandLimits;
-  const alike = new Map<string, number[]>();
-  for (const { index, error } of failures) {
-    const [first = ""] = error.split("\n");
-    const indexes = alike.get(first);
-    if (indexes === undefined) alike.set(first, [index]);
-    else indexes.push(index);
-  }
+  const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
   const shown = [...alike].slice(0, failuresShown);
-  const lines = shown.map(([error, indexes]) => {
-    const text = shortenEnd(error, errorChars);
-    const times = indexes.length === 1 ? "" : ` (${indexes.length} times)`;
-    const { index, taskId = index } = failures.find((one) => one.index === indexes[0]) ?? {
-      index: 0,
-    };
-    return `  call ${taskId}${givenText(inputs, index)}: ${text}${times}\n`;
+  const lines = shown.map(([error, group]) => {
+    const [{ index, taskId = index }] = group;
+    const times = group.length === 1 ? "" : ` (${group.length} times)`;
+    return `  call ${taskId}${givenText(inputs, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
   });
-  const more = failures.length - shown.flatMap(([, indexes]) => indexes).length;
+  const more = failures.length - shown.flatMap(([, group]) => group).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);
   return lines.join("") + (more > 0 ? `  and ${more} more, see ${place}\n` : "");
 }

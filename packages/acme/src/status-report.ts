@@ -1,25 +1,17 @@
 // The status of one cluster in a few lines.
 // Must not know where the numbers come from.
+import type { FunctionStatus, Status } from "@acme/protocol/dashboard";
 import { commandLimits } from "./limits.js";
 import { visible } from "./terminal-text.js";
 
 /** What this needs of `/status.json`. */
-export interface StatusNumbers {
-  readonly clients: number;
-  readonly threads: number;
-  readonly workerCount: number;
-  readonly tasks: Readonly<Record<string, number>>;
-  readonly memory: { readonly usedBytes: number; readonly limitBytes: number | null };
+export interface StatusNumbers
+  extends Pick<Status, "clients" | "threads" | "workerCount" | "tasks"> {
+  readonly memory: Pick<Status["memory"], "usedBytes" | "limitBytes">;
   readonly functions: readonly FunctionNumbers[];
 }
 
-interface FunctionNumbers {
-  readonly name: string;
-  readonly made: number;
-  readonly open: number;
-  readonly failed: number;
-  readonly states: Readonly<Record<string, number>>;
-}
+type FunctionNumbers = Omit<FunctionStatus, "durationMs">;
 
 /** The report in words, without the link. */
 export function statusText(numbers: StatusNumbers): string {

@@ -1,13 +1,13 @@
 // Delayed calls and explicit graphs become futures: which of their tasks are wanted, and under which keys
 // the cluster knows them. How they are packed and sent is decided elsewhere.
 import { checkOptions, expectKind, type TaskKey, taskKey, wrongArgument } from "@acme/protocol";
+import { isPlainObject } from "@acme/runtime/values";
 import { type ComputeOptions, computeNames } from "./client-options.js";
 import { Delayed } from "./delayed.js";
 import { Future } from "./future.js";
 import { freshKeys } from "./graph/call-keys.js";
 import type { PackContext } from "./graph/pack.js";
 import { packDelayed, packTaskGraph, type TaskGraph } from "./graph/task-graph.js";
-import { isPlainObject } from "./plain-object.js";
 import type { Session } from "./shell/session.js";
 import { submitBatches } from "./shell/submit.js";
 

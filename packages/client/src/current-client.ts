@@ -4,12 +4,12 @@
 import { LocalCluster } from "@acme/cluster";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
+import { isPlainObject } from "@acme/runtime/values";
 import { Client } from "./client.js";
 import { Delayed } from "./delayed.js";
 import { NoClusterError } from "./errors.js";
 import { isInTask } from "./in-task.js";
 import type { All } from "./known-options.js";
-import { isPlainObject } from "./plain-object.js";
 
 /** A client in an options object. */
 export interface ClientOption {

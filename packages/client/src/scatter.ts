@@ -11,6 +11,7 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { writePython } from "@acme/python";
+import { isPlainObject } from "@acme/runtime/values";
 import { encodeValues } from "@acme/serialize";
 import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
@@ -19,7 +20,6 @@ import { ReferenceNames, refuseRemote } from "./graph/references.js";
 import { packedBytes } from "./graph/task-batch.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
-import { isPlainObject } from "./plain-object.js";
 import { limited, ofWaiting, timeoutSeconds } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";

@@ -1,5 +1,6 @@
 // Unmodified `dask worker`s of a local cluster: one command that looks after its worker processes
 // itself, started again if it ends while the cluster lives. Knows what dask's command takes.
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Socket } from "node:net";
@@ -8,6 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import { isOldDask, oldestDask } from "@acme/protocol";
 import { pythonText } from "@acme/python";
+import { signalGroup } from "@acme/runtime";
 import { clusterLimits } from "./limits.js";
 import { checkCount, LocalClusterError, type PythonWorkersOptions } from "./local-shape.js";
 
@@ -27,7 +29,7 @@ export class PythonWorkers {
   #restarts = 0;
   #isClosing = false;
   #keepsAlive = true;
-  readonly #onExit = (): void => void signalAll(this.#child, "SIGTERM");
+  readonly #onExit = (): void => void signalGroup(this.#child?.pid, "SIGTERM");
 
   private constructor(options: PythonWorkersOptions, words: readonly string[], env: object) {
     this.#executable = options.executable ?? "python3";
@@ -78,14 +80,14 @@ export class PythonWorkers {
     if (child === undefined || hasEnded(child)) return;
     const ended = once(child, "exit");
     // To all at once: the command would ask its workers to end, and they a scheduler that is gone.
-    signalAll(child, "SIGTERM");
+    signalGroup(child?.pid, "SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), clusterLimits.pythonCloseMs);
     await ended;
     clearTimeout(timer);
     // What is left clears up behind the others, and ends by itself.
     const untilMs = performance.now() + clusterLimits.pythonGoneMs;
-    while (signalAll(child, 0) && performance.now() < untilMs) await sleep(10);
-    signalAll(child, "SIGKILL");
+    while (signalGroup(child?.pid, 0) && performance.now() < untilMs) await sleep(10);
+    signalGroup(child?.pid, "SIGKILL");
   }
 
   async #start(): Promise<void> {
@@ -117,7 +119,7 @@ export class PythonWorkers {
     if (lack !== undefined) throw new LocalClusterError(lack);
     const ended = (code: number | null, signal: string | null) => {
       // Workers that outlive the command have nobody who looks after them.
-      signalAll(child, "SIGKILL");
+      signalGroup(child?.pid, "SIGKILL");
       this.#child = undefined;
       if (!this.#isClosing) void this.#ended(String(code ?? signal), startedMs);
     };
@@ -159,16 +161,6 @@ export class PythonWorkers {
 
 const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null;
-
-/** To a command and everything that it has started; false if nothing is left of them. */
-function signalAll(child: ChildProcess | undefined, signal: "SIGTERM" | "SIGKILL" | 0): boolean {
-  if (child?.pid === undefined) return false;
-  try {
-    return process.kill(-child.pid, signal);
-  } catch {
-    return false;
-  }
-}
 
 const installing = (executable: string): string =>
   `${executable} -m pip install --upgrade "dask[distributed]"`;

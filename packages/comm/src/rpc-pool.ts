@@ -1,5 +1,6 @@
 // Calls to many servers over kept connections, one call at a time on each. What the ops mean is
 // the caller's business.
+
 import {
   type AcmeError,
   encodeMessage,
@@ -8,6 +9,7 @@ import {
   type WireValue,
 } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
+import { addTo } from "@acme/runtime/values";
 import { connect } from "./connect.js";
 import { ConnectionClosedError, RpcAbortedError, RpcTimeoutError } from "./errors.js";
 import { type CommLimits, commLimits } from "./limits.js";
@@ -283,9 +285,7 @@ class PoolSlots {
     }
     // Nobody waits for anything that could come from it.
     connection.unref();
-    const idle = this.#idle.get(address);
-    if (idle === undefined) this.#idle.set(address, [connection]);
-    else idle.push(connection);
+    addTo(this.#idle, address, connection);
   }
 
   /** Ends every connection with the address, also those in a call. */

@@ -1,11 +1,13 @@
 // The directory of one cluster: its credentials and its contact file, for its owner alone. Makes
 // and opens such directories; whether a scheduler runs is asked elsewhere.
+
 import { randomBytes } from "node:crypto";
 import { existsSync, renameSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { connect, isLoopback, parseAddress } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
+import { processExists } from "@acme/runtime";
 import {
   type Certificates,
   checkCertificates,
@@ -315,13 +317,7 @@ async function answerAt(
 
 /** Whether it was a process of this machine that is no more: then it was this one that was busy. */
 function hasEnded({ host, pid }: Contact): boolean {
-  if (host !== hostname() || pid === null) return false;
-  try {
-    process.kill(pid, 0);
-    return false;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === "ESRCH";
-  }
+  return host === hostname() && pid !== null && !processExists(pid);
 }
 
 // Directories of clusters that nobody named: they go with their process, and what a killed process

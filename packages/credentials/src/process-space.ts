@@ -1,11 +1,13 @@
 // Names that tell which process something belongs to, so that what a killed process left behind
 // can be told from what a living one uses. A folder on a network disk is seen by many machines, so
 // a name also says whose process numbers it goes by.
+
 import { createHash, randomUUID } from "node:crypto";
 import { constants, existsSync, mkdirSync, readdirSync, readlinkSync, statSync } from "node:fs";
 import { open, readdir, rm, rmdir } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
+import { processExists } from "@acme/runtime";
 
 /** Who may write in a folder can have put anything there. */
 const writableForOthers = 0o022;
@@ -77,7 +79,7 @@ function leftovers(base: string, kinds: readonly string[]): string[] {
   const pattern = new RegExp(`^(?:${kinds.join("|")})-${processSpace()}-(\\d+)-[0-9a-f]{8}$`);
   return readdirSync(base).filter((name) => {
     const pid = Number(pattern.exec(name)?.[1]);
-    return Number.isInteger(pid) && !isAlive(pid);
+    return Number.isInteger(pid) && !processExists(pid);
   });
 }
 
@@ -90,13 +92,4 @@ function processSpace(): string {
     // No Linux: the host name must do.
   }
   return createHash("sha1").update(`${hostname()} ${namespace}`).digest("hex").slice(0, 8);
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code !== "ESRCH";
-  }
 }

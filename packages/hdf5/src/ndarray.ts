@@ -1,5 +1,6 @@
 // Array normalisation: whatever a program calls an array becomes one C-ordered NDArray.
 // It decides shapes and copies; it knows nothing of HDF5. Conversion between dtypes is convert.ts.
+import { isContiguous, sizeOf, stridesOf } from "@acme/runtime/values";
 import { convert } from "./convert.js";
 import {
   type Dtype,
@@ -120,7 +121,7 @@ function fromView(view: NDArrayLike): NDArray {
   const { data, dtype } = interpret(view);
   const entries = isNumericDtype(dtype) ? numericInfo(dtype).entries : 1;
   const given = view.stride ?? view.strides;
-  const strides = given === undefined ? rowMajorStrides(shape) : Array.from(given);
+  const strides = given === undefined ? stridesOf(shape, "C") : Array.from(given);
   const layout = { shape, strides, offset: view.offset ?? 0, entries };
   const whole = [layout.offset, ...strides].every(Number.isSafeInteger);
   const [first, last] = viewRange(layout);
@@ -132,7 +133,7 @@ function fromView(view: NDArrayLike): NDArray {
       { shape: shape.join(), entries: data.length },
     );
   }
-  if (!isContiguous(layout)) return { data: gather(data, layout), shape, dtype };
+  if (!isContiguous(layout, "C")) return { data: gather(data, layout), shape, dtype };
   const end = first + sizeOf(shape) * entries;
   if (first === 0 && end === data.length) return { data, shape, dtype };
   return {
@@ -344,16 +345,6 @@ interface StridedLayout {
   readonly entries: number;
 }
 
-function sizeOf(shape: readonly number[]): number {
-  return shape.reduce((product, n) => product * n, 1);
-}
-
-function rowMajorStrides(shape: readonly number[]): number[] {
-  const strides = new Array<number>(shape.length).fill(1);
-  for (let i = shape.length - 2; i >= 0; i--) strides[i] = strides[i + 1]! * shape[i + 1]!;
-  return strides;
-}
-
 /** The first data entry a view touches and the one after its last. */
 function viewRange(layout: StridedLayout): [first: number, end: number] {
   const { shape, strides, offset, entries } = layout;
@@ -366,12 +357,6 @@ function viewRange(layout: StridedLayout): [first: number, end: number] {
     else high += reach;
   }
   return [low * entries, (high + 1) * entries];
-}
-
-function isContiguous(layout: StridedLayout): boolean {
-  if (sizeOf(layout.shape) === 0) return true;
-  const expected = rowMajorStrides(layout.shape);
-  return layout.shape.every((n, i) => n === 1 || layout.strides[i] === expected[i]);
 }
 
 /** Copies the elements of a view to a new array in C order. */

@@ -1,6 +1,8 @@
 // The jobs of all clusters of this user that are in a queue, found by what marks them there, whoever
 // started them. Knows nothing of clusters that run in this process.
+
 import { expectKind } from "@acme/protocol";
+import { groupBy } from "@acme/runtime/values";
 import type { BatchSystem, JobRef, JobStatus } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import { formatRanges } from "./drivers/index-ranges.js";
@@ -79,15 +81,12 @@ async function askSystem(system: BatchSystem, commands: Commands): Promise<Queue
 
 /** Elements of one array that are alike, in one line. */
 export function groupJobs(system: BatchSystem, statuses: readonly JobStatus[]): QueuedJobs[] {
-  const groups = new Map<string, JobStatus[]>();
-  for (const status of statuses) {
-    const { ref, word, reason, nodes, startMs, comment, state } = status;
-    if (state === "ended" || !tagPattern.test(comment)) continue;
-    const key = JSON.stringify([ref.jobId, word, reason, nodes, startMs, comment]);
-    const group = groups.get(key);
-    if (group === undefined) groups.set(key, [status]);
-    else group.push(status);
-  }
+  const ours = statuses.filter(
+    ({ state, comment }) => state !== "ended" && tagPattern.test(comment),
+  );
+  const groups = groupBy(ours, ({ ref, word, reason, nodes, startMs, comment }) =>
+    JSON.stringify([ref.jobId, word, reason, nodes, startMs, comment]),
+  );
   return [...groups.values()].map((group) => groupOf(system, group));
 }
 

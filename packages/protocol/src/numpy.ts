@@ -1,6 +1,7 @@
 // NumPy arrays and raw bytes in the form of dask's own serializer family: no pickle is read, the
 // payload is memory. Corresponds to `distributed.protocol.numpy`. Dtypes without a typed array
 // (complex, dates, records, objects) are refused by name.
+import { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "@acme/runtime/values";
 import { LimitError, WireFormatError } from "./errors.js";
 import { broadcastBytesMax } from "./limits.js";
 import { logicalFrames, Serialized, type ValuePart } from "./payloads.js";
@@ -51,13 +52,13 @@ export function encodeNumpy(
   shape: readonly number[] = [data.length],
   order: "C" | "F" = "C",
 ): Serialized {
-  if (product(shape) !== data.length) {
+  if (sizeOf(shape) !== data.length) {
     throw new WireFormatError(`shape [${shape}] does not hold ${data.length} elements`);
   }
   const header = {
     dtype: [0, dtypeOf(data)],
     shape,
-    strides: stridesOf(shape, data.BYTES_PER_ELEMENT, order),
+    strides: stridesOf(shape, order).map((stride) => stride * data.BYTES_PER_ELEMENT),
     writeable: [true],
   };
   const bytes = new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
@@ -110,12 +111,12 @@ export function decodeNumpy(payload: Serialized | ValuePart): NumpyArray {
   const { dtype, kind, swap } = readDtype(sub.get("dtype"));
   const shape = lengths(sub.get("shape"), "shape");
   const itemBytes = typedArrays[kind].BYTES_PER_ELEMENT;
-  if (product(shape) * itemBytes !== bytes.byteLength) {
+  if (sizeOf(shape) * itemBytes !== bytes.byteLength) {
     throw new WireFormatError(
       `shape [${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`,
     );
   }
-  const data = typed(kind, swap ? swapped(bytes, itemBytes) : bytes);
+  const data = typed(kind, swap ? swapBytes(bytes, itemBytes) : bytes);
   const array = { dtype, shape, order: readOrder(sub.get("strides"), shape, itemBytes), data };
   if (!sub.has("broadcast_to")) return array;
   return broadcast(array, lengths(sub.get("broadcast_to"), "shape"));
@@ -147,23 +148,15 @@ function typed(kind: Kind, bytes: Uint8Array): NumpyData {
   );
 }
 
-function swapped(bytes: Uint8Array, itemBytes: number): Uint8Array {
-  const copy = new Uint8Array(bytes.length);
-  for (let i = 0; i < bytes.length; i++) {
-    copy[i] = bytes[i - (i % itemBytes) + (itemBytes - 1 - (i % itemBytes))]!;
-  }
-  return copy;
-}
-
 function readOrder(strides: unknown, shape: readonly number[], itemBytes: number): "C" | "F" {
   if (!Array.isArray(strides) || strides.length !== shape.length) {
     throw new WireFormatError("an array has no strides");
   }
-  if (product(shape) === 0) return "C";
-  for (const order of ["C", "F"] as const) {
-    const expected = stridesOf(shape, itemBytes, order);
-    if (shape.every((length, i) => length <= 1 || strides[i] === expected[i])) return order;
-  }
+  const layout = {
+    shape,
+    strides: strides.map((step) => (typeof step === "number" ? step / itemBytes : -1)),
+  };
+  for (const order of ["C", "F"] as const) if (isContiguous(layout, order)) return order;
   throw new WireFormatError(`strides [${strides}] of an array are neither C nor Fortran order`);
 }
 
@@ -173,34 +166,16 @@ function broadcast(array: NumpyArray, shape: readonly number[]): NumpyArray {
   if (array.shape.length !== shape.length || !fits) {
     throw new WireFormatError(`an array of [${array.shape}] cannot be broadcast to [${shape}]`);
   }
-  const size = product(shape);
-  const byteLength = size * array.data.BYTES_PER_ELEMENT;
+  const { buffer, byteOffset, BYTES_PER_ELEMENT: itemBytes } = array.data;
+  const byteLength = sizeOf(shape) * itemBytes;
   if (byteLength > broadcastBytesMax) {
     throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
   }
-  const data = typed(readDtype([0, array.dtype]).kind, new Uint8Array(byteLength));
-  const strides = stridesOf(array.shape, 1, array.order);
-  const steps = strides.map((step, i) => (array.shape[i] === 1 ? 0 : step));
-  for (let i = 0; i < size; i++) {
-    let from = 0;
-    for (let rest = i, axis = shape.length - 1; axis >= 0; axis--) {
-      from += (rest % shape[axis]!) * steps[axis]!;
-      rest = Math.floor(rest / shape[axis]!);
-    }
-    data[i] = array.data[from]!;
-  }
-  return { ...array, shape, order: "C", data };
-}
-
-function stridesOf(shape: readonly number[], itemBytes: number, order: "C" | "F"): number[] {
-  const strides = new Array<number>(shape.length);
-  let step = itemBytes;
-  for (let i = 0; i < shape.length; i++) {
-    const axis = order === "C" ? shape.length - 1 - i : i;
-    strides[axis] = step;
-    step *= shape[axis]!;
-  }
-  return strides;
+  const strides = stridesOf(array.shape, array.order).map((step, i) =>
+    array.shape[i] === 1 ? 0 : step,
+  );
+  const bytes = copyInCOrder(new Uint8Array(buffer, byteOffset), itemBytes, { shape, strides });
+  return { ...array, shape, order: "C", data: typed(readDtype([0, array.dtype]).kind, bytes) };
 }
 
 function dtypeOf(data: NumpyData): string {
@@ -214,10 +189,6 @@ function lengths(value: unknown, field: string): number[] {
   const fits = (item: unknown) => Number.isSafeInteger(item) && (item as number) >= 0;
   if (Array.isArray(value) && value.every(fits)) return value;
   throw new WireFormatError(`\`${field}\` of an array is no list of lengths`);
-}
-
-function product(shape: readonly number[]): number {
-  return shape.reduce((size, length) => size * length, 1);
 }
 
 function fromHex(hex: string): Uint8Array {

@@ -54,3 +54,20 @@ export function callStorage<Context>(): AsyncLocalStorage<Context> {
   shared[callKey] ??= new AsyncLocalStorage();
   return shared[callKey] as AsyncLocalStorage<Context>;
 }
+
+/** What a function has returned: a generator becomes a list, or a promise of one; other values stay. */
+export function collectGenerator(value: unknown, isCancelled = () => false): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  const tag = Object.prototype.toString.call(value);
+  const items: unknown[] = [];
+  const isEnough = (item: unknown) => items.push(item) > 0 && isCancelled();
+  if (tag === "[object Generator]") {
+    for (const item of value as Generator<unknown>) if (isEnough(item)) break;
+    return items;
+  }
+  if (tag !== "[object AsyncGenerator]") return value;
+  return (async () => {
+    for await (const item of value as AsyncGenerator<unknown>) if (isEnough(item)) break;
+    return items;
+  })();
+}

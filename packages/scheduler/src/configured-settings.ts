@@ -1,7 +1,9 @@
 // What dask's configuration says about its scheduler (`distributed.scheduler`), as options of this
 // one. What cannot apply here is named, unless it is set to what dask has anyway.
+
 import type { SecurityFiles } from "@acme/comm";
 import { type Config, describeOrigin, loadConfig } from "@acme/config";
+import { definedOnly } from "@acme/runtime/values";
 import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
 
 const section = "distributed.scheduler";
@@ -115,14 +117,8 @@ export function withSettings(
   warn: (text: string) => void,
 ): SchedulerServerOptions {
   const settings = configuredSettings(loadConfig(), warn);
-  const core = { ...settings.core, ...defined(given.core ?? {}) };
-  return { ...settings, ...defined(given), core };
-}
-
-/** Without options that are there and undefined. */
-function defined<T extends object>(options: T): Partial<T> {
-  const entries = Object.entries(options).filter(([, value]) => value !== undefined);
-  return Object.fromEntries(entries) as Partial<T>;
+  const core = { ...settings.core, ...definedOnly(given.core ?? {}) };
+  return { ...settings, ...definedOnly(given), core };
 }
 
 function durationsOf(config: Config, path: string): Map<string, number> {

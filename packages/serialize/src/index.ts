@@ -59,4 +59,5 @@ export {
 } from "./ship-error.js";
 export { type ClassEncoding, registerClass } from "./values/classes.js";
 export type { DecodeOptions } from "./values/decode.js";
+export { hashFrames } from "./values/document.js";
 export type { EncodedValue } from "./values/encode.js";

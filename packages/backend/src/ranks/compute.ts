@@ -1,6 +1,7 @@
 // What all ranks but the first become: a worker, until rank 0 ends it or is gone. It has a process of its
 // own, so that a model which kills it leaves somebody who can end this rank in good order. Must not know
 // the program, of which this process has run the beginning.
+
 import type { ChildProcess } from "node:child_process";
 import { createRequire } from "node:module";
 import { constants } from "node:os";
@@ -9,7 +10,7 @@ import { addressTowards, formatAddress, interfaceAddress, parseAddress } from "@
 import type { Launcher } from "@acme/mpi";
 import { withoutLauncher } from "@acme/mpi/launch";
 import { die, joinWorld } from "@acme/mpi/world";
-import { standardError } from "@acme/runtime";
+import { signalGroup, standardError } from "@acme/runtime";
 import { claimWorkFolder, defaultWorkFolder } from "@acme/worker/nanny";
 import { spawnWorker, type ToWorkerProcess } from "@acme/worker/spawn";
 import { LastCall } from "../last-call.js";
@@ -33,7 +34,8 @@ export async function compute(
   // Loads its code while the others come.
   const worker = spawnWorker(createRequire(import.meta.url).resolve("@acme/worker/worker-process"));
   process.on("exit", () => {
-    killAll(worker);
+    // What models have started too.
+    signalGroup(worker.pid, "SIGKILL");
     lastCall.remove();
   });
   const ended = new Promise<number>((resolve) => {
@@ -91,15 +93,6 @@ const tell = (worker: ChildProcess, message: ToWorkerProcess): void =>
 function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
   if (signal !== null) return 128 + constants.signals[signal];
   return code === schedulerLost ? 0 : (code ?? 1);
-}
-
-/** What models have started too. */
-function killAll({ pid }: ChildProcess): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, "SIGKILL");
-  } catch {
-    // They are gone.
-  }
 }
 
 // What ranks become whose models take several of them: members of a team, which MPI joins. The first of

@@ -72,11 +72,9 @@ async function computing(
 ): Promise<number> {
   const { rank } = launcher;
   try {
-    if ((options.processPerModel ?? 1) > 1) {
-      const { computeTogether } = await import("./compute.js");
+    const { compute, computeTogether } = await import("./compute.js");
+    if ((options.processPerModel ?? 1) > 1)
       return await computeTogether(meeting, launcher, options);
-    }
-    const { compute } = await import("./compute.js");
     return await compute(meeting, rank, options);
   } catch (error) {
     if (!isAcmeError(error)) throw error;

@@ -19,9 +19,6 @@ export interface RankOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-// How many threads models use, and whether the launcher has left them the cores for it. Binds nothing
-// itself.
-
 /**
  * For the processes that run models, which have the environment of this one. Workers would otherwise allow
  * libraries one thread each; those that have a setting of their own go by that first.

@@ -1,5 +1,6 @@
 // The rank that orchestrates: it runs the scheduler, tells the others where, and ends the whole run when
 // one of them dies, as MPI does, with a word about which and in which call.
+
 import { readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
@@ -9,7 +10,7 @@ import { interfaceAddress, parseAddress } from "@acme/comm";
 import { createPassingCluster, readContactFile, writeContactFile } from "@acme/credentials";
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
-import { type LogRecord, standardError } from "@acme/runtime";
+import { type LogRecord, processExists, standardError } from "@acme/runtime";
 import { hostScheduler } from "@acme/scheduler/host";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
@@ -94,10 +95,9 @@ function removeLeftovers(folder: string): void {
     const path = join(folder, file);
     try {
       const { host, pid } = readContactFile(path);
-      if (host === hostname() && pid !== null) process.kill(pid, 0);
-    } catch (error) {
-      // Nobody has this number any more; what cannot be read is left alone.
-      if ((error as NodeJS.ErrnoException).code === "ESRCH") rmSync(path, { force: true });
+      if (host === hostname() && pid !== null && !processExists(pid)) rmSync(path, { force: true });
+    } catch {
+      // What cannot be read is left alone.
     }
   }
 }

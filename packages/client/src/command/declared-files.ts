@@ -68,7 +68,8 @@ export interface CallPlace {
   readonly folder: string;
 }
 
-const tinyglobby = () =>
+/** @internal Loaded when the first pattern is met, since most programs have none. */
+export const tinyglobby = () =>
   createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
 
 /** @throws CommandInputError for a place that no input fills */

@@ -9,5 +9,5 @@ export {
   programLimits,
 } from "./command-errors.js";
 
-export { DeclaredFileError, type DeclaredFilesOptions } from "./declared-files.js";
+export { DeclaredFileError, type DeclaredFilesOptions, tinyglobby } from "./declared-files.js";
 export type { CommandOutput, CommandValues } from "./program-result.js";

@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { readdirSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
-import { processStat } from "@acme/runtime";
+import { processStat, signalGroup } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
 /**
@@ -128,15 +128,6 @@ export class ProcessGroup {
       await delay(Math.min(waitMs, pollMs, leftMs));
     }
     return [];
-  }
-}
-
-/** @returns false if nobody is left; macOS answers EPERM for a group of zombies */
-function signalGroup(pid: number, signal: "SIGTERM" | "SIGKILL" | 0): boolean {
-  try {
-    return process.kill(-pid, signal);
-  } catch {
-    return false;
   }
 }
 

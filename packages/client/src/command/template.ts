@@ -1,9 +1,10 @@
 // Words with places for inputs: `-s {subject}`, `{0}`, `{2.path}`, `{files...}`. Read once, where
 // the command is made; filled where it runs. Values become texts here, and nothing is interpreted.
+
 import { isUtf8 } from "node:buffer";
 import { fileURLToPath } from "node:url";
+import { isList, isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
-import { isPlainObject } from "../plain-object.js";
 import { CommandInputError, programLimits } from "./command-errors.js";
 
 /** A place for an input. */
@@ -237,10 +238,6 @@ function advice(value: unknown): string {
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";
   if (typeof value === "number") return "JSON has no word for it. {name...} gives a list as words";
   return 'give one, which may be empty: ""';
-}
-
-export function isList(value: unknown): value is ArrayLike<unknown> & object {
-  return Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView));
 }
 
 /** For messages. */

@@ -1,7 +1,9 @@
 // What submit() and map() are given, read as calls: functions checked, lists zipped, keys named.
 // How calls are sent is not known here.
-import { createHash, hash, randomUUID } from "node:crypto";
+
+import { hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
+import { hashFrames } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import type { PackedTemplate, PackedValue } from "./task-batch.js";
 
@@ -80,17 +82,10 @@ export function contentKeys(
       scratch.set(document, seed.length);
       text = hash("sha256", scratch.subarray(0, end), "hex");
     } else {
-      text = hashFrames(seed, frames);
+      text = hashFrames(frames, seed);
     }
     return taskKey(`${template.name || nameless}-${text.slice(0, hashLength)}`);
   });
-}
-
-function hashFrames(seed: Uint8Array, frames: readonly Uint8Array[]): string {
-  const sum = createHash("sha256").update(seed);
-  // Lengths keep two frames apart from one that is their concatenation.
-  for (const frame of frames) sum.update(`${frame.byteLength}:`).update(frame);
-  return sum.digest("hex");
 }
 
 /** A key that no other call has. */

@@ -5,13 +5,13 @@ import { inspect } from "node:util";
 import type { Attributes } from "@acme/hdf5";
 import { checkOptions } from "@acme/protocol";
 import { spellingFor } from "@acme/runtime/text";
+import { isPlainObject } from "@acme/runtime/values";
 import type { Client } from "../client.js";
 import { gracePeriods, isGracePeriod } from "../command/command.js";
 import { type DeclaredFilesOptions, readDeclared } from "../command/declared-files.js";
 import { isClient } from "../current-client.js";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
-import { isPlainObject } from "../plain-object.js";
 import { ofTasks, type TaskOptions } from "../task-options.js";
 import {
   checkDims,

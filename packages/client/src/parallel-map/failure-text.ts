@@ -1,4 +1,5 @@
 import { isAcmeError } from "@acme/protocol";
+import { groupBy } from "@acme/runtime/values";
 import { mapLimits } from "../limits.js";
 import {
   argumentsText,
@@ -32,7 +33,9 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
   const kept = done === 0 ? "" : ` (${others}${done} are done${where})`;
-  const first = [...alike(failures)].slice(0, mapLimits.failuresTold).map(([kind, group]) => {
+  // A program that is not there, or a wrong path, fails every call in the same words.
+  const alike = groupBy(byIndex(failures), kindOf);
+  const first = [...alike].slice(0, mapLimits.failuresTold).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
   const texts = first.map(({ group, count }) => describe(name, group[0]) + timesText(group, count));
@@ -50,18 +53,6 @@ export function mapError(run: FailedRun): MapError {
     count: run.count,
     resultsContainer: run.resultsContainer,
   });
-}
-
-/** A program that is not there, or a wrong path, fails every call in the same words. */
-function alike(failures: readonly MapFailure[]): Map<string, [MapFailure, ...MapFailure[]]> {
-  const groups = new Map<string, [MapFailure, ...MapFailure[]]>();
-  for (const failure of byIndex(failures)) {
-    const kind = kindOf(failure);
-    const group = groups.get(kind);
-    if (group === undefined) groups.set(kind, [failure]);
-    else group.push(failure);
-  }
-  return groups;
 }
 
 /** The words of a failure, but for which call it was. */

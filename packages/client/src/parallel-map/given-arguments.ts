@@ -16,9 +16,9 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { shortenEnd } from "@acme/runtime/text";
+import { isPlainObject } from "@acme/runtime/values";
 import { rawNumber } from "../command/template.js";
 import { mapLimits } from "../limits.js";
-import { isPlainObject } from "../plain-object.js";
 import type { ArgumentSource } from "./calls/make-calls.js";
 import { inFixedWidth } from "./calls/stacked-arrays.js";
 import type { Inputs } from "./inputs.js";

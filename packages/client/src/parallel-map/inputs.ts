@@ -1,14 +1,16 @@
 // From the arguments of a map to its calls: which are spread over the calls, and which every call gets.
 // The rule is ACME's: lists are zipped, everything else is broadcast.
 // Knows nothing of what becomes of the calls.
+
 import type { TypedArray } from "@acme/hdf5";
+import { counted } from "@acme/runtime/text";
+import { isList, isPlainObject } from "@acme/runtime/values";
 import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
 import { commandInputs } from "../command/command.js";
 import { ArgumentError } from "../errors.js";
 import { RemoteValue } from "../graph/references.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { mapLimits } from "../limits.js";
-import { isPlainObject } from "../plain-object.js";
 import { pythonFacts } from "../python/python-function.js";
 import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
 import { type ArgumentSource, assembleArguments, type CallLayout } from "./calls/make-calls.js";
@@ -206,10 +208,6 @@ function gridText(fn: AnyFunction, args: readonly unknown[]): string {
   return `for all ${count} combinations write new ParallelMap(${all.join(", ")}); otherwise `;
 }
 
-function isList(value: unknown): boolean {
-  return Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView));
-}
-
 function hasMarkers(value: unknown): value is Record<string, unknown> {
   if (!isPlainObject(value)) return false;
   return Object.values(value).some((field) => field instanceof Each || field instanceof Shared);
@@ -235,7 +233,7 @@ function refuseSurplus(
   if (parameters === undefined || args.length <= parameters.length) return;
   if (parameters.at(-1)?.isRest || usesArguments(fn)) return;
   const names = parameters.map((parameter, at) => nameOf(parameter, at)).join(", ");
-  const count = `${parameters.length} argument${parameters.length === 1 ? "" : "s"}`;
+  const count = counted(parameters.length, "argument");
   const last = args.at(-1);
   // Those of the map have no lists of inputs among them.
   const isOptions = isPlainObject(last) && !hasMarkers(last);

@@ -5,8 +5,8 @@
 import { inspect } from "node:util";
 import { AcmeError } from "@acme/protocol";
 import { type Spelling, shortenMiddle, type Wording, worded } from "@acme/runtime/text";
+import { isPlainObject } from "@acme/runtime/values";
 import { mapLimits } from "../limits.js";
-import { isPlainObject } from "../plain-object.js";
 
 /** One call that failed. */
 export interface MapFailure {

@@ -3,6 +3,7 @@
 // one column else. Knows no page, and takes less than a second for some hundred boxes.
 
 import type { GraphView } from "@acme/protocol/dashboard";
+import { addTo } from "@acme/runtime/values";
 import { Graph, layout } from "@dagrejs/dagre";
 
 export type Edge = GraphView["edges"][number];
@@ -217,9 +218,7 @@ export function relativesOf(chosen: readonly number[], edges: readonly Edge[]): 
   const reached = (from: 0 | 1, to: 0 | 1) => {
     const next = new Map<number, number[]>();
     for (const edge of edges) {
-      const known = next.get(edge[from]);
-      if (known === undefined) next.set(edge[from], [edge[to]]);
-      else known.push(edge[to]);
+      addTo(next, edge[from], edge[to]);
     }
     const found = new Set(chosen);
     for (const node of found) for (const other of next.get(node) ?? []) found.add(other);

@@ -1,6 +1,8 @@
 // Which lanes of the task stream share a row. With few threads each has a row of its own; with more than
 // there is room for, a row is a worker, or a group of workers, and shows how many of its threads work.
+
 import type { TimelineLane } from "@acme/protocol/dashboard";
+import { addTo } from "@acme/runtime/values";
 
 export interface Row {
   readonly workers: readonly string[];
@@ -39,9 +41,7 @@ export function arrange(
   const byWorker = new Map<string, number[]>();
   for (const [lane, { worker }] of lanes.entries()) {
     if (only !== null && !only.has(worker)) continue;
-    const known = byWorker.get(worker);
-    if (known === undefined) byWorker.set(worker, [lane]);
-    else known.push(lane);
+    addTo(byWorker, worker, lane);
   }
   const workers = [...byWorker];
   const isThread = (lane: number) => (lanes[lane] as TimelineLane).thread >= 0;

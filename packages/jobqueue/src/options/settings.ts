@@ -57,7 +57,7 @@ const leastBytes = 1024 ** 2;
 export function readBytes({ name, value }: Found): number | null {
   if (value === null || value === false) return null;
   if (typeof value !== "number" || value >= leastBytes || value < 0) {
-    return about(name, () => parseBytes(value as string | number));
+    return parseOption(name, () => parseBytes(value as string | number));
   }
   const advice = 'write a unit, as in "4 GB", or false to ask for none';
   throw new JobOptionError(name, `${value} bytes are too few for a worker; ${advice}`);
@@ -65,7 +65,7 @@ export function readBytes({ name, value }: Found): number | null {
 
 export function readDurationMs({ name, value }: Found): number | null {
   if (value === null) return null;
-  return about(name, () => parseDurationMs(value as string | number));
+  return parseOption(name, () => parseDurationMs(value as string | number));
 }
 
 /** Variables of a shell; numbers are as good as texts there. */
@@ -98,7 +98,8 @@ function entriesOf<T>(
   return Object.fromEntries(entries);
 }
 
-function about<T>(name: string, parse: () => T): T {
+/** @throws JobOptionError that names the option, if its value cannot be read */
+export function parseOption<T>(name: string, parse: () => T): T {
   try {
     return parse();
   } catch (cause) {

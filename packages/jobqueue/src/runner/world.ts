@@ -29,12 +29,7 @@ export function readWorld(env: Environment, hasClient: boolean): RunnerWorld {
   const names = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_PROCID", "SLURM_NTASKS"] as const;
   const missing = names.filter((name) => env[name] === undefined || env[name] === "");
   if (missing.length > 0) throw new NotUnderSrunError(missing);
-  const [jobId, stepId, rank, size] = names.map((name) => env[name] as string) as [
-    string,
-    string,
-    string,
-    string,
-  ];
+  const [jobId = "", stepId = "", rank, size] = names.map((name) => env[name]);
   const others = hasClient ? 2 : 1;
   const world = { rank: Number(rank), size: Number(size), nWorkers: Number(size) - others };
   if (world.nWorkers < 1) throw new WorldTooSmallError(world.size, others + 1);

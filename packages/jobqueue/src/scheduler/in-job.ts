@@ -15,7 +15,7 @@ import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import type { Watchdog } from "../shell/watchdog.js";
 import { SchedulerWatch } from "./elsewhere.js";
-import { ask, type NextScheduler, SchedulerOfJobs } from "./scheduler-of-jobs.js";
+import { type NextScheduler, SchedulerOfJobs } from "./scheduler-of-jobs.js";
 import type { HeldScheduler, SchedulerInJob } from "./scheduler-option.js";
 
 const defaultStartMs = 120_000;
@@ -103,7 +103,7 @@ async function untilThere(parts: SchedulerJobParts, ref: JobRef): Promise<Schedu
     const watch = await trusted(contactIn(directory), ref, status, security);
     if (watch !== null) return watch;
     if (looks % shellLimits.schedulerPollLooks === shellLimits.schedulerFirstPoll) {
-      const now: JobStatus | "silent" | null = await ask(poll, ref);
+      const now: JobStatus | "silent" | null = await poll.askOne(ref);
       // Many systems forget a job as soon as it has ended; a new one they may not know yet.
       if (now === null && (status !== null || performance.now() >= unknownMs)) {
         throw await failed(parts, ref, "it is not in the queue any more");

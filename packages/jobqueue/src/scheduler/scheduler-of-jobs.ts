@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
 import { reconcileLimits, slotName } from "../core/index.js";
-import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
+import type { BatchDriver, JobRef } from "../drivers/driver.js";
 import { SchedulerJobError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import { type Commands, QueuePoll } from "../shell/commands.js";
@@ -87,7 +87,7 @@ export class SchedulerOfJobs implements HeldScheduler {
   #follow({ ref, watch }: Life): string {
     watch.start(async () => {
       if (this.#successor !== null) return null;
-      const status = await ask(this.#poll, ref);
+      const status = await this.#poll.askOne(ref);
       if (status === null) return "its job is not in the queue any more";
       if (status === "silent" || status.state !== "ended") return null;
       return `its job has ended: ${status.outcome} ${status.reason}`.trim();
@@ -122,7 +122,7 @@ export class SchedulerOfJobs implements HeldScheduler {
 
   /** Null: nobody knows of a time limit. */
   async #msUntilNext(): Promise<number | null> {
-    const status = await ask(this.#poll, this.#life.ref);
+    const status = await this.#poll.askOne(this.#life.ref);
     if (status === null || status === "silent" || status.startMs === null) return null;
     const limitMs = this.next?.job.walltimeMs ?? null;
     const endMs = status.endMs ?? (limitMs === null ? null : status.startMs + limitMs);
@@ -151,7 +151,7 @@ export class SchedulerOfJobs implements HeldScheduler {
     for (const command of driver.cancel([ref])) await commands.run(command);
     const untilMs = performance.now() + shellLimits.closeMs;
     while (performance.now() < untilMs) {
-      const status = await ask(this.#poll, ref);
+      const status = await this.#poll.askOne(ref);
       if (status === null || (status !== "silent" && status.state === "ended")) return;
       await sleep(shellLimits.schedulerPollMs);
     }
@@ -165,11 +165,3 @@ const leadMsOf = (totalMs: number): number =>
 
 /** The queue may learn of a limit late, and a timer cannot wait for months. */
 const lookAgainMs = 3_600_000;
-
-/** Null: the queue does not know the job. A queue that does not answer says nothing about it. */
-export async function ask(poll: QueuePoll, ref: JobRef): Promise<JobStatus | "silent" | null> {
-  const name = slotName(ref);
-  const statuses = await poll.ask([ref]).catch(() => null);
-  if (statuses === null) return "silent";
-  return statuses.find((status) => slotName(status.ref) === name) ?? null;
-}

@@ -219,6 +219,13 @@ export class QueuePoll {
     return statuses.map((one) => (waits(one) ? { ...one, reason, isHopeless: true } : one));
   }
 
+  /** Null: the queue does not know the job. A queue that does not answer says nothing about it. */
+  async askOne(ref: JobRef): Promise<JobStatus | "silent" | null> {
+    const statuses = await this.ask([ref]).catch(() => null);
+    if (statuses === null) return "silent";
+    return statuses.find((status) => slotName(status.ref) === slotName(ref)) ?? null;
+  }
+
   /** Jobs of one cluster are alike: what is true of one is true of all. */
   async #whyNeverRuns(ref: JobRef): Promise<string | null> {
     const { prospects } = this.#driver;

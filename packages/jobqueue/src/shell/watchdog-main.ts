@@ -142,9 +142,6 @@ async function isReachable(address: string): Promise<boolean> {
 }
 
 async function hasEnded(poll: QueuePoll, ref: JobRef): Promise<boolean> {
-  const statuses = await poll.ask([ref]).catch(() => null);
-  if (statuses === null) return false;
-  const name = slotName(ref);
-  const status = statuses.find((each) => slotName(each.ref) === name);
-  return status === undefined || status.state === "ended";
+  const status = await poll.askOne(ref);
+  return status === null || (status !== "silent" && status.state === "ended");
 }

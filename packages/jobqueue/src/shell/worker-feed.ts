@@ -1,8 +1,10 @@
 // What the scheduler knows of the workers of jobs, and the request that lets some of them leave.
 // Talks to the scheduler; decides nothing.
+import type { RpcRequest } from "@acme/comm";
 import { RpcPool, type Security } from "@acme/comm";
 import { jobOfWorker, type OwnWorkers, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
+import { addTo } from "@acme/runtime/values";
 import type { Forecast, Untaken, WorkerSight } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 
@@ -35,8 +37,7 @@ export class WorkerFeed {
   async look(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
     const version = isFresh ? undefined : this.#version;
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
-    const reply = (await this.#pool.call(this.#address(), request, options)) as WireMap;
+    const reply = (await this.#call(request)) as WireMap;
     // An older scheduler does not say.
     this.nextTaskMs = Number(reply.get("next_task") ?? 0) * 1000;
     const rows = reply.get("workers");
@@ -55,15 +56,13 @@ export class WorkerFeed {
       nthreads,
       ...own,
     };
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
-    return Number(await this.#pool.call(this.#address(), request, options));
+    return Number(await this.#call(request));
   }
 
   /** Addresses of the workers that one would miss least, whole jobs of them, `n` at most. */
   async whoGoes(n: number, own: OwnWorkers): Promise<string[]> {
     const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...own };
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
-    return ((await this.#pool.call(this.#address(), request, options)) as unknown[]).map(String);
+    return ((await this.#call(request)) as unknown[]).map(String);
   }
 
   /**
@@ -78,7 +77,7 @@ export class WorkerFeed {
   ): Promise<{ readonly staying: readonly string[]; readonly lost: readonly string[] }> {
     const way = { close_workers: true, remove: true, drain: true, untaken, together: true };
     const request = { op: "retire_workers", workers, ...way };
-    const retired = (await this.#pool.call(this.#address(), request, { timeoutMs })) as WireMap;
+    const retired = (await this.#call(request, timeoutMs)) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
     if (rest.length === 0) return { staying: [], lost: [] };
     // Those that have gone meanwhile are not in the answer either.
@@ -90,20 +89,22 @@ export class WorkerFeed {
 
   /** For all who wait for workers, wherever they are connected. An older scheduler, or dask's, does not ask. */
   async tell(cluster: string, forecast: Forecast): Promise<void> {
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
     const request = { op: "expect_workers", cluster, ...forecast };
-    await this.#pool.call(this.#address(), request, options).catch(() => {});
+    await this.#call(request).catch(() => {});
   }
 
   /** For the dashboard; dask's own scheduler keeps it as any event. One that is gone hears the next one. */
   async tellJobs(cluster: string, jobs: readonly JobStatus[]): Promise<void> {
-    const options = { timeoutMs: shellLimits.lookTimeoutMs };
     const request = { op: "log_event", topic: "acme-jobs", msg: { cluster, jobs } };
-    await this.#pool.call(this.#address(), request, options).catch(() => {});
+    await this.#call(request).catch(() => {});
   }
 
   close(): Promise<void> {
     return this.#pool.close();
+  }
+
+  #call(request: RpcRequest, timeoutMs: number = shellLimits.lookTimeoutMs): Promise<unknown> {
+    return this.#pool.call(this.#address(), request, { timeoutMs });
   }
 }
 
@@ -115,9 +116,7 @@ function bySlotOf(rows: readonly Row[]): Map<string, WorkerSight[]> {
     const slot = jobOfWorker(name);
     const isPython = name.startsWith(pythonWorkerPrefix);
     const sight = { address, status, occupancyS, storedBytes, isPython };
-    const known = bySlot.get(slot);
-    if (known === undefined) bySlot.set(slot, [sight]);
-    else known.push(sight);
+    addTo(bySlot, slot, sight);
   }
   return bySlot;
 }

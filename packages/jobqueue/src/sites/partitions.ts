@@ -1,7 +1,9 @@
 // What SLURM's commands say of its partitions, as data: limits, sizes of nodes, quality of service.
 // Must not know how the commands are run, nor what is asked for.
+
 import { parseBytes } from "@acme/config";
 import { BatchOutputError, CommandError, JobOptionError } from "../errors.js";
+import { parseOption } from "../options/settings.js";
 import type { Commands } from "../shell/commands.js";
 
 /** A part of a cluster, as far as requests of memory and cores are concerned. */
@@ -244,12 +246,8 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
 /** Memory in MiB, rounded up; null for `"auto"`. @throws JobOptionError */
 export function parseMemory(value: string | number): number | null {
   if (value === "auto") return null;
-  try {
-    const bytes = parseBytes(value);
-    if (bytes > 0) return Math.ceil(bytes / mib);
-  } catch (cause) {
-    throw new JobOptionError("memPerWorker", (cause as Error).message, cause);
-  }
+  const bytes = parseOption("memPerWorker", () => parseBytes(value));
+  if (bytes > 0) return Math.ceil(bytes / mib);
   throw new JobOptionError("memPerWorker", "a worker needs more than no memory");
 }
 

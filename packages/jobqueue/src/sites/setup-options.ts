@@ -1,5 +1,6 @@
 // Options of the setup functions: how they may be given, what they mean with a site's own, and which
 // of them are for the cluster. Must not know what SLURM has.
+
 import { existsSync } from "node:fs";
 import { parseDurationMs } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
@@ -11,6 +12,7 @@ import {
   type OutputChoice,
   takeOutput,
 } from "../options/resolve-job.js";
+import { parseOption } from "../options/settings.js";
 import { mib, parseMemory } from "./partitions.js";
 import { plainSite, type Site } from "./site.js";
 
@@ -122,13 +124,8 @@ function count(name: string, value: number, least: number): number {
   throw new JobOptionError(name, `${value} is no whole number of at least ${least}`);
 }
 
-function duration(name: string, value: number | string): number {
-  try {
-    return parseDurationMs(value);
-  } catch (cause) {
-    throw new JobOptionError(name, (cause as Error).message, cause);
-  }
-}
+const duration = (name: string, value: number | string): number =>
+  parseOption(name, () => parseDurationMs(value));
 
 function directives(lines: readonly string[]): readonly string[] {
   const bad = lines.find((line) => typeof line !== "string" || !/^-[^\r\n]+$/.test(line));

@@ -13,6 +13,7 @@ import {
 } from "@acme/client";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
+import { counted } from "@acme/runtime/text";
 import { SLURMCluster } from "../batch-clusters.js";
 import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";
 import { Commands } from "../shell/commands.js";
@@ -140,8 +141,8 @@ async function startOn(
   for (const warning of request.warnings) line.say(`warning: ${warning}`);
   const cores = Math.max(request.cores, setup.processes);
   const memory = request.memoryMib === null ? "" : `, ${request.memoryMib} MiB`;
-  const each = `${numberOf(cores, "core")}${memory} each`;
-  line.say(`asking for ${numberOf(setup.nWorkers, "worker")} in ${partition.name}: ${each}`);
+  const each = `${counted(cores, "core")}${memory} each`;
+  line.say(`asking for ${counted(setup.nWorkers, "worker")} in ${partition.name}: ${each}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
@@ -155,9 +156,6 @@ async function startOn(
   });
 }
 
-const numberOf = (count: number, what: string): string =>
-  `${count} ${what}${count === 1 ? "" : "s"}`;
-
 const defaultOf = (partitions: readonly Partition[]): string =>
   partitions.find(({ isDefault }) => isDefault)?.name ?? "auto";
 
@@ -167,7 +165,7 @@ async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine)
   setCurrentClient(client.unref());
   const { nWorkers: ready } = await client.schedulerInfo(0);
   const wanted = cluster.nWorkers;
-  const of = ready < wanted ? `${ready} of ${wanted} workers` : numberOf(ready, "worker");
+  const of = ready < wanted ? `${ready} of ${wanted} workers` : counted(ready, "worker");
   const rest = ready < wanted ? "; the others join when they come" : "";
   line.say(`ready: ${of} at ${client.schedulerAddress}${rest}`);
   if (cluster instanceof SLURMCluster) sayDashboard(cluster, line);

@@ -5,7 +5,12 @@ import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
-import { callStorage, provideRunningTask, type RunningTask } from "@acme/runtime/task";
+import {
+  callStorage,
+  collectGenerator,
+  provideRunningTask,
+  type RunningTask,
+} from "@acme/runtime/task";
 import { decodeCall, encodeError, encodeValue } from "@acme/serialize";
 import { captureOutput } from "../capture-output.js";
 import { MpiStartError } from "../errors.js";
@@ -87,7 +92,9 @@ async function call(comm: MpiCommunicator, current: Running): Promise<unknown> {
   const [template = [], items = []] = shared(comm, parts);
   const { fn, args } = await decodeCall(template, items);
   const [given] = args as [never[]];
-  return calls.run(contextOf(context, comm, current), async () => collected(await fn(...given)));
+  return calls.run(contextOf(context, comm, current), async () =>
+    collectGenerator(await fn(...given)),
+  );
 }
 
 /** From the first member to all: small frames together, each large one as it is. */
@@ -99,15 +106,6 @@ function shared(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][]
     .map((frames, part) =>
       frames.map((frame, at) => frame ?? comm.bcast(parts?.[part]?.[at] as Uint8Array)),
     );
-}
-
-/** What a generator gives is a list, as in tasks of one process. */
-async function collected(value: unknown): Promise<unknown> {
-  const kind = Object.prototype.toString.call(value);
-  if (kind !== "[object Generator]" && kind !== "[object AsyncGenerator]") return value;
-  const items: unknown[] = [];
-  for await (const item of value as AsyncGenerator<unknown>) items.push(item);
-  return items;
 }
 
 function end(current: Running, failed: boolean, frames: readonly Uint8Array[] | null): void {

@@ -1,7 +1,9 @@
 // Arrays and scalars of NumPy, from the notes that a pickle has of them: which typed array carries
 // which dtype, and what 1-dimensional and other arrays are here. What has no form here is left to
 // the caller as undefined.
+
 import { broadcastBytesMax, LimitError, WireFormatError } from "@acme/protocol";
+import { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "@acme/runtime/values";
 import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyGlobal, PyObject, PyTuple } from "../pickle/nodes.js";
 
@@ -85,7 +87,7 @@ function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
   if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw misfit(memory);
   if (kind === undefined) return { data: textsIn({ ...memory, bytes }), shape, dtype: "str" };
   const entryBytes = itemBytesOf(dtype) / kind.entries;
-  const own = dtype.startsWith(">") ? swapped(bytes, entryBytes) : aligned(bytes, entryBytes);
+  const own = dtype.startsWith(">") ? swapBytes(bytes, entryBytes) : aligned(bytes, entryBytes);
   const data = new kind.of(own.buffer as ArrayBuffer, own.byteOffset, own.length / entryBytes);
   if (kind.isAlone && shape.length === 1) return data;
   const array = { data, shape, dtype: kind.name };
@@ -98,24 +100,10 @@ const textDtype = /^[<>=|]?U\d+$/;
 const itemBytesOf = (dtype: string): number =>
   Number(/\d+$/.exec(dtype)?.[0]) * (textDtype.test(dtype) ? 4 : 1);
 
-const sizeOf = (shape: readonly number[]): number => shape.reduce((size, n) => size * n, 1);
-
 const isLength = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 
 const misfit = ({ shape, dtype, bytes }: ArrayMemory): WireFormatError =>
   new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
-
-const stridesOf = (shape: readonly number[], order: "C" | "F"): number[] =>
-  shape.map((_, axis) => sizeOf(order === "C" ? shape.slice(axis + 1) : shape.slice(0, axis)));
-
-/** Whether the elements lie in this order, without gaps or repetitions. */
-export function isContiguous(
-  { shape, strides }: Pick<ArrayMemory, "shape" | "strides">,
-  order: "C" | "F",
-): boolean {
-  const fits = (stride: number, axis: number) => shape[axis] === 1 || strides[axis] === stride;
-  return sizeOf(shape) === 0 || stridesOf(shape, order).every(fits);
-}
 
 /** A copy of an array whose axes are permuted or broadcast. */
 function inCOrder(memory: ArrayMemory): Uint8Array {
@@ -127,17 +115,7 @@ function inCOrder(memory: ArrayMemory): Uint8Array {
   if (byteLength > Math.max(bytes.byteLength, broadcastBytesMax)) {
     throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
   }
-  const copy = new Uint8Array(byteLength);
-  let to = 0;
-  const copyAxis = (axis: number, start: number): void => {
-    const step = strides[axis]! * itemBytes;
-    for (let i = 0, from = start; i < shape[axis]!; i++, from += step) {
-      if (axis < shape.length - 1) copyAxis(axis + 1, from);
-      else for (let at = 0; at < itemBytes; at++) copy[to++] = bytes[from + at]!;
-    }
-  };
-  copyAxis(0, 0);
-  return copy;
+  return copyInCOrder(bytes, itemBytes, memory);
 }
 
 /** The dtype of a name such as `"complex128"` or `"<f8"` in NumPy's short form; else undefined. */
@@ -163,14 +141,6 @@ const withOrder = (short: string): string => (short.endsWith("1") ? `|${short}` 
 function aligned(bytes: Uint8Array, entryBytes: number): Uint8Array {
   // A slice of a Buffer would be a view.
   return bytes.byteOffset % entryBytes === 0 ? bytes : new Uint8Array(bytes);
-}
-
-function swapped(bytes: Uint8Array, entryBytes: number): Uint8Array {
-  const copy = new Uint8Array(bytes.length);
-  for (let at = 0; at < bytes.length; at += entryBytes) {
-    for (let i = 0; i < entryBytes; i++) copy[at + i] = bytes[at + entryBytes - 1 - i]!;
-  }
-  return copy;
 }
 
 /** Shorter texts are filled up with zeros. */

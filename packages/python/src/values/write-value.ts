@@ -2,18 +2,12 @@
 // memory that nobody copies, everything else as a pickle with large memory beside it. What has no
 // form in Python is refused by name; futures are for those who write run specs.
 import { encodeBytes, encodeNumpy, type NumpyData, Pickled, Serialized } from "@acme/protocol";
+import { isContiguous } from "@acme/runtime/values";
 import { PythonValueError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyBuffer, PyObject, PyTuple, pyCall, pyGlobal } from "../pickle/nodes.js";
 import { type PickleOptions, writePickle } from "../pickle/write-pickle.js";
-import {
-  type ArrayData,
-  dtypeOfData,
-  entriesOf,
-  isContiguous,
-  shortDtype,
-  textMemory,
-} from "./arrays.js";
+import { type ArrayData, dtypeOfData, entriesOf, shortDtype, textMemory } from "./arrays.js";
 import { writeDate } from "./dates.js";
 import { PythonException } from "./exceptions.js";
 import { PythonObject } from "./read-value.js";

@@ -1,4 +1,4 @@
-// The pure part of this package, which cores and the dashboard may import too.
+// Pure helpers for text, which cores and the dashboard may import too.
 export {
   barText,
   counted,

@@ -1,5 +1,6 @@
 // Brings values from workers to whoever asks the scheduler for them, frames untouched. Reads who
 // holds what through a function; a replica that turns out to be gone is reported, not decided on.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RpcPool } from "@acme/comm";
 import {
@@ -11,6 +12,7 @@ import {
   type WorkerAddress,
   wireKey,
 } from "@acme/protocol";
+import { groupBy } from "@acme/runtime/values";
 import type { RequestId, SchedulerEvent } from "../core/events.js";
 import type { Transfer } from "../core/outbox.js";
 import { shellLimits } from "./limits.js";
@@ -78,7 +80,7 @@ class Gathering {
       for (const key of holderless) missing.push(key);
       const round = new Set<WorkerAddress>();
       let answered = false;
-      const byPeer = groupByPeer(batches);
+      const byPeer = [...groupBy(batches, ({ peer }) => peer).values()];
       await inBounds(byPeer, this.#limits.gatherPeers, async (ofPeer) => {
         for (const batch of ofPeer) {
           const answer = await this.#ask(batch);
@@ -180,16 +182,6 @@ class Gathering {
     const { signal } = this.#options;
     await sleep(this.#limits.gatherBusyPauseMs, undefined, { signal }).catch(() => {});
   }
-}
-
-function groupByPeer(batches: readonly Batch[]): Batch[][] {
-  const groups = new Map<WorkerAddress, Batch[]>();
-  for (const batch of batches) {
-    const group = groups.get(batch.peer);
-    if (group === undefined) groups.set(batch.peer, [batch]);
-    else group.push(batch);
-  }
-  return [...groups.values()];
 }
 
 async function inBounds<T>(

@@ -1,7 +1,9 @@
 // The ops by which people look after a cluster: reads from the view, questions to all workers, and
 // what only Python could do, refused by name. Changes become events; nothing is decided here.
+
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";
+import { addTo } from "@acme/runtime/values";
 import { view } from "../core/index.js";
 import { recordNow } from "./detail-pages.js";
 import { clusterState, writeDump } from "./dump-file.js";
@@ -249,9 +251,7 @@ function averages(measured: readonly WireValue[]): Map<string, number> {
   for (const one of measured) {
     if (!(one instanceof Map)) continue;
     for (const [size, value] of one as Map<unknown, unknown>) {
-      const same = values.get(String(size));
-      if (same === undefined) values.set(String(size), [Number(value)]);
-      else same.push(Number(value));
+      addTo(values, String(size), Number(value));
     }
   }
   return new Map(

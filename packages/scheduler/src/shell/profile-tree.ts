@@ -1,8 +1,10 @@
 // Samples of what workers were doing, as trees of calls: those of many workers become one, and get the form
 // that pages draw. Knows nothing of what was sampled. Corresponds to merge and create of
 // distributed/profile.py.
+
 import type { WireValue } from "@acme/protocol";
 import type { ProfileNode } from "@acme/protocol/dashboard";
+import { addTo } from "@acme/runtime/values";
 import { shellLimits } from "./limits.js";
 
 type Tree = Map<unknown, unknown>;
@@ -39,9 +41,7 @@ function merged(trees: readonly Tree[], depth: number): Tree {
     if (!(below instanceof Map) || depth >= shellLimits.profileDepth) continue;
     for (const [name, child] of below) {
       if (!(child instanceof Map)) continue;
-      const same = children.get(name);
-      if (same === undefined) children.set(name, [child]);
-      else same.push(child);
+      addTo(children, name, child);
     }
   }
   const below = new Map([...children].map(([name, same]) => [name, merged(same, depth + 1)]));

@@ -2,7 +2,9 @@
 // what stays a copy elsewhere, reads what others do not have, or uses modules that this program has
 // changed since they were loaded. Of those it is known what their text tells, as `let rate = 1` or
 // `config.rate = 500`; computed values are taken for unchanged.
+
 import { readFileSync } from "node:fs";
+import { isPlainObject } from "@acme/runtime/values";
 import { type FunctionScope, inspectFunction, valueIn } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
 import {
@@ -78,13 +80,7 @@ function changedKind(value: unknown, changes: readonly ContentChange[]): string 
 const isCollection = (value: unknown): boolean =>
   Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Map || value instanceof Set;
 
-function isFilled(value: unknown): boolean {
-  if (typeof value !== "object" || value === null || isCollection(value)) {
-    return isCollection(value);
-  }
-  const prototype: unknown = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
-}
+const isFilled = (value: unknown): boolean => isCollection(value) || isPlainObject(value);
 
 /** What a function defines itself, as `globalThis.cache ??= new Map()` does, it has everywhere. */
 function missingGlobals({ free: { members }, record }: SourceCode): string[] {

@@ -6,8 +6,8 @@ import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
-import { hashFrames } from "../values/document.js";
-import { framesBytes, GraphEncoder } from "../values/encode.js";
+import { bytesOfFrames, hashFrames } from "../values/document.js";
+import { GraphEncoder } from "../values/encode.js";
 import { optionsVersion, taskChoice } from "./function-options.js";
 import { remark } from "./function-warnings.js";
 import { largestCapture } from "./largest-capture.js";
@@ -91,7 +91,7 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
   if (first?.kind === "source" && first.record.usesThis) {
     warnings.push(remark("USES_THIS", first.located, "uses 'this', which is undefined in a task"));
   }
-  const large = sizeWarning(name, framesBytes(frames), functions);
+  const large = sizeWarning(name, bytesOfFrames(frames), functions);
   if (large !== undefined) warnings.push(large);
   const packed = { hash: hashFrames(frames), name, kind, frames, refs, warnings };
   rememberPacked(fn, { packed, functions });
@@ -228,7 +228,7 @@ export async function explainFunction(
 ): Promise<FunctionReport> {
   const { packed, functions } = await packParts(fn, options);
   const { name, kind, hash, frames, warnings } = packed;
-  const bytes = framesBytes(frames);
+  const bytes = bytesOfFrames(frames);
   return { name, kind, hash, bytes, parts: functions.map(partOf), warnings };
 }
 

@@ -1,6 +1,7 @@
 // Collects the buffers of one document and lays their bytes out in segments.
 // Views of one ArrayBuffer whose ranges overlap keep sharing memory; only viewed bytes travel,
 // and large segments become frames that alias the user's memory instead of copying it.
+import { addTo } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { badDocument } from "./document.js";
 
@@ -27,9 +28,7 @@ export class BufferCollector {
 
   /** Notes that `node` stands for a part of `buffer`, its place to be filled in later. */
   add(buffer: ArrayBufferLike, range: Range): void {
-    const ranges = this.#ranges.get(buffer);
-    if (ranges === undefined) this.#ranges.set(buffer, [range]);
-    else ranges.push(range);
+    addTo(this.#ranges, buffer, range);
   }
 
   /** Fills in every node; returns the segments and appends large ones to `frames`. */

@@ -286,8 +286,8 @@ function privateBytes(frame: Uint8Array): Uint8Array {
  * SHA-256 of frames in hexadecimal; the same in every process that encodes the same thing. Lengths are
  * hashed too, so that the same bytes cut otherwise are something else.
  */
-export function hashFrames(frames: readonly Uint8Array[]): string {
-  const hash = createHash("sha256");
+export function hashFrames(frames: readonly Uint8Array[], seed: Uint8Array | string = ""): string {
+  const hash = createHash("sha256").update(seed);
   for (const frame of frames) hash.update(`${frame.byteLength}:`).update(frame);
   return hash.digest("hex");
 }

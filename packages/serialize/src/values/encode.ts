@@ -320,8 +320,3 @@ export class GraphEncoder implements ValueWalk {
 export function plainValue(value: unknown): EncodedValue {
   return { frames: [packPlain(value)], refs: none, warnings: none };
 }
-
-/** Bytes of all frames together. */
-export function framesBytes(frames: readonly Uint8Array[]): number {
-  return frames.reduce((total, frame) => total + frame.byteLength, 0);
-}

@@ -11,6 +11,7 @@ import { availableParallelism, hostname, networkInterfaces } from "node:os";
 import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { machineMemoryBytes } from "@acme/runtime";
+import { counted } from "@acme/runtime/text";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
 import { packageVersion } from "../shell/identity.js";
@@ -45,9 +46,8 @@ export function summaryText(findings: readonly Finding[]): string {
   const count = (verdict: Finding["verdict"]) =>
     findings.filter((finding) => finding.verdict === verdict).length;
   const [failed, warned] = [count("fail"), count("warn")];
-  const many = (number: number, what: string) => `${number} ${what}${number === 1 ? "" : "s"}`;
-  if (failed > 0) return `Workers will not run here: ${many(failed, "problem")}.\n`;
-  if (warned > 0) return `Workers can run here, with ${many(warned, "warning")}.\n`;
+  if (failed > 0) return `Workers will not run here: ${counted(failed, "problem")}.\n`;
+  if (warned > 0) return `Workers can run here, with ${counted(warned, "warning")}.\n`;
   return "Workers can run here.\n";
 }
 

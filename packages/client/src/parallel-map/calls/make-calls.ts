@@ -1,10 +1,11 @@
 // Makes the calls of one task, one after the other, where tasks run, and tells of each how it
 // ended. A call that fails harms no other. Sent by reference; loads nothing that writes files, and
 // does not know who asked.
+
 import { hostname } from "node:os";
 import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
-import { runningTask } from "@acme/runtime/task";
+import { collectGenerator, runningTask } from "@acme/runtime/task";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import {
   checkProducts,
@@ -339,22 +340,9 @@ function whereabouts(): Whereabouts {
 export function awaitResult(returned: unknown): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (typeof (returned as { then?: unknown }).then === "function") {
-    return Promise.resolve(returned).then(collected);
+    return Promise.resolve(returned).then(collectGenerator);
   }
-  return collected(returned);
-}
-
-function collected(value: unknown): unknown {
-  const tag = Object.prototype.toString.call(value);
-  if (tag === "[object Generator]") return [...(value as Generator<unknown>)];
-  if (tag === "[object AsyncGenerator]") return collectedLater(value as AsyncGenerator<unknown>);
-  return value;
-}
-
-async function collectedLater(generator: AsyncGenerator<unknown>): Promise<unknown[]> {
-  const items: unknown[] = [];
-  for await (const item of generator) items.push(item);
-  return items;
+  return collectGenerator(returned);
 }
 
 /** `tuple`: one entry per dataset; `pickle`: bytes of what only Python knows. */

@@ -1,5 +1,6 @@
 // The elements of arrays as bytes: in one type, in fields of one width, and those of all calls as
 // one array, padded where results differ in length. Knows no files.
+
 import {
   asArray,
   convert,
@@ -10,6 +11,7 @@ import {
   type TypedArray,
   textWidth,
 } from "@acme/hdf5";
+import { sizeOf } from "@acme/runtime/values";
 import { isPromise } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { commonDtype, type ResultLayout } from "./result-values.js";
@@ -94,8 +96,8 @@ export function stackedElements(layout: ResultLayout, sources: ElementSources): 
   const slot = presentSlot(layout, sources);
   const dtype = layout.dtype ?? commonDtype(sources.map((source) => source?.dtype));
   const fill = missingElement(dtype);
-  const outer = product(slot.slice(0, layout.stackAt));
-  const rowBytes = product(slot.slice(layout.stackAt)) * fill.length;
+  const outer = sizeOf(slot.slice(0, layout.stackAt));
+  const rowBytes = sizeOf(slot.slice(layout.stackAt)) * fill.length;
   const length = outer * sources.length * rowBytes;
   const growsAt = layout.slot.indexOf(Number.POSITIVE_INFINITY);
   const plan: Plan = { slot, growsAt, outer, rowBytes, fill };
@@ -214,8 +216,8 @@ function piece(
 
 async function padded({ shape, read }: ElementSource, plan: Plan): Promise<Uint8Array> {
   const { slot, growsAt, fill } = plan;
-  const lines = product(slot.slice(0, growsAt));
-  const after = product(slot.slice(growsAt + 1)) * fill.length;
+  const lines = sizeOf(slot.slice(0, growsAt));
+  const after = sizeOf(slot.slice(growsAt + 1)) * fill.length;
   const bytes = (shape[growsAt] as number) * after;
   const room = (slot[growsAt] as number) * after;
   const given = await read(0, lines * bytes);
@@ -237,8 +239,6 @@ function presentSlot({ slot }: ResultLayout, sources: ElementSources): number[] 
   for (const source of sources) longest = Math.max(longest, source?.shape[growsAt] ?? 0);
   return slot.map((size, at) => (at === growsAt ? longest : size));
 }
-
-const product = (sizes: readonly number[]): number => sizes.reduce((all, size) => all * size, 1);
 
 /** The elements of an array in memory; text has to be in fields of one width. */
 export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {

@@ -5,6 +5,7 @@ import { readFile } from "node:fs/promises";
 import { basename, resolve } from "node:path";
 import { inspect } from "node:util";
 import { spellingFor } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
 import type { ComputeMapOptions } from "../compute-options.js";
 import type { RunPlace } from "../rerun/project-move.js";
@@ -49,8 +50,7 @@ function override(earlier: ComputeMapOptions, given: ComputeMapOptions): Compute
   // The size of batch jobs does not suit this machine, nor the other way round.
   const isLocal = given.local ?? (given.partition === undefined && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
-  const defined = Object.entries(given).filter(([, value]) => value !== undefined);
-  return { ...base, ...Object.fromEntries(defined) };
+  return { ...base, ...definedOnly(given) };
 }
 
 const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>

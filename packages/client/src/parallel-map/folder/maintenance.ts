@@ -6,6 +6,7 @@ import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import type { Reader } from "@acme/runtime/text";
+import { counted } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -283,13 +284,11 @@ export async function tidyRunFolders(
   const { removed, kept } = await cleanup({ olderThanDays });
   const notes = [];
   if (removed.length > 0)
-    notes.push(`${numberOf(removed)} older than ${olderThanDays} days removed`);
-  if (kept.length > 0) notes.push(`${numberOf(kept)} kept: in use, or not ours to remove`);
+    notes.push(`${counted(removed.length, "run folder")} older than ${olderThanDays} days removed`);
+  if (kept.length > 0)
+    notes.push(`${counted(kept.length, "run folder")} kept: in use, or not ours to remove`);
   return notes;
 }
-
-const numberOf = ({ length }: readonly string[]): string =>
-  `${length} run folder${length === 1 ? "" : "s"}`;
 
 async function remove(path: string): Promise<boolean> {
   try {

@@ -1,11 +1,10 @@
 // What a run is, written before its first call: `run.json`, its inputs and the numbers of its calls.
 // Comparing them with those of a later map is the job of `rerun/`.
 
-import { createHash } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
 import type { Wording } from "@acme/runtime/text";
-import { decodeValue, type EncodedValue, encodeValue, mapTexts } from "@acme/serialize";
+import { decodeValue, type EncodedValue, encodeValue, hashFrames, mapTexts } from "@acme/serialize";
 import { mapLimits, recordLimits } from "../../limits.js";
 import type { CallLayout } from "../calls/make-calls.js";
 import { readFrames } from "../calls/result-files.js";
@@ -193,7 +192,7 @@ export async function encodeInputs(inputs: Inputs): Promise<EncodedInputs> {
   const { frames } = await encodeValue(document, { refOf, snapshot });
   const bytes = frames.reduce((sum, frame) => sum + frame.byteLength, 0);
   const stored = columns !== undefined && bytes <= recordLimits.inputsKeptBytes;
-  return { frames, facts: { sha256: sha256(frames), bytes, stored } };
+  return { frames, facts: { sha256: hashFrames(frames), bytes, stored } };
 }
 
 /** @returns undefined for inputs that come only when they are read, once */
@@ -216,12 +215,6 @@ export function refOf(value: object): string | undefined {
     : undefined;
 }
 
-function sha256(frames: readonly Uint8Array[]): string {
-  const hash = createHash("sha256");
-  for (const frame of frames) hash.update(`${frame.byteLength}:`).update(frame);
-  return hash.digest("hex");
-}
-
 /**
  * @param options - `onlyData`: functions among them are not made, but refused; `move`: for the paths
  *   among them
@@ -240,7 +233,7 @@ export async function restoreInputs(
   let document: InputsDocument;
   try {
     const frames = await readFrames(paths.inputs);
-    if (sha256(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
+    if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
     document = (await decodeValue(move ? mapTexts(frames, move) : frames, {
       onlyData,
     })) as InputsDocument;

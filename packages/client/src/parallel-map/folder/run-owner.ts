@@ -6,7 +6,7 @@ import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/prom
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
-import { processStat } from "@acme/runtime";
+import { processExists, processStat } from "@acme/runtime";
 import { recordLimits } from "../../limits.js";
 import { RunFolderLostError, RunInUseError, systemCodeOf } from "../map-errors.js";
 
@@ -162,11 +162,7 @@ async function refuseLiving(folder: string, number: number): Promise<void> {
 }
 
 async function livesHere({ pid, birth }: Token): Promise<boolean> {
-  try {
-    process.kill(pid, 0);
-  } catch (error) {
-    if (systemCodeOf(error) === "ESRCH") return false;
-  }
+  if (!processExists(pid)) return false;
   const now = await birthOf(pid);
   return now === "" || birth === "" || now === birth;
 }

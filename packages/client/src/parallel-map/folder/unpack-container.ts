@@ -1,5 +1,6 @@
 // Writes results that only the container has back into files of their own, before an update replaces
 // the container. It reads what `container.ts` writes, and nothing else.
+
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import {
@@ -13,6 +14,7 @@ import {
   publishFile,
   streamedDataset,
 } from "@acme/hdf5";
+import { sizeOf } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
 import { outputsApart, type WrittenResult } from "../calls/result-files.js";
 import type { ResultLayout } from "../calls/result-values.js";
@@ -82,8 +84,6 @@ function partsOf(positions: readonly number[], span: number): number[][] {
   return parts;
 }
 
-const product = (sizes: readonly number[]): number => sizes.reduce((all, size) => all * size, 1);
-
 /** Cuts the results of calls out of the one array over all of them. */
 class StackedReader {
   readonly callsAtOnce: number;
@@ -100,7 +100,7 @@ class StackedReader {
     this.#layout = layout;
     this.#elementBytes = missingElement(whole.dtype ?? whole.textType ?? "").length;
     this.#slot = whole.shape.toSpliced(layout.stackAt, 1);
-    this.callsAtOnce = mapLimits.stackBytes / (product(this.#slot) * this.#elementBytes);
+    this.callsAtOnce = mapLimits.stackBytes / (sizeOf(this.#slot) * this.#elementBytes);
   }
 
   /** @param shapeOf - what a call returned, which may be shorter than the others */
@@ -109,9 +109,9 @@ class StackedReader {
     const { stackAt, slot } = this.#layout;
     const [first = 0, last = 0] = [positions[0], positions.at(-1)];
     // Each result is one piece of this size for every index of the dimensions in front of the calls.
-    const pieceBytes = product(shape.slice(stackAt + 1)) * this.#elementBytes;
+    const pieceBytes = sizeOf(shape.slice(stackAt + 1)) * this.#elementBytes;
     const rows: Uint8Array[] = [];
-    for (let row = 0; row < product(shape.slice(0, stackAt)); row++) {
+    for (let row = 0; row < sizeOf(shape.slice(0, stackAt)); row++) {
       const start = (contiguous?.at ?? 0) + (row * (shape[stackAt] as number) + first) * pieceBytes;
       rows.push(await readBytes(this.#path, start, (last - first + 1) * pieceBytes));
     }
@@ -131,9 +131,9 @@ class StackedReader {
 
   #cropped(padded: Buffer, shape: readonly number[], growsAt: number): Buffer {
     const [room = 0, used = 0] = [this.#slot, shape].map(
-      (sizes) => product(sizes.slice(growsAt)) * this.#elementBytes,
+      (sizes) => sizeOf(sizes.slice(growsAt)) * this.#elementBytes,
     );
-    const length = product(shape.slice(0, growsAt));
+    const length = sizeOf(shape.slice(0, growsAt));
     return Buffer.concat(
       Array.from({ length }, (_, i) => padded.subarray(i * room, i * room + used)),
     );

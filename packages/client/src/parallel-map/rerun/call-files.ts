@@ -2,6 +2,7 @@
 // arguments or in its command line. Whether they exist or have changed is for others to find out.
 import { relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isPlainObject } from "@acme/runtime/values";
 import { commandSpec } from "../../command/command.js";
 import { CommandInputError } from "../../command/command-errors.js";
 import {
@@ -16,7 +17,6 @@ import type { CommandSpec } from "../../command/program-result.js";
 import { type CallFacts, fillText, fillWords } from "../../command/template.js";
 import { ArgumentError } from "../../errors.js";
 import { rerunLimits } from "../../limits.js";
-import { isPlainObject } from "../../plain-object.js";
 import { seed31Of, seedOf } from "../../seeds.js";
 import type { MapPlan } from "../compute-options.js";
 import { allArguments } from "../inputs.js";

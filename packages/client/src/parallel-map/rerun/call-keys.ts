@@ -1,8 +1,8 @@
 // One key per call, made from its arguments alone: equal arguments give equal keys, at any position
 // and whether a value is shared by all calls or listed for each.
 import { createHash } from "node:crypto";
+import { isPlainObject } from "@acme/runtime/values";
 import { codeHash, encodeValue } from "@acme/serialize";
-import { isPlainObject } from "../../plain-object.js";
 import { refOf } from "../folder/run-description.js";
 import { callArguments, type Inputs } from "../inputs.js";
 

@@ -1,7 +1,9 @@
 // Compares a map with the run in its folder, call by call. The fingerprint of a call is its arguments,
 // the code, and the files that it depends on: a result is kept while all three are the same.
 // Reads the folder and changes nothing.
+
 import { createHash } from "node:crypto";
+import { addTo } from "@acme/runtime/values";
 import type { FilePattern } from "../../command/declared-files.js";
 import { ArgumentError } from "../../errors.js";
 import type { WrittenResult } from "../calls/result-files.js";
@@ -137,12 +139,6 @@ function judgeCalls({ map, code: packed, done }: RunAndMap, findings: Findings) 
     throw new ArgumentError(`there is no call ${firstOf([...chosen], ", ")} to compute again`);
   }
   return { plan: { ...plan, outdated }, byFiles, stale };
-}
-
-function addTo(reasons: Map<string, number[]>, reason: string, id: number): void {
-  const ids = reasons.get(reason);
-  if (ids === undefined) reasons.set(reason, [id]);
-  else ids.push(id);
 }
 
 interface Differences {

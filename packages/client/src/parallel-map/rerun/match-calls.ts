@@ -1,5 +1,6 @@
 // Matches the calls of a map with those of the run in its folder by their keys, and numbers the new
 // ones. Pure: it knows neither arguments nor files.
+import { addTo } from "@acme/runtime/values";
 
 /** A call whose arguments are no longer among the inputs. Its result stays until `tidy`. */
 export interface RemovedCall {
@@ -61,9 +62,7 @@ export function matchCalls(before: EarlierCalls, keys: readonly string[]): Match
   // Stacks, with the first occurrence on top.
   const waiting = new Map<string, number[]>();
   for (const { id, key } of [...present, ...moved, ...before.removed].reverse()) {
-    const stack = waiting.get(key);
-    if (stack === undefined) waiting.set(key, [id]);
-    else stack.push(id);
+    addTo(waiting, key, id);
   }
   const taken = new Set<number>();
   const added = new Set<number>();

@@ -5,6 +5,7 @@
 import { pathToFileURL } from "node:url";
 import { type InspectOptions, inspect } from "node:util";
 import { AcmeError, type Pickled, type TaskKey } from "@acme/protocol";
+import { collectGenerator } from "@acme/runtime/task";
 import { shortenEnd } from "@acme/runtime/text";
 import {
   decodeValue,
@@ -89,25 +90,9 @@ export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task:
 export function resolved(returned: unknown, isCancelled: () => boolean): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (isThenable(returned)) {
-    return Promise.resolve(returned).then((value) => collect(value, isCancelled));
+    return Promise.resolve(returned).then((value) => collectGenerator(value, isCancelled));
   }
-  return collect(returned, isCancelled);
-}
-
-function collect(value: unknown, isCancelled: () => boolean): unknown {
-  if (typeof value !== "object" || value === null) return value;
-  const tag = Object.prototype.toString.call(value);
-  const items: unknown[] = [];
-  const isEnough = (item: unknown) => items.push(item) > 0 && isCancelled();
-  if (tag === "[object Generator]") {
-    for (const item of value as Generator<unknown>) if (isEnough(item)) break;
-    return items;
-  }
-  if (tag !== "[object AsyncGenerator]") return value;
-  return (async () => {
-    for await (const item of value as AsyncGenerator<unknown>) if (isEnough(item)) break;
-    return items;
-  })();
+  return collectGenerator(returned, isCancelled);
 }
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {

@@ -179,7 +179,8 @@ function textIn(map: Said, name: string, length: number = coreLimits.failureText
   return typeof value === "string" ? shortened(value, length) : null;
 }
 
-function numberIn(map: Said, name: string): number | null {
-  const value = plainNumber(map.get(name));
+/** What a peer says of itself may be anything. */
+export function numberIn(map: unknown, name: string): number | null {
+  const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
   return typeof value === "number" && Number.isFinite(value) ? value : null;
 }

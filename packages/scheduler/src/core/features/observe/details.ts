@@ -15,10 +15,11 @@ import { hasRoom } from "../../engine/resources.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import { shown } from "../waiting.js";
+import { numberIn } from "./activities.js";
 import { explain } from "./explain.js";
 import type { FailureRecord } from "./failures.js";
 import type { Histories } from "./history.js";
-import { numberIn, workerStatus } from "./status.js";
+import { workerStatus } from "./status.js";
 
 type State = EngineState & { readonly failures: FailureRecord; readonly histories: Histories };
 

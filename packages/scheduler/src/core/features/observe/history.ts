@@ -6,7 +6,7 @@ import type { WorkerState } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { numberIn } from "./status.js";
+import { numberIn } from "./activities.js";
 
 /** Samples of a few numbers, a column for each. */
 export class Samples<Name extends string> {

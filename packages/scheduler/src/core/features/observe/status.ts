@@ -1,6 +1,7 @@
 // The state in one look, for a page or a cluster that asks again every second: totals, functions, workers,
 // and what was logged last. Reads kept counters and never walks over tasks; long lists are cut short.
-import { isInternalKey, LongValue, plainNumber } from "@acme/protocol";
+
+import { isInternalKey, LongValue } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
 import type { Task, TaskPrefix, WorkerState } from "../../engine/model.js";
 import { expectedWorkers } from "../../engine/restrictions.js";
@@ -8,7 +9,7 @@ import { byName, type EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { listShuffles, type ShuffleStatus } from "../python/shuffle-runs.js";
-import { type Activities, openCalls } from "./activities.js";
+import { type Activities, numberIn, openCalls } from "./activities.js";
 import type { Outcomes } from "./outcomes.js";
 import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
@@ -184,12 +185,6 @@ export function workerStatus(worker: WorkerState): WorkerStatus {
     spilledBytes: numberIn(metrics.get("spilled_bytes"), "disk") ?? 0,
     lastSeenMs: worker.lastSeenMs,
   };
-}
-
-/** What a peer says of itself may be anything. */
-export function numberIn(map: unknown, name: string): number | null {
-  const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
-  return typeof value === "number" && Number.isFinite(value) ? value : null;
 }
 
 /** Address, name, status, seconds of work under way, bytes held. */

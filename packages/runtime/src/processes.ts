@@ -1,4 +1,5 @@
-// Reads /proc/PID/stat of Linux, whose fields proc(5) describes.
+// Other processes of this machine by their numbers: whether they are there, signals to their groups,
+// and what Linux tells in /proc/PID/stat, whose fields proc(5) describes.
 import { readFileSync } from "node:fs";
 
 interface ProcessStat {
@@ -27,5 +28,23 @@ export function processStat(pid: number | string): ProcessStat | undefined {
     };
   } catch {
     return undefined;
+  }
+}
+
+/** Also true for a process of another user, which may not be signalled. */
+export function processExists(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code !== "ESRCH";
+  }
+}
+
+/** @returns false if nobody is left in the group; macOS answers EPERM for a group of zombies */
+export function signalGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
+  try {
+    return pid !== undefined && process.kill(-pid, signal);
+  } catch {
+    return false;
   }
 }

@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { expect, it } from "vitest";
-import { processStat } from "./process-stat.js";
+import { processStat } from "./processes.js";
 
 it("reads a process with an awkward name, and nothing once it has ended", async () => {
   const program = 'process.title = "a) Z (b"; console.log(); setInterval(() => {}, 1000)';

@@ -1,0 +1,31 @@
+// Small helpers for lists and objects that Node 20 lacks.
+
+/** As `Map.groupBy` of later versions of Node. */
+export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {
+  const groups = new Map<K, [T, ...T[]]>();
+  for (const item of items) addTo(groups, keyOf(item), item);
+  return groups;
+}
+
+/** Appends to the list under a key, which is made with its first item. */
+export function addTo<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
+  const list = lists.get(key);
+  if (list === undefined) lists.set(key, [item]);
+  else list.push(item);
+}
+
+/** A copy without the fields that are undefined, which would hide others when it is spread. */
+export function definedOnly<T extends object>(fields: T): Partial<T> {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return Object.fromEntries(entries) as Partial<T>;
+}
+
+export function isPlainObject(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== "object" || value === null) return false;
+  const prototype: unknown = Object.getPrototypeOf(value);
+  return prototype === Object.prototype || prototype === null;
+}
+
+/** An array or a typed array. */
+export const isList = (value: unknown): value is ArrayLike<unknown> & object =>
+  Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView));
