@@ -7,11 +7,15 @@ import { BaseSequencer } from "vitest/node";
 const conditions = ["@acme/source"];
 const fromSource = { resolve: { conditions }, ssr: { resolve: { conditions } } };
 
-/** They start processes: two at a time keep two cores busy. */
+/** Tests with processes wait for them a third of the time, so three keep two cores busy. */
+const sideBySide = 3;
+
+const compareBytes = "packages/protocol/src/fixtures/compare-bytes.ts";
+
 const endToEnd = {
   server: { deps: { external: [/\/dist\//] } },
   globalSetup: ["e2e/src/slurm/end-farm.ts"],
-  setupFiles: ["e2e/src/own-home.ts"],
+  setupFiles: ["e2e/src/own-home.ts", compareBytes],
   testTimeout: 120_000,
   hookTimeout: 120_000,
   // What processes do takes long on a busy machine.
@@ -29,7 +33,7 @@ const inFreshProcess = [
 const unit = {
   ...fromSource,
   test: {
-    setupFiles: ["packages/protocol/src/fixtures/seed-properties.ts"],
+    setupFiles: ["packages/protocol/src/fixtures/seed-properties.ts", compareBytes],
     // Ends what hangs; a slow machine takes ten times as long as a fast one that has nothing else to do.
     testTimeout: 60_000,
     maxWorkers: Math.max(2, availableParallelism() - 1),
@@ -44,38 +48,51 @@ const measuring = [
   "e2e/src/resilience/{busy-loop,kill}.test.ts",
 ];
 
-/** Thorough rather than quick: many programs, many histories, other surroundings. */
+/** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
-  "e2e/src/{fuzz,mpi,pack,sim,spark}/**/*.test.ts",
-  "e2e/src/backend/contract.test.ts",
-  "e2e/src/client/{new-scheduler,surroundings}.test.ts",
-  "e2e/src/front/{connect,map-command,page}.test.ts",
-  "e2e/src/functions/younger-nodes.test.ts",
+  "e2e/src/{commands,fuzz,pack,rerun,sim}/**/*.test.ts",
+  "e2e/src/client/{forgotten-futures,large-maps,new-scheduler,no-idle-slots}.test.ts",
+  "e2e/src/client/{report,silent-scheduler,surroundings}.test.ts",
+  "e2e/src/front/{activities,map-command,map-inputs,top}.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/map/stopped-calls.test.ts",
-  "e2e/src/python/{abcpy,client-on-dask,conformance,crossing,dask-scheduler}.test.ts",
-  "e2e/src/python/{failed-transfers,js-from-python,map-calls,mixed,numpy}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/rerun/**/*.test.ts",
-  "e2e/src/resilience/{full-spill-disk,much-data,open-files,service,shared-pages,ten-kills}.test.ts",
-  "e2e/src/security/commands.test.ts",
+  "e2e/src/resilience/{full-spill-disk,much-data,scheduler-killed,shared-pages}.test.ts",
+  "e2e/src/security/{commands,secrets}.test.ts",
+  "e2e/src/tidy/linters.test.ts",
   "examples/{connectome,other-languages}/src/*.test.ts",
+  // They need what takes long to install or start: Dask, MPI, Spark, a browser, ssh, another Node.
+  "e2e/src/{mpi,python,spark}/**/*.test.ts",
+  "e2e/src/{front,security}/python.test.ts",
+  "e2e/src/backend/contract.test.ts",
+  "e2e/src/front/{connect,frames,page}.test.ts",
+  "e2e/src/functions/newest-node.test.ts",
 ];
 
 /** The same of one package. */
 const longUnits = [
-  "packages/client/src/parallel-map/folder/consolidate.test.ts",
+  "packages/client/src/command/run-command.test.ts",
+  "packages/client/src/parallel-map/calls/result-files.test.ts",
+  "packages/client/src/parallel-map/folder/{consolidate,folder-truth}.test.ts",
+  "packages/comm/src/slow-{handshake,link}.test.ts",
+  "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",
+  "packages/serialize/src/functions/{free-variables,sent-often,shipping}.test.ts",
+  "packages/serialize/src/load/loading.test.ts",
+  "packages/worker/src/exec/{deaths,edited-modules,hand-over}.test.ts",
   "packages/worker/src/exec/profile/sampler.test.ts",
   "packages/worker/src/scenarios/random.test.ts",
 ];
 
-/** What everybody does on SLURM. */
-const usualOnSlurm = "e2e/src/slurm/{adapt,cluster,doctor,setup}.test.ts";
+/** Gigabytes of data, and minutes of kills. Smaller tests of the same promises are among the long ones. */
+const soak = ["e2e/src/resilience/{gigabytes,open-files,service,ten-kills}.test.ts"];
 
-/** The demo's job, and one try of each other system that needs a batch system. */
-const onceOnSlurm = ["e2e/src/slurm/connectome.test.ts", "e2e/src/queues/**/*.test.ts"];
+/** What everybody does on SLURM, the demo's job, and one try of each other batch system. */
+const onSlurm = [
+  "e2e/src/slurm/{cluster,connectome,doctor,setup}.test.ts",
+  "e2e/src/queues/**/*.test.ts",
+];
 
 const systems = join(import.meta.dirname, "e2e/systems");
 
@@ -91,9 +108,10 @@ const longest = [
   "pack/",
   "spark/spark",
   "resilience/",
+  "rerun/",
   "fuzz/",
   "sim/sim",
-  "functions/younger-nodes",
+  "functions/newest-node",
   "python/conformance",
   "map/chaos",
   "security/com",
@@ -120,7 +138,7 @@ process.env.ACME_HOME = home;
 process.on("exit", () => rmSync(home, { recursive: true, force: true }));
 
 // Unit tests run from source with no build; end-to-end tests use what users get: the built
-// packages, loaded by node itself. Which of these projects run together, scripts/test.mjs says.
+// packages, loaded by node itself. Which of these projects run together, scripts/test-sets.json says.
 export default defineConfig({
   test: {
     globalSetup: "./scripts/bundle.mjs",
@@ -155,8 +173,8 @@ export default defineConfig({
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
           // No folder is left out as a whole: a file that nobody has named runs here.
-          exclude: [...measuring, ...long, usualOnSlurm, ...onceOnSlurm, ...ofSystems],
-          maxWorkers: 2,
+          exclude: [...measuring, ...long, ...soak, ...onSlurm, ...ofSystems],
+          maxWorkers: sideBySide,
           sequence: { groupOrder: 2 },
         },
       },
@@ -166,7 +184,7 @@ export default defineConfig({
           name: "e2e-long",
           include: long,
           exclude: ofSystems,
-          maxWorkers: 2,
+          maxWorkers: sideBySide,
           sequence: { groupOrder: 2 },
         },
       },
@@ -183,7 +201,7 @@ export default defineConfig({
         test: {
           ...endToEnd,
           name: "slurm",
-          include: [usualOnSlurm],
+          include: onSlurm,
           maxWorkers: 1,
           sequence: { groupOrder: 3 },
         },
@@ -191,8 +209,8 @@ export default defineConfig({
       {
         test: {
           ...endToEnd,
-          name: "slurm-long",
-          include: onceOnSlurm,
+          name: "soak",
+          include: soak,
           maxWorkers: 1,
           sequence: { groupOrder: 4 },
         },

@@ -1,8 +1,8 @@
-// Runs the tests: those that are quick, with `--long` the others, or those that arguments name (they go
-// to vitest as they are). Tests on SLURM wait for it most of the time, so they run beside the others.
+// Runs the tests: the quick ones, with `--long` or `--soak` another set of test-sets.json, or those that
+// arguments name (they go to vitest as they are).
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 const root = dirname(import.meta.dirname);
@@ -31,18 +31,7 @@ function run(args, { env = {}, keepsOutput = false } = {}) {
   });
 }
 
-/**
- * Projects that run one after the other in one process, and that on SLURM beside them; before both, what
- * anything beside it would spoil.
- */
-const sets = {
-  quick: { onThisMachine: ["unit", "unit-fresh", "e2e"], onSlurm: "slurm" },
-  long: {
-    alone: ["measuring"],
-    onThisMachine: ["unit-long", "e2e-long"],
-    onSlurm: "slurm-long",
-  },
-};
+const sets = JSON.parse(readFileSync(join(root, "scripts/test-sets.json"), "utf8"));
 
 /** Above those that the farm chooses by itself, and the same for the same folder. */
 function farmId() {
@@ -50,24 +39,28 @@ function farmId() {
   return 220 + (byte % 34);
 }
 
-async function runSet({ alone = [], onThisMachine, onSlurm }) {
+/**
+ * @param alone - runs first, since anything beside it would spoil what it measures
+ * @param beside - runs beside the projects, since it waits for SLURM most of the time
+ */
+async function runSet(name, { alone, projects, beside }) {
   // Where it cannot, the tests that need them say so.
-  const { error } = spawnSync(join(root, ".ci/tools"), { stdio: "inherit" });
+  const { error } = spawnSync(join(root, ".ci/tools"), [name], { stdio: "inherit" });
   if (error)
     console.error(`The programs that some tests need were not installed: ${error.message}`);
   const report = process.env.ACME_TEST_REPORT;
   const reportOf = (project) => report && { ACME_TEST_REPORT: `${report}.${project}` };
   const ended = [];
-  for (const project of alone)
-    ended.push(await run(["--project", project], { env: reportOf(project) }));
-  const env = { ACME_FARM_ID: String(farmId()), ...reportOf(onSlurm) };
-  const beside = run(["--project", onSlurm], { env, keepsOutput: true });
-  const others = await run(onThisMachine.flatMap((project) => ["--project", project]));
-  ended.push(await beside);
+  if (alone) ended.push(await run(["--project", alone], { env: reportOf(alone) }));
+  const running = [run(projects.flatMap((project) => ["--project", project]))];
+  const env = { ACME_FARM_ID: String(farmId()), ...reportOf(beside) };
+  if (beside) running.push(run(["--project", beside], { env, keepsOutput: true }));
+  ended.push(...(await Promise.all(running)));
   for (const { printed } of ended) process.stdout.write(printed);
-  return [others, ...ended].find(({ code }) => code !== 0)?.code ?? 0;
+  return ended.find(({ code }) => code !== 0)?.code ?? 0;
 }
 
 if (!existsSync(vitest)) throw new Error(`${vitest} is missing: run npx -y pnpm@10 install`);
-if (given[0] === "--long") process.exitCode = await runSet(sets.long);
-else process.exitCode = given.length > 0 ? (await run(given)).code : await runSet(sets.quick);
+const [first = "--quick"] = given;
+const set = Object.keys(sets).find((name) => first === `--${name}`);
+process.exitCode = set === undefined ? (await run(given)).code : await runSet(set, sets[set]);

@@ -4,6 +4,7 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { runNpm } from "../npm.js";
+import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 
 /**
  * Installs a version of node.
@@ -21,4 +22,14 @@ export async function installNode(folder: string, major: number): Promise<string
   const { stdout: version } = await execa(binary, ["--version"]);
   if (version.startsWith(`v${major}.`)) return binary;
   throw new Error(`npm's node@${major} is ${version}`);
+}
+
+/** The same in a test, which ends as skipped where that node cannot be had. */
+export async function needNode(context: SkippableContext, folder: string, major: number) {
+  try {
+    return await installNode(folder, major);
+  } catch (error) {
+    skipWithReason(context, `node ${major} cannot be had from the registry`, error);
+    throw error;
+  }
 }

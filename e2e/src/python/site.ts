@@ -39,10 +39,13 @@ export interface WorkerOptions {
 /** For a process to end by itself. */
 const endMs = 20_000;
 
+let interpreter: string | undefined;
+
 /** The interpreter that all tests with Python share; skips the test where it cannot be installed. */
 export function pythonFor(context: SkippableContext): string {
   try {
-    return installShared("python").python;
+    interpreter ??= installShared("python").python;
+    return interpreter;
   } catch (error) {
     skipWithReason(context, "dask cannot be installed here", error);
     return "";

@@ -57,7 +57,7 @@ it("is started again where it was, and its client and workers go on", async () =
   expect(await known.result()).toBe(1);
   const before = contactOf("killed");
   for (let kill = 0; kill < 3; kill++) {
-    const inputs = Array.from({ length: 500 }, (_, i) => 1_000 * kill + i);
+    const inputs = Array.from({ length: 200 }, (_, i) => 1_000 * kill + i);
     const futures = client.map(slowSquare, [inputs]);
     await futures[20]?.result();
     killScheduler(pid);

@@ -24,6 +24,7 @@ import { scale } from "./scale.js";
 import { service } from "./service.js";
 import { simulator } from "./simulator.js";
 import { slurm } from "./slurm/slurm.js";
+import { tests } from "./tests.js";
 
 const soaks: ReadonlyMap<string, Soak> = new Map(
   Object.entries({
@@ -44,6 +45,7 @@ const soaks: ReadonlyMap<string, Soak> = new Map(
     crossing,
     conformance,
     service,
+    tests,
   }),
 );
 

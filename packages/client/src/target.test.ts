@@ -67,7 +67,7 @@ it("uses the files that dask's settings name, and tells of a key that others may
     vi.stubEnv(`DASK_DISTRIBUTED__COMM__TLS__${setting}`, file);
   }
   expect(await findContact("tls://10.1.2.3:8786", warn)).toMatchObject({ security: own });
-  expect(warnings).toEqual([expect.stringContaining(`chmod 600 '${join(folder, "key.pem")}'`)]);
+  expect(warnings).toEqual([expect.stringContaining(`chmod 600 ${join(folder, "key.pem")}`)]);
 });
 
 it.each<[ConnectTarget, RegExp]>([

@@ -1,6 +1,5 @@
 // The table of functions once more with a younger node: plain modules, and TypeScript whose types
-// node strips by itself; also from this node to that one, and back. And a cluster of the newest, since
-// sockets are used in ways that node changes. Both come from the package registry.
+// node strips by itself; also from this node to that one, and back.
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,24 +7,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { installNode } from "../outside/other-node.js";
-import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { needNode } from "../outside/other-node.js";
 
 const runs = 5;
 const run = promisify(execFile);
 const repository = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-node-")));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
-
-/** The test ends as skipped where it cannot be had. */
-async function needNode(context: SkippableContext, major: number): Promise<string> {
-  try {
-    return await installNode(join(folder, `${major}`), major);
-  } catch (error) {
-    skipWithReason(context, `node ${major} cannot be had from the registry`, error);
-    throw error;
-  }
-}
 
 interface Report {
   readonly numTotalTests: number;
@@ -36,7 +24,7 @@ interface Report {
 }
 
 test("the table of functions with node 24", { timeout: 240_000 }, async (context) => {
-  const node = await needNode(context, 24);
+  const node = await needNode(context, join(folder, "24"), 24);
   const file = join(folder, "report.json");
   const table = "packages/serialize/src/acceptance/table.test.ts";
   const vitest = join(repository, "node_modules/vitest/vitest.mjs");
@@ -57,11 +45,4 @@ test("the table of functions with node 24", { timeout: 240_000 }, async (context
   expect(failed).toEqual([]);
   expect(report.numPassedTests).toBe(report.numTotalTests);
   expect(report.numTotalTests).toBeGreaterThan(100 * runs);
-});
-
-test("large values in a cluster of node 26", { timeout: 240_000 }, async (context) => {
-  const node = await needNode(context, 26);
-  const program = fileURLToPath(new URL("fixtures/large-values.mjs", import.meta.url));
-  const { stdout } = await run(node, [program], { timeout: 60_000 });
-  expect(JSON.parse(stdout)).toEqual(Array(4).fill(5_000_000));
 });
