@@ -26,7 +26,6 @@ const endToEnd = {
 const inFreshProcess = [
   "packages/client/src/shell/dropped-futures.test.ts",
   "packages/protocol/src/key.test.ts",
-  "packages/serialize/src/calls/get-ready.test.ts",
   "packages/worker/src/exec/garbage.test.ts",
 ];
 

@@ -18,7 +18,6 @@ import {
   unpackDocument,
   unpackHeader,
 } from "../values/document.js";
-import { encodeValue } from "./encode-call.js";
 
 /** A call ready to be made. */
 export interface DecodedCall {
@@ -164,41 +163,5 @@ async function openClasses(sent: SentClasses): Promise<void> {
   }
 }
 
-/**
- * Makes the first call that this process decodes nearly as quick as any other: what reading it, loading
- * its function and writing its result run is compiled now. 5 ms of computing, as much less then.
- *
- * @example
- * ```ts
- * setImmediate(getReadyToCall); // while waiting for the first task
- * ```
- */
-export async function getReadyToCall(): Promise<void> {
-  const bytes = (frames: readonly string[]) => frames.map((frame) => Buffer.from(frame, "base64"));
-  try {
-    const { fn, args } = await decodeCall(bytes(sampleCall.template), bytes(sampleCall.row));
-    await encodeValue(fn(...args));
-  } catch (error) {
-    // Whoever calls a function of theirs will be told.
-    if (!(error instanceof FunctionShipError)) throw error;
-  }
-}
-
-/**
- * One call as `encodeTemplate` and `encodeItems` write it, for processes that run tasks and pack none:
- * frames in base64, and the function that they hold. Its test says what it has to be.
- */
-export const sampleCall = Object.freeze({
-  source: "(() => { const one = 1; return (x) => [x + one, { name: String(x) }]; })()",
-  filename: "acme-sample.js",
-  template: [
-    "k9lAOGY1OTJmNmU5ODFhZDU3NGQzYTE0NWE4MDg3MzVjZDQ0NDUxMGIzZTg0MTE3NTU4YmZkNWJmOWMw" +
-      "MDY5YWE4MwEB",
-    "lQGToQAAAJGWoQAa3gARpG5hbWWgpmJlZm9yZaEopHRleHTZJSh4KSA9PiBbeCArIG9uZSwgeyBuYW1l" +
-      "OiBTdHJpbmcoeCkgfV2lYWZ0ZXKhKaN1cmyuYWNtZS1zYW1wbGUuanOkbGluZQCmY29sdW1uH6ZtYXBw" +
-      "ZWTCpnN0cmljdMKnaXNDbGFzc8KodXNlc1RoaXPCqHVzZXNNZXRhwqdpbXBvcnRzkKhwcm92aWRlZJCl" +
-      "ZWFnZXKQrGltcG9ydHNMYXRlcsKnY2xhc3NJZMCSo29uZQHAwJEAkA==",
-    "lQGRk6EAFgCQkJA=",
-  ],
-  row: ["kgCRAQ=="],
-});
+/** @deprecated Does nothing. */
+export async function getReadyToCall(): Promise<void> {}

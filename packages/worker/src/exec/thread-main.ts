@@ -2,7 +2,6 @@
 // cells it shares with the control thread.
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
-import { getReadyToCall } from "@acme/serialize";
 import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
@@ -76,5 +75,3 @@ port.on("message", (message: unknown) => {
   }
 });
 tell({ type: "ready" });
-// The first task is still on its way.
-setImmediate(() => void getReadyToCall());

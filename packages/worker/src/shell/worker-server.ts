@@ -26,7 +26,6 @@ import { LatestLines, makeLogger } from "./log.js";
 import { claimWorkFolder } from "./machine.js";
 import { fetchValues, PeerServer, type ProfileRequest } from "./peers.js";
 import { ProcessMemory } from "./process-memory.js";
-import { runSampleTask } from "./sample-task.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
@@ -150,10 +149,7 @@ class RunningWorker implements WorkerServer {
     const stop = () => void this.#link.close("the worker was stopped");
     this.#hooks.signal?.addEventListener("abort", stop, { once: true });
     if (this.#hooks.signal?.aborted) stop();
-    const registered = this.#link.start();
-    // Meanwhile the scheduler is being reached.
-    runSampleTask();
-    await registered;
+    await this.#link.start();
     this.#hooks.signal?.removeEventListener("abort", stop);
     this.#memoryProbe = setInterval(() => this.#measureMemory(), shellLimits.memoryProbeMs);
     this.#logger.info({ address: this.address, scheduler: this.#link.address }, "registered");
