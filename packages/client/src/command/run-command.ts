@@ -10,6 +10,7 @@ import { exportsOf } from "@acme/serialize";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
+import { programStarter } from "./posix-spawn.js";
 import { GroupGuard, ProcessGroup } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
@@ -19,12 +20,7 @@ import {
   readResult,
   refuseFolder,
 } from "./program-result.js";
-import {
-  type ProgramEnd,
-  type ProgramStart,
-  programStarter,
-  type RunningProgram,
-} from "./start-program.js";
+import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
 import { type CallFacts, fillText, fillWords, type Template } from "./template.js";
 
 /**

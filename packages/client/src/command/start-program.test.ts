@@ -4,7 +4,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { type ProgramStart, programStarter, startByNode } from "./start-program.js";
+import { programStarter } from "./posix-spawn.js";
+import { type ProgramStart, startByNode } from "./start-program.js";
 
 function temporaryFolder() {
   const folder = mkdtempSync(join(realpathSync(tmpdir()), "start-"));
