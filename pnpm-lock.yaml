@@ -148,9 +148,6 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../packages/python
-      '@acme/runtime':
-        specifier: workspace:^
-        version: link:../packages/runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../packages/scheduler
@@ -275,9 +272,6 @@ importers:
       execa:
         specifier: 'catalog:'
         version: 9.6.1
-      tinyglobby:
-        specifier: 'catalog:'
-        version: 0.2.17
 
   packages/backend:
     dependencies:

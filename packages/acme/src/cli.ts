@@ -9,20 +9,15 @@ import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { isAcmeError } from "@acme/protocol";
 import { isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
+import { cleanJobs } from "./clean-jobs.js";
+import { listedClusters, listText, lookAtCluster } from "./cluster-list.js";
 import { DashboardReader } from "./dashboard-reader.js";
-import { cleanJobs, jobsText, listedJobs } from "./jobs.js";
+import { jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
+import { exportLines, pythonEnvironment } from "./python-environment.js";
 import { resultsCommand } from "./results-report.js";
-import {
-  exportLines,
-  listedClusters,
-  listText,
-  lookAtCluster,
-  nobodyAnswers,
-  openRunningCluster,
-  pythonEnvironment,
-} from "./running-cluster.js";
+import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
 

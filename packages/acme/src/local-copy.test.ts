@@ -4,7 +4,8 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClusterDirectory, makeCertificates, openClusterDirectory } from "@acme/credentials";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { clearName, makeLocalCopy, type RemoteCluster, removeLocalCopy } from "./remote-cluster.js";
+import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
+import type { RemoteCluster } from "./remote-cluster.js";
 
 const ends = { address: "tls://127.0.0.1:4000", httpPort: 4001 };
 let home: string;

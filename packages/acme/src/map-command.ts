@@ -23,7 +23,8 @@ import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
-import { checkShellSigns, readShape, splitWords } from "./map-words.js";
+import { readShape, splitWords } from "./map-words.js";
+import { checkShellSigns } from "./shell-signs.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
 type AnyMap = ParallelMap<readonly unknown[], unknown>;

@@ -1,7 +1,7 @@
 // What the words of the command line mean, and what is printed for people.
 import { expect, it } from "vitest";
+import { listText } from "./cluster-list.js";
 import { type Actions, program } from "./program.js";
-import { listText } from "./running-cluster.js";
 import { statusText } from "./status-report.js";
 
 async function called(...words: string[]): Promise<unknown[]> {

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { hostname } from "node:os";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
 import { afterEach, expect, it, vi } from "vitest";
-import { exportLines, pythonEnvironment } from "./running-cluster.js";
+import { exportLines, pythonEnvironment } from "./python-environment.js";
 
 const link = "DASK_DISTRIBUTED__DASHBOARD__LINK";
 afterEach(() => vi.unstubAllEnvs());

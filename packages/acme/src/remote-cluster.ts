@@ -1,20 +1,7 @@
 // A cluster directory on another machine, as text that a shell there prints and we read. The text
 // may have anything before it, since login scripts like to talk. Runs nothing itself.
 
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { hostname } from "node:os";
-import { join } from "node:path";
-import {
-  type Certificates,
-  type ClusterDirectory,
-  type Contact,
-  clustersFolder,
-  createClusterDirectory,
-  parseContact,
-  writeContactFile,
-} from "@acme/credentials";
-import { UsageError } from "@acme/protocol";
-import { processExists } from "@acme/runtime";
+import { type Certificates, type Contact, parseContact } from "@acme/credentials";
 import { TunnelError } from "./errors.js";
 
 /** What is needed of a remote cluster. */
@@ -107,67 +94,5 @@ function checkModes(listing: string, user: string, name: string): void {
       `Others can use the credentials of ${name} on that machine (${line.trim() || "no files"}). ` +
         "Remove that directory there and start the scheduler again.",
     );
-  }
-}
-
-// The directory of a remote cluster on this machine, for as long as its tunnel is open. It looks
-// like that of any cluster, so that all programs find it by name. Knows no ssh.
-
-/** Where the tunnel's ends are on this machine. */
-interface LocalEnds {
-  readonly address: string;
-  readonly httpPort: number | null;
-}
-
-/** Stands in directories that go with a tunnel, and tells whose. */
-const markFile = "tunnel.json";
-
-/** @throws UsageError if the name belongs to something else; call {@link clearName} before */
-export function makeLocalCopy(
-  name: string,
-  remote: RemoteCluster,
-  { address, httpPort }: LocalEnds,
-): ClusterDirectory {
-  const { certificates, token, contact } = remote;
-  const directory = createClusterDirectory(name, { certificates, token });
-  const mark = JSON.stringify({ pid: process.pid, host: hostname() });
-  writeFileSync(join(directory.folder, markFile), mark, { mode: 0o600 });
-  const { id } = contact;
-  const web = { httpPort, httpHost: "127.0.0.1" };
-  const source = { id, address, addresses: [address], ...web, version: "tunnel" };
-  writeContactFile(directory.files.contact, { ...source, folder: directory.folder });
-  return directory;
-}
-
-/** Whether a directory is that of a remote cluster whose tunnel ends on this machine. */
-export const isLocalCopy = ({ folder }: ClusterDirectory): boolean =>
-  existsSync(join(folder, markFile));
-
-export function removeLocalCopy({ folder }: ClusterDirectory): void {
-  rmSync(folder, { recursive: true, force: true });
-}
-
-/**
- * Makes sure that a copy can be called so. What a tunnel that was killed left is removed.
- *
- * @throws UsageError if a cluster or another tunnel has the name
- */
-export function clearName(name: string): void {
-  const folder = join(clustersFolder(), name);
-  if (!existsSync(folder)) return;
-  if (!isLeft(join(folder, markFile))) {
-    throw new UsageError(
-      `There is a cluster ${name} on this machine already: call the copy otherwise with --as OTHER`,
-    );
-  }
-  rmSync(folder, { recursive: true, force: true });
-}
-
-function isLeft(path: string): boolean {
-  try {
-    const { pid, host } = JSON.parse(readFileSync(path, "utf8")) as { pid: number; host: string };
-    return host === hostname() && !processExists(pid);
-  } catch {
-    return false;
   }
 }

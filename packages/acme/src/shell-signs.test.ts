@@ -1,6 +1,7 @@
 // Lines that were written for a shell, and those that only look so.
 import { expect, it } from "vitest";
-import { checkShellSigns, splitWords } from "./map-words.js";
+import { splitWords } from "./map-words.js";
+import { checkShellSigns } from "./shell-signs.js";
 
 function toldOf(line: string): string | undefined {
   let told: string | undefined;

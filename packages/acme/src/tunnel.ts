@@ -4,7 +4,8 @@ import { isLoopback, parseAddress } from "@acme/comm";
 import type { ClusterDirectory } from "@acme/credentials";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
 import { TunnelError } from "./errors.js";
-import { clearName, makeLocalCopy, type RemoteCluster, removeLocalCopy } from "./remote-cluster.js";
+import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
+import type { RemoteCluster } from "./remote-cluster.js";
 import { type SshOptions, SshSession } from "./ssh-session.js";
 
 interface TunnelOptions extends SshOptions {

@@ -1,5 +1,6 @@
 // The words in which people write inference programs: parallelize, map, collect, broadcast. Our client
 // and its maps do the work; where workers come from, others know.
+
 import { randomInt, randomUUID } from "node:crypto";
 import {
   type Client,
@@ -14,6 +15,7 @@ import { defaultedParameter } from "@acme/serialize";
 import { BroadcastValue, give, isGiven } from "./broadcast-value.js";
 import { asThrown, callModel, type ModelJob, thrownBy } from "./call-model.js";
 import { BackendClosedError, BackendInCallError } from "./errors.js";
+import { ParallelData } from "./parallel-data.js";
 
 /** A function that a backend calls with each item, and with what {@link TaskContext} tells of the call. */
 export type Model<T, R> = (item: T, context: TaskContext) => R;
@@ -247,46 +249,4 @@ async function collected<R>(run: Outcomes): Promise<R[]> {
   }
   if (failures.size > 0) throw failures.get([...failures.keys()].reduce((a, b) => Math.min(a, b)));
   return values;
-}
-
-// A list whose items are spread over workers when something is mapped over them. Knows when its values
-// are made, not how.
-
-const notHere = () => Promise.reject(new BackendInCallError("a list of the backend"));
-
-/**
- * A list for maps; made by {@link Backend.parallelize} and {@link Backend.map}. What a map gives is
- * computed when it is collected, or needed by a map that is, and then kept.
- */
-export class ParallelData<T> {
-  readonly #make: () => Promise<readonly T[]>;
-  #made: Promise<readonly T[]> | undefined;
-  /** Items that are there from the start, and are taken as they are when something is mapped over them. */
-  readonly items: readonly T[] | undefined;
-  /** How many items are computed at a time at most; undefined: as many as there are workers. */
-  readonly parallelism: number | undefined;
-
-  /** @internal Made by backends; without arguments, the copy that a model gets. */
-  constructor(from: readonly T[] | (() => Promise<readonly T[]>) = notHere, parallelism?: number) {
-    this.items = typeof from === "function" ? undefined : from;
-    this.#make = typeof from === "function" ? from : async () => from;
-    this.parallelism = parallelism;
-  }
-
-  /** @internal A sampler that holds lists is sent along with its methods, without their items. */
-  [Symbol.for("acme.settings")](): readonly unknown[] {
-    return [];
-  }
-
-  /** @internal Computes what is not there yet; what failed is tried again the next time. */
-  values(): Promise<readonly T[]> {
-    if (this.#made === undefined) {
-      const made = this.#make();
-      this.#made = made;
-      made.catch(() => {
-        if (this.#made === made) this.#made = undefined;
-      });
-    }
-    return this.#made;
-  }
 }

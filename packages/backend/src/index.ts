@@ -1,6 +1,6 @@
 // Public API of this package; nothing else is reachable from outside. Importing it loads no code of
 // schedulers or workers.
-export { Backend, type Model, ParallelData } from "./backend.js";
+export { Backend, type Model } from "./backend.js";
 export { BroadcastValue } from "./broadcast-value.js";
 export {
   BackendClosedError,
@@ -12,3 +12,4 @@ export {
   WorldSizeError,
 } from "./errors.js";
 export { type BackendOptions, openBackend } from "./open-backend.js";
+export { ParallelData } from "./parallel-data.js";

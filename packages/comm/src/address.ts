@@ -1,10 +1,8 @@
 // Addresses: `scheme://host:port` taken apart and put together, names turned into numbers, and a
 // wildcard host into the addresses that others can reach.
-import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
-import { isIP, isIPv6 } from "node:net";
+import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
-import { AcmeError } from "@acme/protocol";
 import { AddressError } from "./errors.js";
 
 export type Scheme = "tcp" | "tls" | "ws" | "wss" | "inproc";
@@ -81,60 +79,4 @@ export function contactHosts(wildcard: string): string[] {
 
 function isGlobalIPv6(entry: { family: string; internal: boolean; address: string }): boolean {
   return entry.family === "IPv6" && !entry.internal && !entry.address.startsWith("fe80");
-}
-
-// Which of this machine's addresses another machine sees, as the routing table says. Sends nothing,
-// and knows no protocol of ours.
-
-/** Any port will do: a datagram socket that is connected has only looked up its route. */
-const anyPort = 9;
-
-/**
- * The address of this machine on the way to another one. A machine with several networks has
- * several addresses, and not all can be reached from everywhere.
- *
- * @param host - name or address of the other machine
- * @throws the system's error if the name is unknown or there is no way
- * @example
- * ```ts
- * await addressTowards("127.0.0.1"); // "127.0.0.1"
- * ```
- */
-export async function addressTowards(host: string): Promise<string> {
-  const { address } = await lookup(host);
-  const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
-  try {
-    await new Promise<void>((resolve, reject) => {
-      socket.once("error", reject);
-      socket.connect(anyPort, address, resolve);
-    });
-    return socket.address().address;
-  } finally {
-    socket.close();
-  }
-}
-
-// The address of a network interface by its name, as `--interface ib0` of the commands means it.
-// Knows this machine's interfaces, no connections.
-
-/** There is no such interface, or it has no IPv4 address. */
-export class InterfaceError extends AcmeError {
-  readonly code = "NO_INTERFACE";
-}
-
-/**
- * The IPv4 address of a network interface.
- *
- * @param name - such as `"ib0"`
- * @throws InterfaceError naming the interfaces there are
- * @example
- * ```ts
- * interfaceAddress("lo"); // "127.0.0.1"
- * ```
- */
-export function interfaceAddress(name: string): string {
-  const found = networkInterfaces()[name]?.find((address) => address.family === "IPv4");
-  if (found !== undefined) return found.address;
-  const known = Object.keys(networkInterfaces()).join(", ");
-  throw new InterfaceError(`No interface ${name} has an IPv4 address; choose one of: ${known}`);
 }

@@ -2,9 +2,8 @@
 // Which socket an address means is left to socket-connect, ws-connect and inproc; what is said over
 // the connection, and connecting again once it was lost, is for others. Corresponds to `connect` in
 // dask's distributed/comm/core.py.
-import { connect as connectTcp, type Socket } from "node:net";
+
 import { setTimeout as delay } from "node:timers/promises";
-import { connect as connectTls } from "node:tls";
 import { type AcmeError, isAcmeError } from "@acme/protocol";
 import { Timer } from "@acme/runtime";
 import { type Address, formatAddress, numericHost, parseAddress } from "./address.js";
@@ -13,16 +12,10 @@ import { shakeHands } from "./handshake.js";
 import { connectInproc } from "./inproc.js";
 import { commLimits } from "./limits.js";
 import { MessageConnection } from "./message-connection.js";
-import {
-  checkSecurity,
-  explainHangUp,
-  isEncrypted,
-  ownValidity,
-  tlsClientOptions,
-  tlsFailure,
-} from "./security.js";
-import { SocketReader, SocketTransport, socketOptions } from "./socket-transport.js";
-import type { CommOptions, Connection, ConnectOptions, Security, Transport } from "./types.js";
+import { connectSocket } from "./outgoing-socket.js";
+import { checkSecurity, isEncrypted } from "./security.js";
+import { explainHangUp, ownValidity, tlsFailure } from "./tls-errors.js";
+import type { Connection, ConnectOptions, Security, Transport } from "./types.js";
 
 /** Back-off between tries: dask's, with jitter. */
 const firstPauseMs = 10;
@@ -219,46 +212,4 @@ function explain(error: unknown): string {
     return "no websocket answers there; if it expects tls, write wss://";
   }
   return message ?? String(error);
-}
-
-// Outgoing tcp and tls sockets: made so that node reads payload frames straight to their place.
-// One try: retries, time limits and the handshake are the business of connect.ts.
-
-/** Connects to a numeric host. Rejects with node's error, or the signal's reason. */
-function connectSocket(
-  address: Address,
-  options: CommOptions,
-  signal: AbortSignal,
-): Promise<SocketTransport> {
-  const reader = new SocketReader(options);
-  const { host, port } = address;
-  const target = { host, port, ...socketOptions, onread: reader.onread };
-  const encrypted = address.scheme === "tls";
-  const socket: Socket = encrypted
-    ? connectTls({ ...target, ...tlsClientOptions(options.security!) })
-    : connectTcp(target);
-  return new Promise((resolve, reject) => {
-    const fail = (error: unknown): void => {
-      // The signal is that of all tries.
-      signal.removeEventListener("abort", onAbort);
-      reject(error);
-    };
-    const onAbort = (): void => {
-      socket.destroy();
-      reject(signal.reason);
-    };
-    const onClose = (): void => fail(new Error("the connection was closed at once"));
-    signal.addEventListener("abort", onAbort, { once: true });
-    socket.once("error", fail);
-    socket.once("close", onClose);
-    socket.once(encrypted ? "secureConnect" : "connect", () => {
-      signal.removeEventListener("abort", onAbort);
-      socket.off("close", onClose);
-      // Only plain sockets take these from the options that they are made with.
-      socket.setNoDelay(socketOptions.noDelay);
-      socket.setKeepAlive(socketOptions.keepAlive, socketOptions.keepAliveInitialDelay);
-      resolve(new SocketTransport(socket, address.scheme, reader, options));
-      socket.off("error", fail);
-    });
-  });
 }

@@ -16,10 +16,7 @@ export {
 } from "@acme/runtime";
 export {
   type Address,
-  addressTowards,
   formatAddress,
-  InterfaceError,
-  interfaceAddress,
   isLoopback,
   isWildcard,
   parseAddress,
@@ -28,6 +25,7 @@ export {
 } from "./address.js";
 export { connect } from "./connect.js";
 export { limitRate, logComm, type RateOptions } from "./connection-log.js";
+export { errorReply, rpcErrorOf } from "./error-reply.js";
 export {
   AddressError,
   ConnectError,
@@ -43,16 +41,10 @@ export {
 } from "./errors.js";
 export { type CommLimits, commLimits } from "./limits.js";
 export { listen, listenSomewhere } from "./listen.js";
+export { addressTowards, InterfaceError, interfaceAddress } from "./local-address.js";
+export { ParkedReplies, type ParkedReply, RequestRefusedError } from "./parked-replies.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
-export {
-  errorReply,
-  ParkedReplies,
-  type ParkedReply,
-  RequestRefusedError,
-  rpcErrorOf,
-  type ServeEnd,
-  serve,
-} from "./rpc-server.js";
+export { type ServeEnd, serve } from "./rpc-server.js";
 export type {
   CallOptions,
   RpcContext,
@@ -61,12 +53,8 @@ export type {
   RpcReply,
   ServeOptions,
 } from "./rpc-types.js";
-export {
-  plaintextWarning,
-  readSecurity,
-  type SecurityFiles,
-  SecurityFilesError,
-} from "./security.js";
+export { plaintextWarning } from "./security.js";
+export { readSecurity, type SecurityFiles, SecurityFilesError } from "./security-files.js";
 export { Stream, type StreamOptions } from "./stream.js";
 export { TurnLoop, type TurnLoopOptions, type Wakeable } from "./turn-loop.js";
 export type {

@@ -1,7 +1,7 @@
 // The address towards a machine is one of ours, and that of the right network.
 import { networkInterfaces } from "node:os";
 import { describe, expect, it } from "vitest";
-import { addressTowards } from "./address.js";
+import { addressTowards } from "./local-address.js";
 
 describe("the address towards another machine", () => {
   it("is loopback for this machine's loopback", async () => {

@@ -1,5 +1,6 @@
 // The one implementation of Connection over any transport: encodes, queues for the turn, bounds
 // the queue, decodes batches, and keeps what nobody has read yet. It must not know sockets.
+
 import {
   type AcmeError,
   assert,
@@ -9,9 +10,10 @@ import {
   LimitError,
   type WireValue,
 } from "@acme/protocol";
+import { type Flushable, flushAfterTurn } from "./end-of-turn.js";
 import { ConnectionClosedError } from "./errors.js";
+import { Unread } from "./inbox.js";
 import { type CommLimits, commLimits } from "./limits.js";
-import { type Flushable, flushAfterTurn } from "./turn-loop.js";
 import type {
   CloseInfo,
   CommOptions,
@@ -299,60 +301,5 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     const info = this.#info;
     const reason = info?.reason ?? this.#closeReason;
     return new ConnectionClosedError(this.peerAddress, reason, { cause: info?.error });
-  }
-}
-
-// Messages that arrived and that nobody has read yet, counted so that a connection can stop taking
-// more. It must not know where they come from.
-
-interface Batch {
-  messages: WireValue[];
-  bytes: number;
-}
-
-class Unread {
-  readonly #limits: CommLimits;
-  #batches: Batch[] = [];
-  /** Messages of the first batch that are read already. */
-  #taken = 0;
-  #count = 0;
-  #bytes = 0;
-
-  constructor(limits: CommLimits) {
-    this.#limits = limits;
-  }
-
-  get count(): number {
-    return this.#count;
-  }
-
-  get isFull(): boolean {
-    return this.#count >= this.#limits.unreadMessages || this.#bytes >= this.#limits.unreadBytes;
-  }
-
-  add(messages: WireValue[], bytes: number): void {
-    this.#batches.push({ messages, bytes });
-    this.#count += messages.length;
-    this.#bytes += bytes;
-  }
-
-  /** The oldest message; only when there is one. */
-  take(): WireValue {
-    const batch = this.#batches[0]!;
-    const message = batch.messages[this.#taken]!;
-    this.#taken += 1;
-    this.#count -= 1;
-    if (this.#taken === batch.messages.length) {
-      this.#batches.shift();
-      this.#taken = 0;
-      this.#bytes -= batch.bytes;
-    }
-    return message;
-  }
-
-  takeAll(): WireValue[] {
-    const all: WireValue[] = [];
-    while (this.#count > 0) all.push(this.take());
-    return all;
   }
 }

@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it } from "vitest";
-import { readInPlace, roomIn } from "./socket-transport.js";
+import { readInPlace, roomIn } from "./socket-reader.js";
 
 async function accepted(prepare: (socket: Socket) => void): Promise<[Socket, Socket]> {
   const server = createServer(prepare);

@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { listen } from "./listen.js";
+import { RequestRefusedError } from "./parked-replies.js";
 import { RpcPool, type RpcPoolOptions } from "./rpc-pool.js";
-import { RequestRefusedError, serve } from "./rpc-server.js";
+import { serve } from "./rpc-server.js";
 import type { RpcHandlers } from "./rpc-types.js";
 import type { CommLogEntry, Connection } from "./types.js";
 

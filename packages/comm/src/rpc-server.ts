@@ -1,17 +1,19 @@
 // Answers requests on one connection, one at a time and in order, as every dask server does. What
 // the ops mean is the handlers' business.
+
 import {
   AcmeError,
   encodePlainError,
   isAcmeError,
   type Pickled,
-  type PythonException,
   type Serialized,
   WireFormatError,
   type WireMap,
   type WireValue,
 } from "@acme/protocol";
-import { ConnectionClosedError, RpcError } from "./errors.js";
+import { errorReply } from "./error-reply.js";
+import { ConnectionClosedError } from "./errors.js";
+import { RequestRefusedError } from "./parked-replies.js";
 import type { RpcContext, RpcHandler, RpcHandlers, ServeOptions } from "./rpc-types.js";
 import type { Connection } from "./types.js";
 
@@ -240,124 +242,4 @@ class UnknownOpError extends AcmeError {
       `unknown op ${JSON.stringify(op.slice(0, 100))}: this server has no handler of that name`,
     );
   }
-}
-
-// Requests that wait for a core to answer, as promises by number. Knows nothing of what they ask.
-// Every shell has one, because a core answers in a later turn than it is asked.
-
-/** Number of a request that waits for a core's answer. */
-type RequestId = number;
-
-/** A core's answer; `error` becomes dask's uncaught-error reply. */
-export type ParkedReply =
-  | { readonly requestId: RequestId; readonly reply: unknown }
-  | {
-      readonly requestId: RequestId;
-      readonly error: string;
-      readonly raises?: PythonException | undefined;
-    };
-
-/** A core refused a request; the message says why and what to do. */
-export class RequestRefusedError extends AcmeError {
-  readonly code = "REQUEST_REFUSED";
-  /** What a Python client raises; undefined: any error will do. */
-  readonly raises: PythonException | undefined;
-
-  constructor(message: string, raises?: PythonException) {
-    super(message);
-    this.raises = raises;
-  }
-}
-
-interface Waiting {
-  resolve: (reply: unknown) => void;
-  reject: (error: Error) => void;
-}
-
-/** Promises by request number, for a shell whose core answers later. */
-export class ParkedReplies {
-  readonly #waiting = new Map<RequestId, Waiting>();
-  readonly #settled = new Map<RequestId, () => void>();
-  #last = 0;
-
-  next(): RequestId {
-    this.#last += 1;
-    return this.#last;
-  }
-
-  /** Resolves when the core answers this request. */
-  wait(requestId: RequestId): Promise<unknown> {
-    return new Promise((resolve, reject) => this.#waiting.set(requestId, { resolve, reject }));
-  }
-
-  /** Calls back within the turn in which the core answers, before any message of that step. */
-  onReply(requestId: RequestId, answered: Waiting): void {
-    this.#waiting.set(requestId, answered);
-  }
-
-  /** Calls back when the request is answered or forgotten. */
-  onSettled(requestId: RequestId, settled: () => void): void {
-    this.#settled.set(requestId, settled);
-  }
-
-  answer(reply: ParkedReply): void {
-    const waiting = this.#waiting.get(reply.requestId);
-    if (waiting === undefined || !this.forget(reply.requestId)) return;
-    if ("error" in reply) waiting.reject(new RequestRefusedError(reply.error, reply.raises));
-    else waiting.resolve(reply.reply);
-  }
-
-  /** Nobody reads the answer any more; false if it was answered already. */
-  forget(requestId: RequestId): boolean {
-    this.#settled.get(requestId)?.();
-    this.#settled.delete(requestId);
-    return this.#waiting.delete(requestId);
-  }
-
-  rejectAll(message: string): void {
-    for (const { reject } of this.#waiting.values()) reject(new RequestRefusedError(message));
-    this.#waiting.clear();
-  }
-}
-
-// dask's reply of a handler that threw, made and read. What an exception looks like inside is the
-// business of whoever encodes it; the default carries name, message and stack only.
-
-const uncaught = "uncaught-error";
-
-/** The reply that tells a caller about an error. */
-export function errorReply(
-  error: unknown,
-  encode: (error: unknown) => Serialized | Pickled,
-): object {
-  return {
-    status: uncaught,
-    exception: encode(error),
-    traceback: null,
-    exception_text: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
-    traceback_text: stackOf(error),
-  };
-}
-
-/** Reads an error reply; undefined if the reply is none. */
-export function rpcErrorOf(
-  reply: WireValue,
-  call: { address: string; op: string },
-): RpcError | undefined {
-  if (!(reply instanceof Map) || reply.get("status") !== uncaught) return undefined;
-  const fields: WireMap = reply;
-  const text = (name: string): string => {
-    const value = fields.get(name);
-    return typeof value === "string" ? value : "";
-  };
-  return new RpcError({
-    ...call,
-    remoteText: text("exception_text") || "the peer gave no text",
-    remoteTraceback: text("traceback_text"),
-    exception: fields.get("exception"),
-  });
-}
-
-function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? "") : "";
 }

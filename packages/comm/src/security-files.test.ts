@@ -4,7 +4,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { readSecurity } from "./security.js";
+import { readSecurity } from "./security-files.js";
 
 const keyText = "-----BEGIN PRIVATE KEY-----";
 let folder: string;

@@ -8,7 +8,8 @@ import {
 } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { connectedPair, type PairOptions } from "./fixtures/pair.js";
-import { Stream, StreamBatch } from "./stream.js";
+import { StreamBatch } from "./message-batch.js";
+import { Stream } from "./stream.js";
 import type { CloseInfo, CommLogEntry } from "./types.js";
 
 interface End {

@@ -1,6 +1,5 @@
 // Websockets as a transport: one binary websocket message with the frame count, then one per
 // frame. The library joins and masks; what it gives in one go is delivered as one batch.
-import { createServer as createHttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import {
@@ -11,21 +10,12 @@ import {
   wireLimits,
   wsFrameCount,
 } from "@acme/protocol";
-import { type RawData, type VerifyClientCallbackAsync, WebSocket, WebSocketServer } from "ws";
-import { type Address, formatAddress, type Scheme } from "./address.js";
+import { type RawData, WebSocket } from "ws";
+import { type Address, formatAddress } from "./address.js";
 import { ConnectError, ConnectionClosedError } from "./errors.js";
-import { commLimits } from "./limits.js";
 import { tlsClientOptions } from "./security.js";
 import { socketOptions, watchForStall, writeInPieces } from "./socket-transport.js";
-import type {
-  Accept,
-  CommOptions,
-  Frames,
-  ListenOptions,
-  Take,
-  Transport,
-  TransportSink,
-} from "./types.js";
+import type { CommOptions, Frames, Transport, TransportSink } from "./types.js";
 
 const smallFrameBytes = 64 * 2 ** 10;
 const normalEnd = 1000;
@@ -33,7 +23,7 @@ const hourMs = 3_600_000;
 const reasonBytesMax = 100;
 
 /** What both roles of the `ws` library are given. */
-function wsOptions(options: CommOptions) {
+export function wsOptions(options: CommOptions) {
   const maxPayload = options.wireLimits?.frameBytes ?? wireLimits.frameBytes;
   // The library's own limit on closing would cut a long queue; `end` watches progress instead.
   return { perMessageDeflate: false, maxPayload, closeTimeout: hourMs } as const;
@@ -259,51 +249,3 @@ function makeTransport(
 function maskNothing(mask: Buffer): void {
   mask.fill(0);
 }
-
-// From an accepted socket to a websocket, by way of an HTTP upgrade. Loaded only by who listens
-// on ws or wss, because few do.
-
-export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept): Take {
-  const http = createHttpServer((_request, response) => {
-    response.writeHead(426, { "Content-Type": "text/plain" });
-    response.end("This address speaks websockets only.\n");
-  });
-  const verifyClient = refuseWebPages(scheme, options);
-  const upgrader = new WebSocketServer({ noServer: true, verifyClient, ...wsOptions(options) });
-  http.on("upgrade", (request, socket: Socket, head) => {
-    const ends = {
-      peerAddress: endOf(scheme, socket.remoteAddress, socket.remotePort),
-      localAddress: endOf(scheme, socket.localAddress, socket.localPort),
-    };
-    upgrader.handleUpgrade(request, socket, head, (ws) => {
-      accept(new WsTransport(ws, socket, ends, options));
-    });
-  });
-  const { handshakeTimeoutMs } = { ...commLimits, ...options.limits };
-  return (socket) => {
-    // The websocket takes this limit off when it begins.
-    socket.setTimeout(handshakeTimeoutMs, () => socket.destroy());
-    http.emit("connection", socket);
-  };
-}
-
-const endOf = (scheme: Scheme, host = "unknown", port = 0): string =>
-  formatAddress(scheme, host, port);
-
-/**
- * Browsers let every page connect to every address, this machine's loopback too, and name the page in
- * `Origin`. Programs have none.
- */
-function refuseWebPages(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
-  return ({ req: { headers, socket } }, answer) => {
-    if (headers.origin === undefined) return answer(true);
-    const peerAddress = endOf(scheme, socket.remoteAddress, socket.remotePort);
-    const message = `refused ${peerAddress}: a web page in a browser wanted to connect`;
-    onLog?.({ level: "warn", event: "web-page", message, peerAddress });
-    answer(false, 403, noWebPages, { "Content-Type": "text/plain" });
-  };
-}
-
-const noWebPages =
-  "Web pages may not connect here: this address is for acme's and dask's programs, which send no " +
-  "Origin header.\n";

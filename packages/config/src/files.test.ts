@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { findPath, plainValue } from "./config.js";
 import { configPlaces, parseConfigText, readPlace } from "./files.js";
+import { findPath, plainValue } from "./settings-tree.js";
 
 let folder: string;
 beforeEach(() => {

@@ -1,13 +1,15 @@
 // Finding and reading configuration files by dask's rules: places in a fixed order, inside a folder
 // every YAML and JSON file sorted by name, a missing place skipped. Each value keeps its file and
 // line, so that an error about it can say where it stands.
+
 import { readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { homedir } from "node:os";
 import { extname, join } from "node:path";
 import type { Document, LineCounter, Node, Tags, YAMLMap } from "yaml";
-import { canonicalName, describeKind, mergeInto, type Tree } from "./config.js";
 import { ConfigError, type Origin } from "./errors.js";
+import { configLimits } from "./limits.js";
+import { canonicalName, describeKind, mergeInto, type Tree } from "./settings-tree.js";
 import { readTextFile, type TextFile } from "./text-file.js";
 
 const require = createRequire(import.meta.url);
@@ -250,11 +252,3 @@ export function homeFolder(): string {
     return "/nonexistent";
   }
 }
-
-// Named limits of this package. Configuration is the user's own, so they catch mistakes, not
-// attacks.
-
-const configLimits = {
-  /** Levels of nesting in a file; more means a level that contains itself. */
-  depth: 64,
-} as const;

@@ -1,6 +1,6 @@
 // Environment values: what Python's literal_eval accepts becomes data, everything else stays text.
 import { expect, it } from "vitest";
-import { interpretLiteral } from "./load.js";
+import { interpretLiteral } from "./environment.js";
 
 it.each<[string, unknown]>([
   ["1", 1],

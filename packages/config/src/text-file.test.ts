@@ -1,7 +1,7 @@
 // Text as Excel, Windows and editors save it, and what cannot be told apart.
 import { expect, it } from "vitest";
-import { plainValue } from "./config.js";
 import { parseConfigText } from "./files.js";
+import { plainValue } from "./settings-tree.js";
 import { decodePython, decodeText } from "./text-file.js";
 
 const big = (text: string) => Buffer.from(text, "utf16le").swap16();

@@ -9,11 +9,8 @@ import { listen } from "@acme/comm";
 import { expect, it, onTestFinished } from "vitest";
 import { findClusterByAddress } from "./access.js";
 import { makeCertificates, validityFrom } from "./certificates.js";
-import {
-  type ClusterDirectory,
-  claimClusterDirectory,
-  createClusterDirectory,
-} from "./cluster-directory.js";
+import { claimClusterDirectory } from "./claim-directory.js";
+import { type ClusterDirectory, createClusterDirectory } from "./cluster-directory.js";
 import { removeContactFile, writeContactFile } from "./contact-file.js";
 import { useOwnHome } from "./fixtures/own-home.js";
 import { listClusters } from "./places.js";

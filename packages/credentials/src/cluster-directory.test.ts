@@ -15,12 +15,9 @@ import { isAcmeError } from "@acme/protocol";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { accessByAddress } from "./access.js";
 import { makeCertificates } from "./certificates.js";
-import {
-  createClusterDirectory,
-  createPassingCluster,
-  openClusterDirectory,
-} from "./cluster-directory.js";
+import { createClusterDirectory, openClusterDirectory } from "./cluster-directory.js";
 import { useOwnHome } from "./fixtures/own-home.js";
+import { createPassingCluster } from "./passing-cluster.js";
 
 const hourMs = 3_600_000;
 const mode = (path: string) => (statSync(path).mode & 0o777).toString(8);

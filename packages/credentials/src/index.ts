@@ -9,20 +9,14 @@ export {
   refuseUnlessEncrypted,
 } from "./access.js";
 export { type Certificates, makeCertificates, type Validity } from "./certificates.js";
+export { type ClaimOptions, claimClusterDirectory, type JobLife } from "./claim-directory.js";
 export {
-  type ClaimOptions,
   type ClusterDirectory,
   type ClusterFiles,
   type CreateOptions,
-  claimClusterDirectory,
   createClusterDirectory,
-  createPassingCluster,
-  type JobLife,
   openClusterDirectory,
-  type PassingCluster,
-  removePassingCluster,
 } from "./cluster-directory.js";
-
 export {
   type Contact,
   type ContactSource,
@@ -46,6 +40,11 @@ export {
   LooseCredentialsError,
   NoCredentialsError,
 } from "./errors.js";
+export {
+  createPassingCluster,
+  type PassingCluster,
+  removePassingCluster,
+} from "./passing-cluster.js";
 
 export { checkClusterName, clustersFolder, defaultClusterName, listClusters } from "./places.js";
 

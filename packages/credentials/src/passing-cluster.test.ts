@@ -3,8 +3,9 @@ import { spawnSync } from "node:child_process";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { createClusterDirectory, createPassingCluster } from "./cluster-directory.js";
+import { createClusterDirectory } from "./cluster-directory.js";
 import { useOwnHome } from "./fixtures/own-home.js";
+import { createPassingCluster } from "./passing-cluster.js";
 import { listClusters } from "./places.js";
 
 it("goes when it is told to, again and again", () => {

@@ -1,17 +1,16 @@
 // Conversion between dtypes that refuses to lose information unless asked to.
 // Rounding to a narrower float is not counted as loss, overflow and dropped digits of integers are.
 import {
-  float16ToNumber,
   isFixedString,
   isNumericDtype,
   type NDArray,
   type NumericDtype,
-  numberToFloat16,
   numericInfo,
   parseDtype,
   type TypedArray,
 } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
+import { float16ToNumber, numberToFloat16 } from "./float16.js";
 
 export interface ConvertOptions {
   /**

@@ -1,7 +1,8 @@
 // The limit of dense groups; that readers find their links is tested with whole files.
 import { expect, test } from "vitest";
+import { encodeDenseLinks } from "./dense-links.js";
 import { FileBody } from "./file-body.js";
-import { encodeDenseLinks, encodeLink } from "./links.js";
+import { encodeLink } from "./links.js";
 
 test("more links than HDF5 can keep in one block are refused", () => {
   const target = { type: "soft-link", path: "x".repeat(60_000) } as const;

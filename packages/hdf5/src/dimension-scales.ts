@@ -1,6 +1,8 @@
 // Dimension scales: vectors that stand for a dimension of others, which refer to them and are referred to.
 // HDF5 has them as attributes with addresses in both directions, so that scales are finished last.
 import { ByteWriter, totalBytes, UNDEFINED } from "./bytes.js";
+import { encodeDataspace } from "./dataspace.js";
+import { encodeDatatype } from "./datatype.js";
 import { elementBlocks } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
 import type { FileContext, HeaderPlace, ScaleAddresses } from "./file-context.js";
@@ -9,8 +11,6 @@ import {
   addAttributes,
   attributeMessage,
   closeHeader,
-  encodeDataspace,
-  encodeDatatype,
   encodeFill,
   MessageType,
   ObjectHeader,

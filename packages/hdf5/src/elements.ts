@@ -3,7 +3,7 @@
 import { ByteWriter } from "./bytes.js";
 import { type Dtype, isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
-import type { GlobalHeap } from "./file-body.js";
+import type { GlobalHeap } from "./global-heap.js";
 import { BLOCK_MAX_BYTES } from "./limits.js";
 import { asArray } from "./ndarray.js";
 

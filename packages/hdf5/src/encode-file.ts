@@ -1,21 +1,19 @@
 // The walk over a tree: groups and their links, then the superblock that makes bytes a file.
 // Gives back bytes: names of files, disks and publication are left to publish-file.ts.
-import { ByteWriter, lookup3, UNDEFINED } from "./bytes.js";
+import { ByteWriter, UNDEFINED } from "./bytes.js";
+import { encodeDenseLinks } from "./dense-links.js";
 import { DimensionScales } from "./dimension-scales.js";
 import type { TypedArray } from "./dtype.js";
-import {
-  encodeDataset,
-  encodeRepeatedDataset,
-  encodeStreamedDataset,
-  encodeVirtualDataset,
-} from "./encode-datasets.js";
+import { encodeDataset, encodeRepeatedDataset, encodeStreamedDataset } from "./encode-datasets.js";
 import { Hdf5Error } from "./errors.js";
-import { FileBody, GlobalHeap, type Part } from "./file-body.js";
+import { FileBody, type Part } from "./file-body.js";
 import type { FileContext, Places, ValuePlace } from "./file-context.js";
 import { encodeFilledGroup } from "./filled-group.js";
+import { GlobalHeap } from "./global-heap.js";
 import { SIGNATURE, SUPERBLOCK_BYTES } from "./inspect-file.js";
 import { COMPACT_LINKS_MAX, DENSE_LINKS_MIN } from "./limits.js";
-import { type EncodedLink, encodeDenseLinks, encodeLink, type LinkTarget } from "./links.js";
+import { type EncodedLink, encodeLink, type LinkTarget } from "./links.js";
+import { lookup3 } from "./lookup3.js";
 import { addAttributes, closeHeader, MessageType, ObjectHeader } from "./object-header.js";
 import {
   type FilledGroupNode,
@@ -24,6 +22,7 @@ import {
   type Member,
   type WrittenGroupNode,
 } from "./tree.js";
+import { encodeVirtualDataset } from "./virtual-datasets.js";
 
 const TRACK_CREATION_ORDER = 0x01;
 const STORES_PHASE_CHANGE = 0x01;

@@ -1,6 +1,7 @@
 // What every part of one file being encoded shares: its bytes, its heap, and what readers need.
 // Only types; the walk in encode-file.ts makes one per file.
-import type { FileBody, GlobalHeap } from "./file-body.js";
+import type { FileBody } from "./file-body.js";
+import type { GlobalHeap } from "./global-heap.js";
 import type { DatasetNode, GroupNode } from "./tree.js";
 
 export interface FileContext {

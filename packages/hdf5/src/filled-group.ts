@@ -3,8 +3,9 @@
 import { ByteWriter } from "./bytes.js";
 import { encodeText, fixedText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
-import { FileBody, type HeapReference } from "./file-body.js";
+import { FileBody } from "./file-body.js";
 import type { FileContext, GroupTemplate, Places, ValuePlace } from "./file-context.js";
+import type { HeapReference } from "./global-heap.js";
 import { COMPACT_LINKS_MAX } from "./limits.js";
 import { closeHeader } from "./object-header.js";
 import type { FilledGroupNode, FilledValue, GroupNode } from "./tree.js";

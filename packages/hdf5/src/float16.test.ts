@@ -1,6 +1,6 @@
 // Half precision against a definition: every bit pattern, and every rounding boundary.
 import { expect, test } from "vitest";
-import { float16ToNumber, numberToFloat16 } from "./dtype.js";
+import { float16ToNumber, numberToFloat16 } from "./float16.js";
 
 test("every half survives the round trip", () => {
   for (let bits = 0; bits < 0x10000; bits++) {

@@ -67,7 +67,7 @@ export {
   syncFolder,
   writeFile,
 } from "./publish-file.js";
-
+export { isTemporaryName } from "./temporary-files.js";
 export {
   type Attributes,
   type DatasetNode,
@@ -99,4 +99,3 @@ export {
   virtualDataset,
   type WrittenGroupNode,
 } from "./tree.js";
-export { isTemporaryName } from "./write-parts.js";

@@ -3,11 +3,12 @@
 // giving nothing; elements are left where they are.
 import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
-import { lookup3 } from "./bytes.js";
+import { dtypeOf } from "./datatype.js";
 import { isNumericDtype, type NumericDtype } from "./dtype.js";
 import { Hdf5Error, systemCode } from "./errors.js";
 import { INSPECTED_AT_ONCE_BYTES, INSPECTED_LINKS_MAX } from "./limits.js";
-import { dtypeOf, MessageType } from "./object-header.js";
+import { lookup3 } from "./lookup3.js";
+import { MessageType } from "./object-header.js";
 import { dataset, type Member, streamedDataset } from "./tree.js";
 
 /** One dataset in the root of a file. */

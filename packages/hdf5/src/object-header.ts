@@ -1,21 +1,16 @@
 // Object headers: the list of messages that makes a group or a dataset.
 // It knows framing and checksums; the bodies of the messages come from elsewhere.
-import { ByteWriter, lookup3, totalBytes, UNDEFINED } from "./bytes.js";
-import {
-  type Dtype,
-  isNumericDtype,
-  itemBytes,
-  type NDArray,
-  type NumericDtype,
-  numericDtypes,
-  numericInfo,
-  type TypedArray,
-} from "./dtype.js";
+
+import { ByteWriter, totalBytes } from "./bytes.js";
+import { encodeDataspace } from "./dataspace.js";
+import { encodeDatatype } from "./datatype.js";
+import { isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";
 import { elementBlocks, encodeText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
-import type { GlobalHeap } from "./file-body.js";
 import type { FileContext, HeaderPlace } from "./file-context.js";
-import { MESSAGE_MAX_BYTES, RANK_MAX } from "./limits.js";
+import type { GlobalHeap } from "./global-heap.js";
+import { MESSAGE_MAX_BYTES } from "./limits.js";
+import { lookup3 } from "./lookup3.js";
 import { asArray } from "./ndarray.js";
 import type { Attributes } from "./tree.js";
 
@@ -116,200 +111,6 @@ export class ObjectHeader {
     this.#messages.u8(type).u16(body.length).u8(flags).bytes(body);
     return this;
   }
-}
-
-// Shapes and selections as HDF5 spells them: dataspace message bodies and serialized selections.
-// Knows no elements and no addresses: only extents, starts and counts.
-
-const SIMPLE = 1;
-const SCALAR = 0;
-const HYPERSLAB = 2;
-const ALL = 3;
-
-/** The dataspace message body of a shape; `maxShape` entries may be `Infinity`. */
-export function encodeDataspace(
-  shape: readonly number[],
-  maxShape?: readonly number[],
-): Uint8Array {
-  if (shape.length > RANK_MAX) {
-    throw new Hdf5Error(
-      "invalid-option",
-      `an array of ${shape.length} dimensions cannot be stored; HDF5 stops at ${RANK_MAX}`,
-      { rank: shape.length },
-    );
-  }
-  const writer = new ByteWriter()
-    .u8(2)
-    .u8(shape.length)
-    .u8(maxShape === undefined ? 0 : 1)
-    .u8(shape.length === 0 ? SCALAR : SIMPLE);
-  for (const n of shape) writer.u64(n);
-  for (const n of maxShape ?? []) writer.u64(n === Infinity ? UNDEFINED : n);
-  return writer.finish();
-}
-
-/** The selection of a whole dataspace. */
-export function selectAll(): Uint8Array {
-  return new ByteWriter().u32(ALL).u32(1).u32(0).u32(0).finish();
-}
-
-/** The selection of one block; `Infinity` in `count` means to the end, however far it grows. */
-export function selectBlock(start: readonly number[], count: readonly number[]): Uint8Array {
-  const rank = start.length;
-  const far = start.some((from, i) => from + count[i]! > 0xffff_ffff);
-  if (!far) {
-    const writer = new ByteWriter()
-      .u32(HYPERSLAB)
-      .u32(1)
-      .u32(0)
-      .u32(8 + 8 * rank);
-    writer.u32(rank).u32(1);
-    for (const from of start) writer.u32(from);
-    for (const [i, from] of start.entries()) writer.u32(from + count[i]! - 1);
-    return writer.finish();
-  }
-  const regular = 1;
-  const writer = new ByteWriter()
-    .u32(HYPERSLAB)
-    .u32(2)
-    .u8(regular)
-    .u32(4 + 32 * rank);
-  writer.u32(rank);
-  for (const [i, from] of start.entries()) {
-    const endless = count[i] === Infinity;
-    writer.u64(from).u64(1);
-    writer.u64(endless ? UNDEFINED : 1).u64(endless ? 1 : count[i]!);
-  }
-  return writer.finish();
-}
-
-// How each element type is spelled in HDF5: the body of a datatype message.
-// complex and bool follow h5py's conventions (compound {r, i}; int8 enum FALSE/TRUE).
-
-/** Class (low nibble) and version (high nibble) of the datatype message. */
-const FIXED_POINT = 0x10;
-const FLOATING_POINT = 0x11;
-const STRING = 0x13;
-const VARIABLE_LENGTH = 0x19;
-const COMPOUND_V3 = 0x36;
-const ENUM_V3 = 0x38;
-
-const SIGNED = 0x08;
-const UTF8 = 0x10;
-const ASCII = 0x00;
-const NULL_TERMINATED = 0x00;
-
-interface FloatLayout {
-  readonly exponentAt: number;
-  readonly exponentBits: number;
-  readonly bias: number;
-}
-
-const FLOATS: Readonly<Record<number, FloatLayout>> = {
-  2: { exponentAt: 10, exponentBits: 5, bias: 15 },
-  4: { exponentAt: 23, exponentBits: 8, bias: 127 },
-  8: { exponentAt: 52, exponentBits: 11, bias: 1023 },
-};
-
-/** The datatype message body for `dtype`. */
-export function encodeDatatype(dtype: Dtype): Uint8Array {
-  if (dtype === "str") return variableString();
-  if (isNumericDtype(dtype)) return encodeNumeric(dtype);
-  const charset = dtype.startsWith("A") ? ASCII : UTF8;
-  // Readers stop at the first NUL, or at the end of the field; h5dump prints all of those that pad it.
-  return header(STRING, NULL_TERMINATED | charset, itemBytes(dtype)).finish();
-}
-
-/** The name of the type that a datatype message describes; undefined for text of variable length. */
-export function dtypeOf(
-  datatype: Uint8Array,
-): NumericDtype | `S${number}` | `A${number}` | undefined {
-  if (datatype[0] !== STRING) return numericDtypeOf(datatype);
-  const width = new DataView(datatype.buffer, datatype.byteOffset).getUint32(4, true);
-  return datatype[1]! & UTF8 ? `S${width}` : `A${width}`;
-}
-
-let names: ReadonlyMap<string, NumericDtype> | undefined;
-
-/** numpy's name for the type of numbers that a datatype message of ours describes. */
-function numericDtypeOf(datatype: Uint8Array): NumericDtype | undefined {
-  const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
-  names ??= new Map(numericDtypes.map((dtype) => [text(encodeNumeric(dtype)), dtype]));
-  return names.get(text(datatype));
-}
-
-function encodeNumeric(dtype: NumericDtype): Uint8Array {
-  const { kind, itemBytes: bytes } = numericInfo(dtype);
-  switch (kind) {
-    case "int":
-    case "uint":
-      return header(FIXED_POINT, kind === "int" ? SIGNED : 0, bytes)
-        .u16(0)
-        .u16(bytes * 8)
-        .finish();
-    case "float":
-      return float(bytes);
-    case "complex":
-      return complex(bytes / 2);
-    case "bool":
-      return header(ENUM_V3, 2, 1)
-        .bytes(encodeNumeric("int8"))
-        .cString("FALSE")
-        .cString("TRUE")
-        .u8(0)
-        .u8(1)
-        .finish();
-  }
-}
-
-function header(classAndVersion: number, bits: number, bytes: number): ByteWriter {
-  return new ByteWriter().u8(classAndVersion).u8(bits).u8(0).u8(0).u32(bytes);
-}
-
-function float(bytes: number): Uint8Array {
-  const { exponentAt, exponentBits, bias } = FLOATS[bytes]!;
-  const signAt = bytes * 8 - 1;
-  const impliedLeadingBit = 0x20;
-  return new ByteWriter()
-    .u8(FLOATING_POINT)
-    .u8(impliedLeadingBit)
-    .u8(signAt)
-    .u8(0)
-    .u32(bytes)
-    .u16(0)
-    .u16(bytes * 8)
-    .u8(exponentAt)
-    .u8(exponentBits)
-    .u8(0)
-    .u8(exponentAt)
-    .u32(bias)
-    .finish();
-}
-
-function complex(partBytes: number): Uint8Array {
-  const part = float(partBytes);
-  return header(COMPOUND_V3, 2, partBytes * 2)
-    .cString("r")
-    .u8(0)
-    .bytes(part)
-    .cString("i")
-    .u8(partBytes)
-    .bytes(part)
-    .finish();
-}
-
-function variableString(): Uint8Array {
-  const isString = 0x01;
-  const isUtf8 = 0x01;
-  const character = header(STRING, NULL_TERMINATED | UTF8, 1).finish();
-  return new ByteWriter()
-    .u8(VARIABLE_LENGTH)
-    .u8(isString)
-    .u8(isUtf8)
-    .u8(0)
-    .u32(itemBytes("str"))
-    .bytes(character)
-    .finish();
 }
 
 // Fill value messages: what readers show where nothing was written.

@@ -7,7 +7,7 @@ import { temporaryFolder } from "./fixtures/temporary-folder.js";
 import { dataset, file } from "./index.js";
 import { isCompleteFile } from "./inspect-file.js";
 import { PublishBatch, type PublishedFile } from "./publish-file.js";
-import { isTemporaryName } from "./write-parts.js";
+import { isTemporaryName } from "./temporary-files.js";
 
 const tree = (value: number) => file({ members: { result_0: dataset([value]) } });
 

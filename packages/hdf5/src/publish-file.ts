@@ -7,7 +7,9 @@ import { encodeParts } from "./encode-file.js";
 import { systemCode } from "./errors.js";
 import { bytesOf, type Part } from "./file-body.js";
 import { WRITE_CALL_MAX_BYTES } from "./limits.js";
+import { openTemporary, type TemporaryFile } from "./temporary-files.js";
 import type { GroupNode } from "./tree.js";
+import { writeError } from "./write-errors.js";
 import {
   afterCall,
   backgroundCalls,
@@ -16,10 +18,7 @@ import {
   type FlushedFile,
   type Maybe,
   type OpenFile,
-  openTemporary,
-  type TemporaryFile,
   type Written,
-  writeError,
   writeParts,
 } from "./write-parts.js";
 

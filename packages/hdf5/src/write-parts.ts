@@ -13,13 +13,9 @@ import {
   writevSync,
 } from "node:fs";
 import { link, open, rename, stat, unlink } from "node:fs/promises";
-import { hostname } from "node:os";
-import { basename } from "node:path";
-import { pid } from "node:process";
 import { crc32 } from "node:zlib";
-import { Hdf5Error, systemCode } from "./errors.js";
 import type { Part } from "./file-body.js";
-import { TEMPORARY_NAMES_MAX, WRITE_CALL_MAX_BYTES, WRITE_PIECES_MAX } from "./limits.js";
+import { WRITE_CALL_MAX_BYTES, WRITE_PIECES_MAX } from "./limits.js";
 
 export interface Written {
   readonly bytes: number;
@@ -177,79 +173,3 @@ export const blockingCalls: FileCalls<FlushedFile> = {
   unlink: unlinkSync,
   stat: statSync,
 };
-
-// Names and life of the temporary files that results are written to before they get their name.
-// Must not know what is written to them; flushing and renaming is left to publish-file.ts.
-
-export interface TemporaryFile<F extends OpenFile = OpenFile> {
-  readonly path: string;
-  readonly handle: F;
-}
-
-/**
- * Whether a file name (without folder) is that of a temporary file of {@link publishFile}. One
- * that no process writes any more is left from a crash and may be deleted.
- *
- * @param name - base name of a file
- * @example
- * isTemporaryName(".f_0.h5.node7.4711.1.tmp"); // true
- */
-export function isTemporaryName(name: string): boolean {
-  return /^\..+\.[0-9]+\.[^.]+\.tmp$/.test(name);
-}
-
-/** Opens a file beside `finalPath` that nobody else has. */
-export function openTemporary<F extends OpenFile>(
-  finalPath: string,
-  attempt: number | string,
-  calls: FileCalls<F>,
-): Maybe<TemporaryFile<F>> {
-  if (!/^[\w-]+$/.test(`${attempt}`)) {
-    throw new Hdf5Error(
-      "invalid-option",
-      `"${attempt}" cannot name an attempt; use a whole number or letters, digits, "_" and "-"`,
-      { attempt },
-    );
-  }
-  const name = basename(finalPath);
-  const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
-  const stem = `${folder}.${name}.${hostname()}.${pid}.${attempt}`;
-  const tryName = (i: number): Maybe<TemporaryFile<F>> => {
-    const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
-    const failed = (error: unknown) => {
-      // A file of this name is either stale, of a process that had our id, or being written by
-      // another thread of ours: it is never ours to touch.
-      if (systemCode(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
-      return tryName(i + 1);
-    };
-    return afterCall(
-      () => calls.open(path, "wx"),
-      (handle) => ({ path, handle }),
-      failed,
-    );
-  };
-  return tryName(1);
-}
-
-// What is thrown when a file cannot be written: what happened, to which file, and what to do about it.
-// What was tried is not known here.
-
-const DISK_FULL = new Set(["ENOSPC", "EDQUOT"]);
-
-/** What encoding threw stays as it is. */
-export function writeError(path: string, bytes: number, error: unknown): Hdf5Error {
-  if (error instanceof Hdf5Error) return error;
-  const system = systemCode(error);
-  const fields = { path, bytes, systemCode: system };
-  if (DISK_FULL.has(system)) {
-    const message = `no room for the ${bytes} bytes of ${path} (${system}); free space or quota`;
-    return new Hdf5Error("disk-full", `${message} and run the task again`, fields, error);
-  }
-  const reason = error instanceof Error ? error.message : String(error);
-  return new Hdf5Error(
-    "write-failed",
-    `could not write ${path}: ${reason}; check that its folder exists and is writable`,
-    fields,
-    error,
-  );
-}

@@ -15,10 +15,11 @@ import {
 } from "./scheduler/detached-file.js";
 import { schedulerElsewhere } from "./scheduler/elsewhere.js";
 import { type SchedulerJobParts, schedulerOfJob } from "./scheduler/in-job.js";
-import { owned } from "./scheduler/own-scheduler.js";
+import { owned } from "./scheduler/own-directory.js";
 import type { HeldScheduler } from "./scheduler/scheduler-option.js";
-import { Commands, QueuePoll } from "./shell/commands.js";
+import { Commands } from "./shell/commands.js";
 import { localDriver, siteDriver } from "./shell/local-driver.js";
+import { QueuePoll } from "./shell/queue-poll.js";
 import { Watchdog } from "./shell/watchdog.js";
 
 /** @throws DetachError, SchedulerJobError, SchedulerAwayError, and what is wrong with credentials */

@@ -5,7 +5,7 @@ import type { JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import type { BatchSystem } from "./drivers/driver.js";
 import type { JobQueueCluster } from "./job-queue-cluster.js";
-import { checkClusterOptions } from "./options/resolve-job.js";
+import { checkClusterOptions } from "./options/check-cluster-options.js";
 import { type ClusterContact, expectContact } from "./scheduler/detached-file.js";
 
 export async function startCluster<C extends JobQueueCluster>(

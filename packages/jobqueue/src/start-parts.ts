@@ -13,7 +13,8 @@ import type { BatchDriver, BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import { JobOptionError } from "./errors.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
-import { resolveJob, withSchedulerSettings } from "./options/resolve-job.js";
+import { resolveJob } from "./options/resolve-job.js";
+import { withSchedulerSettings } from "./options/scheduler-settings.js";
 import { prologueNotes, watchedPrologue } from "./prologue.js";
 import {
   accessTo,
@@ -21,13 +22,14 @@ import {
   foreignCluster,
   schedulerElsewhere,
 } from "./scheduler/elsewhere.js";
+import { schedulerInJob } from "./scheduler/in-job.js";
+import { type OwnDirectory, ownDirectory } from "./scheduler/own-directory.js";
+import { schedulerInProcess } from "./scheduler/own-scheduler.js";
 import {
   forScheduler,
   schedulerCommand,
-  schedulerInJob,
   schedulerJobOptions,
-} from "./scheduler/in-job.js";
-import { type OwnDirectory, ownDirectory, schedulerInProcess } from "./scheduler/own-scheduler.js";
+} from "./scheduler/scheduler-command.js";
 import type { HeldScheduler, SchedulerInJob } from "./scheduler/scheduler-option.js";
 import { schedulerHost } from "./scheduler-place.js";
 import { Commands } from "./shell/commands.js";

@@ -1,5 +1,6 @@
 // Public API of this package; nothing else is reachable from outside.
 
+export type { MPIClusterOptions } from "./cluster-options.js";
 export {
   type Communicator,
   CommunicatorError,
@@ -10,9 +11,4 @@ export {
 } from "./communicator.js";
 export { MpiStartError, NotOnTeamError, StuckTeamError, TeamLostError } from "./errors.js";
 export { type Launcher, readLauncher } from "./launcher.js";
-export {
-  MPICluster,
-  type MPIClusterEvents,
-  type MPIClusterOptions,
-  type TeamReport,
-} from "./mpi-cluster.js";
+export { MPICluster, type MPIClusterEvents, type TeamReport } from "./mpi-cluster.js";

@@ -1,16 +1,19 @@
 // A cluster whose workers are teams of MPI processes: a scheduler in this process, and one launcher for
 // each team, so that a crash costs one team and no more. What teams do is theirs.
-import { execFile } from "node:child_process";
+
 import { EventEmitter } from "node:events";
-import { hostname, networkInterfaces } from "node:os";
-import { promisify } from "node:util";
 import { type Cluster, displayAs, warnInTask } from "@acme/cluster";
-import { addressTowards, formatAddress, type Security } from "@acme/comm";
-import { parseBytes } from "@acme/config";
+import { formatAddress, type Security } from "@acme/comm";
 import type { PassingCluster } from "@acme/credentials";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
-import { ArgumentError, checkOptions } from "@acme/protocol";
 import type { HostedScheduler } from "@acme/scheduler/host";
+import { ownAddress } from "./cluster-host.js";
+import {
+  checkClusterOptions,
+  checkTeams,
+  type MPIClusterOptions,
+  memoryOfTeam,
+} from "./cluster-options.js";
 import { MpiStartError } from "./errors.js";
 import { prepareLaunch } from "./launch-command.js";
 import { mpiLimits } from "./limits.js";
@@ -267,94 +270,3 @@ displayAs(MPICluster, ({ schedulerAddress, nWorkers, ranks, dashboardLink: link 
   summary: `${schedulerAddress}, ${nWorkers} teams of ${ranks}`,
   link,
 }));
-
-// How a cluster of teams is to be, and whether that makes sense.
-// Starts nothing, and asks no launcher.
-
-/** How to start an {@link MPICluster}. */
-export interface MPIClusterOptions {
-  /** How many teams there are; each makes one call at a time that asks for all of it. Default 1. */
-  readonly teams?: number | undefined;
-  /** Processes of each team; default 2. */
-  readonly ranks?: number | undefined;
-  /** What starts a team: `"mpirun"` (default), `"srun"`, or the path of another one. */
-  readonly launcher?: string | undefined;
-  /** Further words for it, such as `["--mpi=pmi2"]` or `["--host", "node1,node2"]`. */
-  readonly launcherArgs?: readonly string[] | undefined;
-  /** MPI library to load; default: the one that belongs to the launcher. */
-  readonly library?: string | undefined;
-  /**
-   * Name or address of this machine, as the teams' machines know it. Default: this machine alone, or in
-   * a job of a batch system its address in the network.
-   */
-  readonly host?: string | undefined;
-  /** Of each team's results, such as `"4 GiB"`; default: an equal share of the machine; 0: no limit. */
-  readonly memoryLimit?: string | number | undefined;
-  /** Where results go that do not fit in memory. */
-  readonly localDirectory?: string | undefined;
-  /** Default `"warn"`. */
-  readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
-}
-
-const known: Readonly<Record<keyof MPIClusterOptions, true>> = {
-  teams: true,
-  ranks: true,
-  launcher: true,
-  launcherArgs: true,
-  library: true,
-  host: true,
-  memoryLimit: true,
-  localDirectory: true,
-  logLevel: true,
-};
-
-/** @throws ArgumentError */
-function checkClusterOptions(options: MPIClusterOptions): void {
-  checkOptions(Object.keys(known), options);
-  const { teams = 1, ranks = 2, launcherArgs = [] } = options;
-  checkTeams(teams);
-  if (!Number.isSafeInteger(ranks) || ranks < 1) {
-    throw new ArgumentError(`ranks is ${ranks}: give the number of processes of a team, from 1 on`);
-  }
-  if (!Array.isArray(launcherArgs) || launcherArgs.some((arg) => typeof arg !== "string")) {
-    throw new ArgumentError('launcherArgs is a list of texts, such as ["--mpi=pmi2"]');
-  }
-}
-
-/** @throws ArgumentError */
-function checkTeams(teams: number): void {
-  if (Number.isSafeInteger(teams) && teams >= 0) return;
-  throw new ArgumentError(`there cannot be ${teams} teams: give a whole number from 0 on`);
-}
-
-/** Bytes for each team; null: no limit. */
-function memoryOfTeam(
-  { memoryLimit, teams = 1 }: MPIClusterOptions,
-  machineBytes: number,
-): number | null {
-  if (memoryLimit === undefined) return Math.floor(machineBytes / Math.max(1, teams));
-  const bytes = parseBytes(memoryLimit);
-  return bytes === 0 ? null : bytes;
-}
-
-// Under which address the machines of teams reach this one: in a job they may be its other machines.
-// Asks SLURM for them, and starts nothing.
-
-/** Loopback outside of jobs, where nobody else needs to see it. */
-async function ownAddress(): Promise<string> {
-  const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
-  if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";
-  for (const place of [...(nodes === undefined ? [] : await addressesOf(nodes)), hostname()]) {
-    const address = await addressTowards(place).catch(() => "127.0.0.1");
-    // A machine that is this one says nothing about the way to others.
-    if (!/^(?:127\.|::1$)/.test(address)) return address;
-  }
-  const all = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  return all.find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.1";
-}
-
-async function addressesOf(nodes: string): Promise<string[]> {
-  const args = ["--noheader", "--Node", `--nodes=${nodes}`, "--format=%o"];
-  const { stdout } = await promisify(execFile)("sinfo", args).catch(() => ({ stdout: "" }));
-  return [...new Set(stdout.split("\n").map((line) => line.trim()))].filter((line) => line !== "");
-}

@@ -15,13 +15,8 @@ import {
   type Reduction,
 } from "./communicator.js";
 import { fromOrdered, toOrdered } from "./float-order.js";
-import {
-  anyTag,
-  type Libmpi,
-  type OpName,
-  type TypeName,
-  undefinedColor,
-} from "./library/libmpi.js";
+import { anyTag, type OpName, type TypeName, undefinedColor } from "./library/families.js";
+import type { Libmpi } from "./library/libmpi.js";
 import { mpiLimits } from "./limits.js";
 
 /** By their place in an announcement. */

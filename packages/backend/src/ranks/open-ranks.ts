@@ -8,8 +8,9 @@ import { standardError } from "@acme/runtime";
 import type { BackendParts } from "../backend.js";
 import { RanksInUseError, WorldSizeError } from "../errors.js";
 import { backendLimits } from "../limits.js";
-import { type Meeting, meetingPath, runIdentity } from "./meeting.js";
+import { type Meeting, meetingPath } from "./meeting.js";
 import { boundTooTightly, type RankOptions, setThreads } from "./rank-options.js";
+import { runIdentity } from "./run-identity.js";
 
 let isOpened = false;
 

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { Client } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { WorldSizeError } from "../errors.js";
-import { fromPs, runIdentity } from "./meeting.js";
 import { boundTooTightly } from "./rank-options.js";
 import { callNamed, startRankZero } from "./rank-zero.js";
+import { fromPs, runIdentity } from "./run-identity.js";
 
 const launcher = (kind: "openmpi" | "pmi" | "slurm", rank = 1) =>
   ({ kind, rank, size: 3, localRank: rank }) as const;

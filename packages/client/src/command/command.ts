@@ -16,7 +16,8 @@ import {
   commandOutputs,
 } from "./program-result.js";
 import { runCommand } from "./run-command.js";
-import { inputsNeeded, readTemplate, textOf } from "./template.js";
+import { inputsNeeded, readTemplate } from "./template.js";
+import { textOf } from "./value-text.js";
 
 /** Options of {@link command}. Texts with braces are filled in as the arguments are. */
 export interface CommandOptions<O extends CommandOutput = CommandOutput>

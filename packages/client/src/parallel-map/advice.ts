@@ -1,5 +1,5 @@
 // What to do next with a run, in the words of whoever has started it: a program, or `acme map`.
-
+// Prints nothing itself.
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
 import type { Reader } from "@acme/runtime/text";

@@ -1,4 +1,5 @@
 // The types of the arguments that one call gets, from those of the arguments of its map.
+// Holds no code that runs.
 import type { TypedArray } from "@acme/hdf5";
 import type { Future } from "../future.js";
 import type { Each, Grid, Shared } from "./markers.js";

@@ -1,3 +1,5 @@
+// The failed calls of a run in words, for its error, its log and its file of failures: which they were,
+// with which arguments, and why.
 import { isAcmeError } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";
 import { mapLimits } from "../limits.js";

@@ -17,7 +17,7 @@ import {
 } from "@acme/hdf5";
 import { shortenEnd } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
-import { rawNumber } from "../command/template.js";
+import { rawNumber } from "../command/value-text.js";
 import { mapLimits } from "../limits.js";
 import type { ArgumentSource } from "./calls/make-calls.js";
 import { inFixedWidth } from "./calls/stacked-arrays.js";

@@ -1,3 +1,5 @@
+// Ends the maps of this process in good order on Ctrl-C and other signals.
+// Must not know what ending one takes.
 import { isUnderNohup } from "@acme/runtime";
 
 const exitCodes = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;

@@ -1,4 +1,5 @@
 // The log file of a run: where it is, and writing to it without holding up the run.
+// Must not know what is logged.
 import { appendFile, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatStamp } from "@acme/config";

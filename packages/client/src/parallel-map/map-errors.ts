@@ -252,7 +252,8 @@ export class FolderNotSharedError extends AcmeError {
     super(
       (spell) =>
         `workers on ${hosts.join(", ")} cannot write results to ${path} (${why}): give an ${spell("outputDir")} ` +
-        `on a file system that all nodes share, such as your home folder, or ${spell('`output: "memory"`', "--output memory")}.`,
+        `on a file system that all nodes share, such as your home folder, or ` +
+        `${spell('`output: "memory"`', "--output memory")}.`,
     );
     this.path = path;
     this.hosts = hosts;

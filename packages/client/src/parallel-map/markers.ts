@@ -1,3 +1,5 @@
+// How a program says that values are spread over the calls: `each`, `shared` and `grid`. Values are only
+// held here; what becomes of them is decided in inputs.ts.
 import { expectKind, wrongArgument } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";

@@ -1,3 +1,5 @@
+// Which parameter of a mapped function an argument goes to, and what messages call it.
+// The text of the function is parsed by @acme/serialize.
 import { type Parameter, parametersOf } from "@acme/serialize";
 import type { AnyFunction } from "../graph/task-batch.js";
 

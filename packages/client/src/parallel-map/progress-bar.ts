@@ -1,3 +1,5 @@
+// The progress of a run in the style of tqdm: a bar on a terminal, a line now and then elsewhere.
+// Knows only counts and times.
 import { barText, formatClock } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
 

@@ -1,3 +1,5 @@
+// Lists of numbers to map over, as Python's `range` and NumPy's `linspace` make them.
+// They are plain arrays.
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
 

@@ -144,7 +144,8 @@ export class RunPrinter {
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
       `${pickles.length} results are objects that only Python knows, and are pickles in ${payload}: ` +
-        `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. Read one in Python with pickle.load(open(${example}, "rb"))`,
+        `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. ` +
+        `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
     );
   }

@@ -1,5 +1,5 @@
-// How a run is or was: its counts and its failures. How they are put into words is not known here.
-
+// How a run is or was: its counts and its failures.
+// How they are put into words is in failure-text.ts.
 import { errorKind } from "@acme/protocol/dashboard";
 import { mapLimits } from "../limits.js";
 import { kindOf } from "./failure-text.js";

@@ -1,3 +1,5 @@
+// Errors about values that cannot be sent name the way to them through the tasks of a map. Users know
+// only the parameters of their function, so the way is renamed here.
 import { renamePath } from "@acme/serialize";
 import type { AnyFunction } from "../graph/task-batch.js";
 import type { MapPlan } from "./compute-options.js";

@@ -14,7 +14,8 @@ import type {
   ScriptContext,
 } from "./driver.js";
 import { formatRanges, groupRefs, refsOf } from "./index-ranges.js";
-import { clockText, directiveWord, pbsMemory, scriptText } from "./script-text.js";
+import { pbsMemory } from "./memory-text.js";
+import { clockText, directiveWord, scriptText } from "./script-text.js";
 
 // PBS Pro and OpenPBS, Torque, and a job that is no array; SLURM's qsub has SLURM's names.
 const variable = (...names: string[]): string =>

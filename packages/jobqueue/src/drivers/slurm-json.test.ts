@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import type { JobStatus } from "./driver.js";
-import { parseSqueueJson, parseSqueueText } from "./slurm.js";
+import { parseSqueueJson, parseSqueueText } from "./squeue.js";
 
 const fixture = (name: string) =>
   readFileSync(new URL(`./fixtures/${name}`, import.meta.url), "utf8");

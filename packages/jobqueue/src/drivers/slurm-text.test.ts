@@ -1,6 +1,6 @@
 // Lines of squeue as text. What they mean beside JSON is compared in slurm-json.test.ts.
 import { expect, it } from "vitest";
-import { parseSqueueText } from "./slurm.js";
+import { parseSqueueText } from "./squeue.js";
 
 it("reads a reason that has the separator in it", () => {
   const [job] = parseSqueueText(

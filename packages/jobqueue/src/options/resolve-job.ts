@@ -1,13 +1,14 @@
 // From options and configuration to one resolved job: options win, then `jobqueue.<system>` in the
 // configuration, by dask-jobqueue's names, then what is built in. Looks nothing up by itself.
-import { dirname } from "node:path";
+
 import type { Config } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
-import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
+import { clusterOnly } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
 import { JobOptionError } from "../errors.js";
 import type { JobOptions, ResolvedJob } from "./job-options.js";
+import { takeOutput } from "./output-directive.js";
 import {
   type Found,
   optionalText,
@@ -18,10 +19,9 @@ import {
   readLines,
   readNumbers,
   readVariables,
-  readWalltime,
   wholeNumber,
-  wrong,
 } from "./settings.js";
+import { readWalltime } from "./walltime.js";
 
 interface ResolveContext {
   readonly system: BatchSystem;
@@ -222,85 +222,4 @@ function lookUp(name: keyof JobOptions, options: JobOptions, context: ResolveCon
     return { name: path, value };
   }
   return { name, value: null };
-}
-
-// What directives of users say of a SLURM job's own output. The folder counts: files in it are named
-// by array and index, so that they can be found again. Must not look whether it is there.
-
-const outputOption = /^(--output|-o)(?![\w-])/;
-
-export interface OutputChoice {
-  /** False: nowhere; null: nothing is said of it. */
-  readonly folder: string | false | null;
-  /** All other directives. */
-  readonly rest: readonly string[];
-}
-
-/**
- * @param name - of the option that has these lines, for errors
- * @throws JobOptionError
- */
-export function takeOutput(name: string, lines: readonly string[]): OutputChoice {
-  const line = lines.findLast((each) => outputOption.test(each));
-  if (line === undefined) return { folder: null, rest: lines };
-  const path = /^(?:--output|-o)(?:=|\s+)["']?([^"']+)["']?$/.exec(line)?.[1];
-  if (path === undefined) throw new JobOptionError(name, `${line} is not --output=PATH`);
-  // Folders named by what SLURM fills in are not known yet: the one above them is.
-  const folder = path === "/dev/null" ? false : dirname(`${path.replace(/%.*/, "")}x`);
-  return { folder, rest: lines.filter((each) => !outputOption.test(each)) };
-}
-
-// Where the scheduler listens if the program does not say: dask-jobqueue's `scheduler-options` of the
-// configuration, else the workers' interface, as there. Must not know what this machine has.
-
-/** @throws JobOptionError naming the setting */
-export function withSchedulerSettings(
-  options: JobQueueOptions,
-  system: BatchSystem,
-  config: Config,
-): JobQueueOptions {
-  const find = (key: string): Found => {
-    const name = `jobqueue.${system}.${key}`;
-    return { name, value: config.get<unknown>(name, null) };
-  };
-  const port = wholeNumber(find("scheduler-options.port"), 0);
-  const settled = { ...options, schedulerPort: options.schedulerPort ?? port ?? undefined };
-  if (options.host !== undefined || options.schedulerInterface !== undefined) return settled;
-  const host = optionalText(find("scheduler-options.host"));
-  if (host !== null) return { ...settled, host };
-  const own = optionalText(find("scheduler-options.interface"));
-  if (own !== null) return { ...settled, schedulerInterface: own };
-  return {
-    ...settled,
-    interface: options.interface ?? optionalText(find("interface")) ?? undefined,
-  };
-}
-
-// Checks the options of a cluster beside those of its jobs before anything is started: a wrong one would
-// count for nothing, or end the start halfway. Must not know what they do.
-
-const logLevels: readonly unknown[] = ["info", "warn", "error", "silent"];
-
-/** @throws JobOptionError naming the option */
-export function checkClusterOptions(options: JobQueueOptions): void {
-  const { nWorkers = null, logLevel = "warn", scheduler = { in: "process" } } = options;
-  if (typeof nWorkers === "string") throw wrong("nWorkers", nWorkers, "a number");
-  wholeNumber({ name: "nWorkers", value: nWorkers }, 0);
-  for (const name of ["startTimeoutMs", "drainTimeoutMs"] as const) {
-    const { [name]: value = 1 } = options;
-    if (!(typeof value === "number" && value > 0)) throw wrong(name, value, "milliseconds");
-  }
-  if (!logLevels.includes(logLevel)) {
-    throw wrong("logLevel", logLevel, `one of ${logLevels.join(", ")}`);
-  }
-  if (!isPlace(scheduler)) {
-    const places = '{ in: "process" }, { in: "job" }, { address } or { contact }';
-    throw new JobOptionError("scheduler", `${JSON.stringify(scheduler)} is none of ${places}`);
-  }
-}
-
-function isPlace(scheduler: unknown): boolean {
-  const place = Object(scheduler) as Record<string, unknown>;
-  if ("in" in place) return place.in === "process" || place.in === "job";
-  return typeof (place.address ?? place.contact) === "string";
 }

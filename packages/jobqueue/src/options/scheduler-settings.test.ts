@@ -2,7 +2,7 @@
 import { loadConfig } from "@acme/config";
 import { expect, it } from "vitest";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { withSchedulerSettings } from "./resolve-job.js";
+import { withSchedulerSettings } from "./scheduler-settings.js";
 
 function settle(options: JobQueueOptions, slurm: Record<string, unknown>) {
   const overrides = { "jobqueue.slurm": slurm };

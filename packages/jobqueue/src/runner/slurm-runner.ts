@@ -1,7 +1,6 @@
 // One program that `srun -n N` starts N times: the first process becomes the scheduler, the second
 // runs the user's part, the others become workers. Who does what is read in world.ts.
-import { spawn } from "node:child_process";
-import { createRequire } from "node:module";
+
 import { resolve } from "node:path";
 import { Client, setCurrentClient } from "@acme/client";
 import { accessByFile, type Contact } from "@acme/credentials";
@@ -9,7 +8,8 @@ import { expectKind, isAcmeError } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
 import { unknownOption } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
-import { awaitScheduler, sayWord } from "./scheduler-role.js";
+import { awaitScheduler } from "./meeting.js";
+import { beWorker } from "./worker-role.js";
 import {
   fillIn,
   identityOf,
@@ -17,8 +17,8 @@ import {
   type RunnerWorld,
   readWorld,
   runnerDefaults,
-  shareOf,
 } from "./world.js";
+import { sayWord } from "./world-watch.js";
 
 /** The part of a program that runs once, in the client's process. */
 export type RunnerMain<T> = (client: Client, world: RunnerWorld) => T | Promise<T>;
@@ -151,45 +151,3 @@ const runnerOptions = {
   workerExtraArgs: true,
   logLevel: true,
 } satisfies Record<keyof RunnerOptions, true>;
-
-// A process of a runner that becomes a worker: it runs `acme-worker` and ends as that ends. Signals
-// reach that by themselves, since SLURM sends them to every process.
-
-/** @returns the exit code */
-function beWorker(
-  contact: Contact,
-  { rank }: RunnerWorld,
-  options: RunnerOptions,
-): Promise<number> {
-  const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
-  const args = [entry, ...workerFlags(contact, rank, options, process.env)];
-  const child = spawn(process.execPath, args, { stdio: ["ignore", "inherit", "inherit"] });
-  return new Promise((resolve, reject) => {
-    child.on("error", reject);
-    child.on("exit", (code, signal) => resolve(code ?? (signal === "SIGTERM" ? 143 : 1)));
-  });
-}
-
-export function workerFlags(
-  contact: Contact,
-  rank: number,
-  options: RunnerOptions,
-  env: Readonly<Record<string, string | undefined>>,
-): string[] {
-  const share = shareOf(env);
-  const { nthreads = share.cores, localDirectory, logLevel = "warn" } = options;
-  const { timeoutMs = runnerDefaults.timeoutMs } = options;
-  const given = share.memoryMib === null ? undefined : `${share.memoryMib} MiB`;
-  const memory = options.memoryLimit ?? given;
-  return [
-    ...["--cluster", contact.folder as string],
-    ...["--name", String(rank)],
-    ...["--nthreads", String(nthreads)],
-    ...(memory === undefined ? [] : ["--memory-limit", String(memory)]),
-    ...["--death-timeout", `${timeoutMs}ms`],
-    ...["--log-level", logLevel === "silent" ? "error" : logLevel],
-    ...(options.interface === undefined ? ["--host", "auto"] : ["--interface", options.interface]),
-    ...(localDirectory === undefined ? [] : ["--local-directory", localDirectory]),
-    ...(options.workerExtraArgs ?? []),
-  ];
-}

@@ -1,6 +1,6 @@
 // Who is who among the processes of one srun, and what each was given.
 import { expect, it } from "vitest";
-import { workerFlags } from "./slurm-runner.js";
+import { workerFlags } from "./worker-role.js";
 import { fillIn, identityOf, readWorld, shareOf } from "./world.js";
 
 const env = (rank: number, size = 4) => ({

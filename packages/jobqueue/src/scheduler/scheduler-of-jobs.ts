@@ -7,10 +7,11 @@ import { reconcileLimits, slotName } from "../core/index.js";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
 import { SchedulerJobError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
-import { type Commands, QueuePoll } from "../shell/commands.js";
+import type { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import type { SchedulerWatch } from "./elsewhere.js";
+import { QueuePoll } from "../shell/queue-poll.js";
 import type { HeldScheduler } from "./scheduler-option.js";
+import type { SchedulerWatch } from "./scheduler-watch.js";
 
 interface Place {
   readonly driver: BatchDriver;

@@ -1,8 +1,10 @@
 // The queue is asked in the second way once the first one is refused, and stays with it.
 import { describe, expect, it } from "vitest";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
-import { parseSqueueText, slurm } from "../drivers/slurm.js";
-import { Commands, QueuePoll } from "./commands.js";
+import { slurm } from "../drivers/slurm.js";
+import { parseSqueueText } from "../drivers/squeue.js";
+import { Commands } from "./commands.js";
+import { QueuePoll } from "./queue-poll.js";
 
 const node = (program: string) => ({ argv: [process.execPath, "-e", program] });
 const text = node('console.log("7_1|RUNNING|1700000000|1700003600|node2|acme:x|None")');

@@ -27,10 +27,12 @@ import {
   WorkersNotStartedError,
 } from "../errors.js";
 import { expectedPython, type ResolvedJob, threadsPerWorker } from "../options/job-options.js";
-import { type CommandRunner, isTooMany, QueuePoll } from "./commands.js";
+import type { CommandRunner } from "./commands.js";
 import { readTail } from "./job-logs.js";
 import { JobReporter } from "./job-reporter.js";
 import { shellLimits } from "./limits.js";
+import { QueuePoll } from "./queue-poll.js";
+import { isTooMany } from "./transient.js";
 import type { JobWatch } from "./watchdog.js";
 import type { WorkerFeed } from "./worker-feed.js";
 

@@ -1,6 +1,6 @@
 // Which complaints of batch systems may pass by themselves.
 import { expect, it } from "vitest";
-import { isTooMany, isTransient } from "./commands.js";
+import { isTooMany, isTransient } from "./transient.js";
 
 it.each([
   "sbatch: error: Batch job submission failed: Socket timed out on send/recv operation",

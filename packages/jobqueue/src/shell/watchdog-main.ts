@@ -9,9 +9,10 @@ import { parseAddress } from "@acme/comm";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
-import { Commands, QueuePoll } from "./commands.js";
+import { Commands } from "./commands.js";
 import { shellLimits } from "./limits.js";
 import { localDriver, siteDriver } from "./local-driver.js";
+import { QueuePoll } from "./queue-poll.js";
 import type { DetachedCluster, WatchdogLine } from "./watchdog.js";
 
 class Legacy {

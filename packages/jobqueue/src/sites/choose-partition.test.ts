@@ -1,6 +1,7 @@
 // The partition that is named, or the smallest that suffices: never the nearest below.
 import { expect, it } from "vitest";
-import { choosePartition, type Partition, type PartitionChoice } from "./partitions.js";
+import { choosePartition, type PartitionChoice } from "./choose-partition.js";
+import type { Partition } from "./partitions.js";
 
 const partition = (name: string, nodeMemoryMib: number, isDefault = false): Partition => ({
   name,

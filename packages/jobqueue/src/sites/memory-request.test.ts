@@ -1,6 +1,7 @@
 // Requests within the limits of partitions: with and without accounting, defaults and maxima.
 import { describe, expect, it } from "vitest";
-import { type Partition, type RequestWish, resolveRequest } from "./partitions.js";
+import { type RequestWish, resolveRequest } from "./memory-request.js";
+import type { Partition } from "./partitions.js";
 
 const bare: Partition = {
   name: "p",

@@ -6,14 +6,10 @@ import { parseDurationMs } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
 import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
-import {
-  jobSettings,
-  namesInSetups,
-  type OutputChoice,
-  takeOutput,
-} from "../options/resolve-job.js";
+import { type OutputChoice, takeOutput } from "../options/output-directive.js";
+import { jobSettings, namesInSetups } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
-import { mib, parseMemory } from "./partitions.js";
+import { mib, parseMemory } from "./memory-request.js";
 import { plainSite, type Site } from "./site.js";
 
 /** What a setup function takes beside the options of a cluster of jobs. */

@@ -18,14 +18,10 @@ import { SLURMCluster } from "../batch-clusters.js";
 import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
-import {
-  choosePartition,
-  limitsOf,
-  listPartitions,
-  type Partition,
-  parseMemory,
-  resolveRequest,
-} from "./partitions.js";
+import { choosePartition } from "./choose-partition.js";
+import { limitsOf, listPartitions } from "./list-partitions.js";
+import { parseMemory, resolveRequest } from "./memory-request.js";
+import type { Partition } from "./partitions.js";
 import { memoryOptions, readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { optionsOfPlace, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";

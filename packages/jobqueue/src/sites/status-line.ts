@@ -1,3 +1,5 @@
+// Shows how far the start of workers is: one line that changes on a terminal, a line at each change
+// elsewhere. Must not know what is waited for, nor for how long.
 import { formatClock } from "@acme/runtime/text";
 
 /** Where it is shown; `standardError` fits. */

@@ -1,4 +1,5 @@
-// What can go wrong with Spark, beyond the errors of every cluster of jobs.
+// What can go wrong with Spark and its archives.
+// Errors that every cluster of jobs has are in ../errors.ts.
 import { AcmeError } from "@acme/protocol";
 
 /** There is no Spark application for the workers. */

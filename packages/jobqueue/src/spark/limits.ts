@@ -1,4 +1,5 @@
 // Every bound of clusters on Spark and of their archives, by name.
+// What a user may set is an option instead.
 
 export const sparkLimits = Object.freeze({
   /** Between two looks whether the driver of a Spark application listens. */

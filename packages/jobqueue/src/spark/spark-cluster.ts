@@ -3,7 +3,7 @@
 import { warnInTask } from "@acme/cluster";
 import { DetachError } from "../errors.js";
 import { JobQueueCluster } from "../job-queue-cluster.js";
-import { checkClusterOptions } from "../options/resolve-job.js";
+import { checkClusterOptions } from "../options/check-cluster-options.js";
 import type { ClusterContact } from "../scheduler/detached-file.js";
 import { shellLimits } from "../shell/limits.js";
 import type { SparkApplication } from "./launch-spark.js";

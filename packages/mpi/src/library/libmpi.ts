@@ -1,7 +1,9 @@
 // The system's MPI library, called as a C program calls it. Loads koffi, which does that, only when a
 // team starts. Knows functions and their arguments, not what they are good for.
+
 import { CommunicatorError } from "../communicator.js";
 import { MpiStartError } from "../errors.js";
+import { type Abi, libraryNames, mpichAbi, openMpiAbi } from "./families.js";
 
 type Memory = ArrayBufferView | null;
 type Call<A extends readonly unknown[]> = (...args: A) => number;
@@ -149,102 +151,3 @@ function firstOf<T>(names: readonly string[], load: (name: string) => T): T {
       "a place of its own is found through LD_LIBRARY_PATH",
   );
 }
-
-// The two families of MPI libraries as their binaries want them: names to load, and the values that C
-// programs get from `mpi.h`. Loads nothing.
-
-/** Names as `mpi.h` has them, without their prefix. */
-const typeNames = {
-  BYTE: "byte",
-  INT8: "int8_t",
-  UINT8: "uint8_t",
-  INT16: "int16_t",
-  UINT16: "uint16_t",
-  INT32: "int32_t",
-  UINT32: "uint32_t",
-  INT64: "int64_t",
-  UINT64: "uint64_t",
-  FLOAT: "float",
-  DOUBLE: "double",
-} as const;
-
-export type TypeName = keyof typeof typeNames;
-export type OpName = "SUM" | "PROD" | "MIN" | "MAX";
-
-/** What differs between the families. */
-interface Abi {
-  /** Handles (`MPI_Comm` and others) are ints, or addresses. */
-  readonly handle: "int" | "intptr_t";
-  readonly world: number;
-  readonly errorsReturn: number;
-  readonly types: Readonly<Record<TypeName, number>>;
-  readonly ops: Readonly<Record<OpName, number>>;
-  readonly anySource: number;
-  /** Where an `MPI_Status` of int32 has them. */
-  readonly statusSource: number;
-  readonly statusTag: number;
-}
-
-export const anyTag = -1;
-/** The colour of who is in no part of a split. */
-export const undefinedColor = -32766;
-
-/** MPICH, Intel MPI, MVAPICH and others of the MPICH ABI initiative. */
-const mpichAbi: Abi = {
-  handle: "int",
-  world: 0x44000000,
-  errorsReturn: 0x54000001,
-  types: {
-    BYTE: 0x4c00010d,
-    INT8: 0x4c000137,
-    UINT8: 0x4c00013b,
-    INT16: 0x4c000238,
-    UINT16: 0x4c00023c,
-    INT32: 0x4c000439,
-    UINT32: 0x4c00043d,
-    INT64: 0x4c00083a,
-    UINT64: 0x4c00083e,
-    FLOAT: 0x4c00040a,
-    DOUBLE: 0x4c00080b,
-  },
-  ops: { SUM: 0x58000003, PROD: 0x58000004, MIN: 0x58000002, MAX: 0x58000001 },
-  anySource: -2,
-  statusSource: 2,
-  statusTag: 3,
-};
-
-/**
- * OpenMPI, whose handles are the addresses of objects in the library.
- *
- * @param addressOf - of an exported symbol
- */
-function openMpiAbi(addressOf: (symbol: string) => number): Abi {
-  const types = Object.entries(typeNames).map(([name, symbol]) => [
-    name,
-    addressOf(`ompi_mpi_${symbol}`),
-  ]);
-  const ops = ["SUM", "PROD", "MIN", "MAX"].map((name) => [
-    name,
-    addressOf(`ompi_mpi_op_${name.toLowerCase()}`),
-  ]);
-  return {
-    handle: "intptr_t",
-    world: addressOf("ompi_mpi_comm_world"),
-    errorsReturn: addressOf("ompi_mpi_errors_return"),
-    types: Object.fromEntries(types) as Abi["types"],
-    ops: Object.fromEntries(ops) as Abi["ops"],
-    anySource: -1,
-    statusSource: 0,
-    statusTag: 1,
-  };
-}
-
-const openMpiNames = ["libmpi.so.40", "libmpi.40.dylib"];
-const mpichNames = ["libmpich.so.12", "libmpi.so.12", "libmpi.12.dylib"];
-
-/** Names of libraries, the one first that fits whoever started this process. */
-const libraryNames = (isOpenMpi: boolean): readonly string[] => [
-  ...(isOpenMpi ? openMpiNames : mpichNames),
-  ...(isOpenMpi ? mpichNames : openMpiNames),
-  "libmpi.so",
-];

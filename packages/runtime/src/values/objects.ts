@@ -1,4 +1,5 @@
 // Small helpers for lists and objects that Node 20 lacks.
+// Must not know what is in them.
 
 /** As `Map.groupBy` of later versions of Node. */
 export function groupBy<T, K>(items: Iterable<T>, keyOf: (item: T) => K): Map<K, [T, ...T[]]> {

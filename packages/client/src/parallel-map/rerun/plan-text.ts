@@ -1,3 +1,5 @@
+// Says how a map differs from the run in its folder: as a plan, and as the reason for a refusal.
+// Pure: it is told the differences, and finds none itself.
 import { mapLimits } from "../../limits.js";
 import type { ComputeMapOptions } from "../compute-options.js";
 

@@ -1,0 +1,88 @@
+// A value as the text that a program gets of it: what a person would type. What has no such text is
+// refused, and nothing in it is left out without a word.
+import { isUtf8 } from "node:buffer";
+import { fileURLToPath } from "node:url";
+import { isList, isPlainObject } from "@acme/runtime/values";
+import { CommandInputError, programLimits } from "./command-errors.js";
+
+/**
+ * The text of one input.
+ *
+ * @param place - where it stands in the command, for messages
+ * @throws CommandInputError for what has no text of its own
+ */
+export function textOf(value: unknown, place: string): string {
+  const own = ownText(value, place);
+  if (typeof own === "number") return numberText(own);
+  if (typeof own !== "string") return jsonText(own, place, 0);
+  if (own.includes("\0")) throw new CommandInputError(`${place} holds a zero character`);
+  return own;
+}
+
+/** 1e21 rather than 1e+21, which fewer programs read. */
+const numberText = (value: number): string => String(value).replace("e+", "e");
+
+/** A text for what means one, as dates, paths and decimal numbers of libraries do; else the value. */
+function ownText(value: unknown, place: string): unknown {
+  if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
+  if (Buffer.isBuffer(value)) {
+    if (isUtf8(value)) return value.toString();
+    throw new CommandInputError(`${place} is a Buffer of no text: write a file, and give its path`);
+  }
+  if (value instanceof Date && Number.isNaN(value.getTime())) {
+    throw new CommandInputError(`${place} is an invalid date`);
+  }
+  const { toJSON } = (value ?? {}) as { toJSON?: unknown };
+  return typeof toJSON === "function" ? toJSON.call(value) : value;
+}
+
+/** As JSON.stringify, but for what that leaves out, and for infinity, which it calls null. */
+function jsonText(value: unknown, place: string, depth: number): string {
+  if (depth > programLimits.inputDepth) {
+    throw new CommandInputError(`${place} holds itself, or is nested too deeply for a text`);
+  }
+  const inside = (each: unknown): string => {
+    const own = ownText(each, place);
+    if (own === undefined || own === null || Number.isNaN(own)) return "null";
+    return typeof own === "string" ? JSON.stringify(own) : jsonText(own, place, depth + 1);
+  };
+  if (typeof value === "bigint" || typeof value === "boolean") return String(value);
+  const digits = rawNumber(value);
+  if (digits !== undefined) return digits;
+  if (typeof value === "number" && Number.isFinite(value)) return numberText(value);
+  if (isList(value)) return `[${Array.from(value, inside).join(",")}]`;
+  if (typeof value === "object" && value !== null) {
+    const fields = Object.entries(value).filter(([, field]) => field !== undefined);
+    if (fields.length > 0 || isPlainObject(value)) {
+      return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${inside(field)}`).join(",")}}`;
+    }
+  }
+  const what = depth === 0 ? "is" : "holds";
+  throw new CommandInputError(
+    `${place} ${what} ${kindOf(value)}, which has no text: ${advice(value)}`,
+  );
+}
+
+/** The digits of a number that is to stay as it was written: `{ rawJSON }`, as of `JSON.rawJSON`. */
+export function rawNumber(value: unknown): string | undefined {
+  const { rawJSON } = (value ?? {}) as { rawJSON?: unknown };
+  return typeof rawJSON === "string" && Object.keys(value as object).length === 1
+    ? rawJSON
+    : undefined;
+}
+
+function advice(value: unknown): string {
+  if (value instanceof Map) return "give Object.fromEntries(map)";
+  if (value instanceof Set) return "give a list, as [...set]";
+  if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";
+  if (typeof value === "number") return "JSON has no word for it. {name...} gives a list as words";
+  return 'give one, which may be empty: ""';
+}
+
+/** For messages. */
+export function kindOf(value: unknown): string {
+  if (value === null || value === undefined || typeof value === "number") return String(value);
+  if (isList(value)) return "a list";
+  if (typeof value !== "object" || isPlainObject(value)) return `a value of type ${typeof value}`;
+  return `an object of class ${value.constructor.name}`;
+}

@@ -1,0 +1,55 @@
+// From an accepted socket to a websocket, by way of an HTTP upgrade. Loaded only by who listens
+// on ws or wss, because few do.
+
+import { createServer as createHttpServer } from "node:http";
+import type { Socket } from "node:net";
+import { type VerifyClientCallbackAsync, WebSocketServer } from "ws";
+import { formatAddress, type Scheme } from "./address.js";
+import { commLimits } from "./limits.js";
+import type { Accept, ListenOptions, Take } from "./types.js";
+import { WsTransport, wsOptions } from "./ws-transport.js";
+
+export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept): Take {
+  const http = createHttpServer((_request, response) => {
+    response.writeHead(426, { "Content-Type": "text/plain" });
+    response.end("This address speaks websockets only.\n");
+  });
+  const verifyClient = refuseWebPages(scheme, options);
+  const upgrader = new WebSocketServer({ noServer: true, verifyClient, ...wsOptions(options) });
+  http.on("upgrade", (request, socket: Socket, head) => {
+    const ends = {
+      peerAddress: endOf(scheme, socket.remoteAddress, socket.remotePort),
+      localAddress: endOf(scheme, socket.localAddress, socket.localPort),
+    };
+    upgrader.handleUpgrade(request, socket, head, (ws) => {
+      accept(new WsTransport(ws, socket, ends, options));
+    });
+  });
+  const { handshakeTimeoutMs } = { ...commLimits, ...options.limits };
+  return (socket) => {
+    // The websocket takes this limit off when it begins.
+    socket.setTimeout(handshakeTimeoutMs, () => socket.destroy());
+    http.emit("connection", socket);
+  };
+}
+
+const endOf = (scheme: Scheme, host = "unknown", port = 0): string =>
+  formatAddress(scheme, host, port);
+
+/**
+ * Browsers let every page connect to every address, this machine's loopback too, and name the page in
+ * `Origin`. Programs have none.
+ */
+function refuseWebPages(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
+  return ({ req: { headers, socket } }, answer) => {
+    if (headers.origin === undefined) return answer(true);
+    const peerAddress = endOf(scheme, socket.remoteAddress, socket.remotePort);
+    const message = `refused ${peerAddress}: a web page in a browser wanted to connect`;
+    onLog?.({ level: "warn", event: "web-page", message, peerAddress });
+    answer(false, 403, noWebPages, { "Content-Type": "text/plain" });
+  };
+}
+
+const noWebPages =
+  "Web pages may not connect here: this address is for acme's and dask's programs, which send no " +
+  "Origin header.\n";

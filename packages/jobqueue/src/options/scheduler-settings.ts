@@ -1,0 +1,29 @@
+// Where the scheduler listens if the program does not say: dask-jobqueue's `scheduler-options` of the
+// configuration, else the workers' interface, as there. Must not know what this machine has.
+import type { Config } from "@acme/config";
+import type { JobQueueOptions } from "../cluster-options.js";
+import type { BatchSystem } from "../drivers/driver.js";
+import { type Found, optionalText, wholeNumber } from "./settings.js";
+
+/** @throws JobOptionError naming the setting */
+export function withSchedulerSettings(
+  options: JobQueueOptions,
+  system: BatchSystem,
+  config: Config,
+): JobQueueOptions {
+  const find = (key: string): Found => {
+    const name = `jobqueue.${system}.${key}`;
+    return { name, value: config.get<unknown>(name, null) };
+  };
+  const port = wholeNumber(find("scheduler-options.port"), 0);
+  const settled = { ...options, schedulerPort: options.schedulerPort ?? port ?? undefined };
+  if (options.host !== undefined || options.schedulerInterface !== undefined) return settled;
+  const host = optionalText(find("scheduler-options.host"));
+  if (host !== null) return { ...settled, host };
+  const own = optionalText(find("scheduler-options.interface"));
+  if (own !== null) return { ...settled, schedulerInterface: own };
+  return {
+    ...settled,
+    interface: options.interface ?? optionalText(find("interface")) ?? undefined,
+  };
+}

@@ -1,0 +1,58 @@
+// Time limits as people write them: by the rules of their batch system, in which `90` or `12:00` may be
+// anything from seconds to hours; as SLURM writes days (`1-12:00`); and as we write durations
+// (`"90 min"`). Must not know how a system is told.
+
+import { parseDurationMs } from "@acme/config";
+import type { TimeForm } from "../drivers/driver.js";
+import { JobOptionError } from "../errors.js";
+import { type Found, wrong } from "./settings.js";
+
+const [dayMs, hourMs, minuteMs, secondMs] = [86_400_000, 3_600_000, 60_000, 1_000] as const;
+const unlimited = /^(unlimited|infinite|infinity)$/i;
+const clock = /^(?:(\d+)-)?(\d*(?::\d*){0,3})$/;
+
+interface Walltime {
+  /** The text, if the batch system reads it as it is; null: it has to be written anew. */
+  readonly walltime: string | null;
+  /** Null: no limit is asked for, or only the batch system knows how long it is. */
+  readonly walltimeMs: number | null;
+}
+
+/** @throws JobOptionError */
+export function readWalltime({ name, value }: Found, form: TimeForm): Walltime {
+  if (value === null) return { walltime: null, walltimeMs: null };
+  if (typeof value === "number" && value > 0) return { walltime: null, walltimeMs: value * 1000 };
+  if (typeof value !== "string") throw wrong(name, value, "a time limit");
+  const text = value.trim();
+  const walltime = form.accepts.test(text) ? text : null;
+  if (unlimited.test(text)) return { walltime, walltimeMs: null };
+  const [, days, parts = ""] = clock.exec(text) ?? [];
+  if (/\d/.test(parts)) {
+    const read = days === undefined ? clockMs(parts, form) : daysMs(days, parts);
+    if (read !== null) return { walltime, walltimeMs: read };
+    const advice = "could be hours or minutes: write HH:MM:SS";
+    throw new JobOptionError(name, `${JSON.stringify(text)} ${advice}`);
+  }
+  try {
+    return { walltime, walltimeMs: parseDurationMs(text) };
+  } catch (cause) {
+    if (walltime !== null) return { walltime, walltimeMs: null };
+    throw new JobOptionError(name, (cause as Error).message, cause);
+  }
+}
+
+const sum = (parts: string, units: readonly number[]): number =>
+  parts.split(":").reduce((ms, part, at) => ms + Number(part) * (units[at] ?? 0), 0);
+
+/** With days the parts count from hours, however many there are. */
+const daysMs = (days: string, parts: string): number =>
+  Number(days) * dayMs + sum(parts, [hourMs, minuteMs, secondMs]);
+
+/** @returns null if the system has no such text, and nobody else could say what it means */
+function clockMs(parts: string, { numberMs, firstOfTwoMs }: TimeForm): number | null {
+  const count = parts.split(":").length;
+  if (count === 1) return sum(parts, [numberMs]);
+  if (count === 2) return firstOfTwoMs && sum(parts, [firstOfTwoMs, firstOfTwoMs / 60]);
+  const units = [dayMs, hourMs, minuteMs, secondMs];
+  return sum(parts, units.slice(-count));
+}

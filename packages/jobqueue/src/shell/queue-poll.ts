@@ -1,0 +1,85 @@
+// Asks the batch system for the states of our jobs, in the way that it understands: when the first
+// one is refused, or its answer makes no sense, by the second one from then on. Where the queue does not
+// say that a job can never run, that is asked as well.
+
+import { slotName } from "../core/index.js";
+import type { BatchDriver, JobRef, JobStatus, Poll } from "../drivers/driver.js";
+import { BatchOutputError, CommandError } from "../errors.js";
+import type { CommandRunner } from "./commands.js";
+import { shellLimits } from "./limits.js";
+
+export class QueuePoll {
+  readonly #driver: BatchDriver;
+  readonly #commands: CommandRunner;
+  #usesFallback = false;
+  #whyNever: string | null = null;
+  #asksWhyMs = 0;
+
+  constructor(driver: BatchDriver, commands: CommandRunner) {
+    this.#driver = driver;
+    this.#commands = commands;
+  }
+
+  /** @throws CommandError, BatchOutputError */
+  async ask(refs: readonly JobRef[]): Promise<JobStatus[]> {
+    const statuses = placed(refs, await this.#askStates(refs));
+    if (this.#driver.prospects === undefined) return statuses;
+    const ours = new Set(refs.map(slotName));
+    const waits = ({ ref, state }: JobStatus) => state === "pending" && ours.has(slotName(ref));
+    const first = statuses.find(waits);
+    const reason = first === undefined ? null : await this.#whyNeverRuns(first.ref);
+    if (reason === null) return statuses;
+    return statuses.map((one) => (waits(one) ? { ...one, reason, isHopeless: true } : one));
+  }
+
+  /** Null: the queue does not know the job. A queue that does not answer says nothing about it. */
+  async askOne(ref: JobRef): Promise<JobStatus | "silent" | null> {
+    const statuses = await this.ask([ref]).catch(() => null);
+    if (statuses === null) return "silent";
+    return statuses.find((status) => slotName(status.ref) === slotName(ref)) ?? null;
+  }
+
+  /** Jobs of one cluster are alike: what is true of one is true of all. */
+  async #whyNeverRuns(ref: JobRef): Promise<string | null> {
+    const { prospects } = this.#driver;
+    const nowMs = performance.now();
+    if (prospects === undefined || nowMs < this.#asksWhyMs) return this.#whyNever;
+    this.#asksWhyMs = nowMs + shellLimits.prospectsMs;
+    // Without an answer it goes on waiting.
+    const answer = await this.#commands.run(prospects.question(ref)).catch(() => "");
+    this.#whyNever = prospects.whyNever(answer);
+    return this.#whyNever;
+  }
+
+  async #askStates(refs: readonly JobRef[]): Promise<JobStatus[]> {
+    const { fallback } = this.#driver;
+    if (fallback === undefined || !this.#usesFallback) {
+      try {
+        return await this.#askBy(this.#driver, refs);
+      } catch (error) {
+        if (!isRefusal(error) || fallback === undefined) throw error;
+      }
+    }
+    const statuses = await this.#askBy(fallback, refs);
+    this.#usesFallback = true;
+    return statuses;
+  }
+
+  async #askBy(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
+    return way.parsePoll(await this.#commands.run(way.poll(refs)), Date.now());
+  }
+}
+
+/** Where a job is, of several clusters, the answer does not say: where it was asked for. */
+function placed(refs: readonly JobRef[], statuses: JobStatus[]): JobStatus[] {
+  if (refs.every(({ cluster }) => cluster === undefined)) return statuses;
+  const places = new Map(refs.map(({ jobId, cluster }) => [jobId, cluster]));
+  const [first] = places.values();
+  return statuses.map((status) => {
+    const cluster = places.get(status.ref.jobId) ?? first;
+    return { ...status, ref: { ...status.ref, cluster } };
+  });
+}
+
+const isRefusal = (error: unknown): boolean =>
+  error instanceof BatchOutputError || (error instanceof CommandError && !error.transient);
