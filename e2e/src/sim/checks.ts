@@ -34,11 +34,9 @@ export function leftovers(world: World): string[] {
       processing: worker.processing.size,
       hasWhat: worker.hasWhat.size,
       heldBytes: worker.heldBytes,
-      occupancyUs: worker.occupancyUs,
-      loadUs: worker.loadUs,
-      busySlots: worker.busySlots,
-      stalledUs: worker.stalledUs,
-      claimed: worker.claimed.size,
+      ...worker.load.threads,
+      resources: worker.load.resources.size,
+      queues: worker.queues.size,
       longRunning: worker.longRunning,
       stealsComing: worker.stealsComing,
       reserved: worker.reservedFor === null ? 0 : 1,
@@ -81,7 +79,8 @@ function schedulerLeftovers({ scheduler }: World): Record<string, number> {
     alone: state.alone.size,
     ahead: state.ahead.size,
     retiring: state.retiring.size,
-    crowded: state.crowded.size,
+    oversubscribed: state.oversubscribed.size,
+    localQueues: state.localQueues.size,
   };
 }
 

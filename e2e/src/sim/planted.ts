@@ -38,7 +38,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "the time that a task would take stays in the books of its worker",
     module: `${scheduler}/engine/processing.js`,
-    before: "    worker.occupancyUs -= processing.costUs;\n    if (processing.steal",
+    before: "    book(worker.load, processing.demand, -1);\n    if (processing.steal",
     after: "    if (processing.steal",
   },
   {
@@ -49,7 +49,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   },
   {
     name: "tasks ignore what resources they need",
-    module: `${scheduler}/engine/open-workers.js`,
+    module: `${scheduler}/engine/valid-workers.js`,
     before: "if (supplied === undefined || supplied < amount)",
     after: "if (false)",
   },

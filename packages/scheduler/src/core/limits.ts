@@ -1,5 +1,6 @@
 // Every bound of the scheduler core by name, and dask's defaults for what can be set.
-// Bounds of sockets, http and gathers are the shell's, in shell/limits.ts.
+// The numbers of scheduling are in policy/limits.ts. Bounds of sockets, http and gathers are in
+// shell/limits.ts.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 
@@ -11,56 +12,14 @@ export const coreLimits = Object.freeze({
   /** So many machines are looked for at once, since each takes a socket; the next ones after this. */
   probesAtOnce: 500,
   probePauseMs: 3_000,
-  /** Known duration of work that one slot may hold under way. */
-  inFlightPerSlotMs: 10,
-  /** A task known to be shorter may have the next one wait behind it, so that no slot is idle. */
-  nextInFlightMs: 100,
-  /** Work that may follow from what one slot holds, and later tasks that are looked at to tell it. */
-  followingPerSlotMs: 40,
-  followingLooks: 8,
-  /** One of unknown length that waits for others too counts if it comes within so many tasks. */
-  followingReach: 64,
-  /** Tasks that one slot may hold under way, however short they are. */
-  inFlightPerSlot: 128,
-  /** Bytes of their arguments and functions; two short tasks may have more. */
-  inFlightPerSlotBytes: 16 * MiB,
-  /** Part of a worker's memory limit for those of tasks with inputs; the same again for templates. */
-  specShare: 0.1,
-  /** The limit that this goes by where a worker has none. */
+  /** Share of a worker's memory limit for templates, and the limit assumed where it has none. */
+  templatesShare: 0.1,
   unlimitedWorkerBytes: 4_096 * MiB,
-  /** A slot holds so many times as much of light tasks, which take no memory there: … */
-  lightFactor: 4,
-  /** … ours that have no inputs, and arguments of at most so many bytes. */
-  lightBytes: 1_024,
-  /** While more are queued, a worker gets short ones together until it has as much to do. */
-  manyQueued: 256,
-  togetherMs: 2.5,
-  /** Tasks may be queued whose inputs are no larger than this together, if so many wait for each. */
-  handleBytes: 1e5,
-  handleWaiters: 8,
-  /** Queued tasks whose results meet in one task go to one worker, if they are at most so many, … */
-  siblings: 32,
-  /** … meet within so many steps, of which none is needed by more than so many tasks, … */
-  stepsToJoin: 8,
-  siblingDependents: 4,
-  /** … and to move a result takes at least this share of the time to make it. */
-  costlyMoveShare: 0.1,
-  /** How far ahead of such tasks others may run, in tasks for each worker. */
-  passingPerWorker: 256,
   /** User priority of tasks that nobody waits for at the moment: below all that users give. */
   postponedPriority: Number.MIN_SAFE_INTEGER,
-  /** Tasks of one chain that a worker has before their inputs, and inputs of a task that is sent so. */
-  tasksAhead: 32,
-  inputsAhead: 16,
-  /** Bytes of the arguments and the function of such a task. */
-  specBytesAhead: MiB / 16,
   /** What nobody waits for may leave with something else until then: receipts, and keys to drop. */
   tellReceivedMs: 100,
   tellFreedMs: 5,
-  /** A Python worker that was full gets no more while each of its threads has more than this. */
-  refillPerThread: 4,
-  /** Duration assumed for a prefix that never ran, unless it is set. */
-  unknownDurationMs: 500,
   /** Longest time believed of a task: sums of many stay exact, and no clock makes them infinite. */
   longestDurationMs: 24 * 3_600_000,
   /** In how much time an adaptive cluster should be done with the work at hand. */
@@ -70,51 +29,16 @@ export const coreLimits = Object.freeze({
   remainingNames: 10_000,
   /** Share of the workers' memory above which it asks for more of them. */
   adaptiveMemoryShare: 0.6,
-  /** Weight of the newest run in a prefix's duration. */
-  durationWeight: 0.5,
-  /** A worker is overdue when its oldest task runs longer than this many times its estimate … */
+  /** A run is shown as overdue when it takes longer than this many times the average. */
   overdueFactor: 2,
-  /** … and at least this long. */
-  overdueMinMs: 100,
-  /** A task has stalled when its inputs are as overdue, and have taken at least this long. */
-  stalledMinMs: 1_000,
-  /** Known tasks shorter than this are not worth moving, until they have waited for `overdueMinMs`. */
-  stealMinMs: 5,
   /** For so long after a worker registered, its runs go on if somebody wants them. */
   formerRunsMs: 60_000,
   /** As long as that after its start, a scheduler keeps what workers hold of an earlier one's time. */
   heldValuesMs: 60_000,
   /** How long clients wait for all workers of an earlier scheduler, from when the first peer of its came. */
   settleMs: 3_000,
-  /** Tasks that one steal pass may move. */
-  stealsPerPass: 1024,
-  /** Idle workers that one pass serves, and crowded ones that they look at. */
-  thievesPerPass: 256,
-  victimsPerPass: 16,
-  /** Crowded workers among which one pass looks for them. */
-  crowdedPerPass: 64,
-  /** Crowded workers that one step looks at for tasks of tasks, which may pass what these have. */
-  passedPerStep: 8,
-  /** Queued tasks of a victim that one thief looks at. */
-  stealCandidates: 32,
   /** Holders of an input that a worker is told of. */
   fetchPlaces: 4,
-  /** Holders compared for one task; more are sampled. */
-  placeCandidates: 20,
-  /** Beside an input that is so large, holders of inputs below this share of it are not compared. */
-  largeInputBytes: 1e6,
-  minorInputShare: 0.1,
-  /** An idle worker that was busy last is preferred until it holds so much more than another. */
-  warmWorkerBytes: 16 * MiB,
-  /** Cost of fetching anything at all from another worker. */
-  fetchLatencyMs: 10,
-  /**
-   * Python moves a collection of small items at about 4 MB/s, and neither worker computes meanwhile: it
-   * counts so many times its size more, …
-   */
-  itemizedFactor: 50,
-  /** … up to this, since a large one is more likely to hold a few arrays. */
-  itemizedBytes: 100e6,
   /** Templates one worker remembers. */
   templatesPerWorker: 256,
   /** A client link with more unsent bytes than this gets no inline results. */

@@ -11,9 +11,9 @@ import {
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo, each } from "./engine/collections.js";
 import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
-import { isRunning, named } from "./engine/open-workers.js";
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
+import { isRunning, named } from "./engine/valid-workers.js";
 import { isUsersTask } from "./features/observe/outcomes.js";
 import { runsIn, type StreamQuery } from "./features/observe/run-records.js";
 import { keysIn } from "./features/observe/status.js";
@@ -81,7 +81,7 @@ export function ncoresRunning(
   return found;
 }
 
-export { named } from "./engine/open-workers.js";
+export { named } from "./engine/valid-workers.js";
 export { sharedPackages as pythonPackages } from "./engine/versions.js";
 
 function perWorker<T>(

@@ -71,9 +71,9 @@ function leave(chaos: Chaos): void {
   expect(state.groups.size).toBe(0);
   expect(state.constraints.size).toBe(0);
   expect(state.templates.size).toBe(0);
-  expect(state.queued.size + state.alone.size + state.parked.size).toBe(0);
+  expect(state.queued.size + state.localQueues.size + state.alone.size + state.parked.size).toBe(0);
   for (const worker of state.workers.values()) {
-    expect(worker.hasWhat.size + worker.processing.size + worker.loadUs).toBe(0);
+    expect(worker.hasWhat.size + worker.processing.size + worker.load.threads.timeUs).toBe(0);
     expect(worker.stealsComing).toBe(0);
     expect(worker.reservedFor).toBeNull();
   }

@@ -4,6 +4,7 @@
 import { lostInputsReason, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import type { UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { policyLimits } from "../policy/limits.js";
 import { added } from "./collections.js";
 import { createTask, dropTask, GroupFinder, internConstraint } from "./create-task.js";
 import { desire, report, resume } from "./desires.js";
@@ -278,7 +279,7 @@ function connect(
       dependency.dependents = added(dependency.dependents, task);
       if (isSet(dependency, flag.postponed)) resume(dependency);
       const groups = task.group.dependencies;
-      if (groups.size < 5) groups.add(dependency.group);
+      if (groups.size < policyLimits.rootDependencies) groups.add(dependency.group);
     }
   }
 }

@@ -208,6 +208,13 @@ export class TaskSet<Task extends { readonly order: number }> {
   }
 }
 
+/** The first members of a set, which go to its end: the next call begins with others. */
+export function rotate<T>(set: Set<T>, most: number): T[] {
+  const taken = takeSome(set, most);
+  for (const one of taken) set.add(one);
+  return taken;
+}
+
 /** Removes the first members of a set, and gives them. */
 export function takeSome<T>(set: Set<T>, most: number): T[] {
   const taken: T[] = [];

@@ -3,6 +3,7 @@
 // released, and no transition is recommended here.
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
+import { openOf } from "../policy/open-workers.js";
 import {
   Constraint,
   codeOf,
@@ -13,7 +14,6 @@ import {
   TaskPrefix,
   type TaskStateName,
 } from "./model.js";
-import { openOf } from "./open-workers.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 import { changeState, count, touch } from "./task-states.js";

@@ -4,10 +4,10 @@
 // client_releases_keys of dask's scheduler.py.
 import { clientId, type SchedulerToClient, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
+import { reorder } from "../policy/ready-queue.js";
 import { added, copyOf, has, removed, sizeOf } from "./collections.js";
 import { erredMessage } from "./errors.js";
 import { type ClientState, flag, isSet, rareOf, type Task } from "./model.js";
-import { reorder } from "./ready-queue.js";
 import type { EngineState } from "./state.js";
 import { recommend, recommendRelease } from "./task-states.js";
 import { type Turn, toClient } from "./turn.js";

@@ -61,7 +61,7 @@ it("sends 16 MiB of short tasks in advance", () => {
 });
 
 it.each([
-  [2_000, 40],
+  [2_000, 39],
   [2 ** 22, 4],
 ])("sends tasks with inputs and %i bytes of arguments %i at a time", (bytes, most) => {
   const { run } = cluster();

@@ -1,6 +1,5 @@
-// → processing: a task goes to a worker, with a new run id and whatever the worker lacks to run it. Our
-// workers are also sent what comes after a task that they still compute, if they will have all of its
-// inputs; here it stays `waiting` until then. Which worker it is was decided before (place.ts).
+// → processing: a task goes to a worker, with a new run id and whatever the worker lacks to run it.
+// Which worker it is was decided before (policy/place.ts).
 import {
   assert,
   Pickled,
@@ -10,16 +9,15 @@ import {
   type WireKey,
 } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { each, firstOf, has, sizeOf, someFrom } from "./collections.js";
+import { loadChanged } from "../policy/open-workers.js";
+import { dequeue } from "../policy/ready-queue.js";
+import { each, has, someFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "./model.js";
-import { isRunning, loadChanged, validWorkers } from "./open-workers.js";
-import { beginProcessing, specBytes, specBytesMax, unreserve } from "./processing.js";
-import { dropQueued } from "./ready-queue.js";
+import { beginProcessing, unreserve } from "./processing.js";
 import { Slab, type Template } from "./run-specs.js";
-import type { EngineState } from "./state.js";
 import { enter } from "./task-states.js";
-import { abort, freeKey, type Turn, toWorker } from "./turn.js";
+import { type Turn, toWorker } from "./turn.js";
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
@@ -41,11 +39,10 @@ export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
   if (alone && !isolated) worker.reservedFor = task;
   beginProcessing(turn, task, worker, isolated);
   tellToCompute(turn, task, worker);
-  if (mayLead(task, worker)) turn.leaders.push(task);
 }
 
 /** Sends a task to a worker, under a run id of its own. */
-function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void {
+export function tellToCompute(turn: Turn, task: Task, worker: WorkerState): void {
   const { state } = turn;
   state.runs += 1;
   task.runId = adoptRun(turn, task.key, worker) ?? runId(state.settings.incarnation, state.runs);
@@ -105,7 +102,7 @@ function runSpec(turn: Turn, task: Task, worker: WorkerState): ComputeTask["run_
   const items = spec.bytesAt(task.item);
   const buffers = spec.buffersPayload(task.item);
   if (template.isPickle) return joinedPickle(template, items, buffers);
-  teach(turn, worker, template);
+  sendTemplate(turn, worker, template);
   const isolate = task.processing?.isolated === true;
   if (buffers === null && !isolate) return { template: template.id, items };
   return {
@@ -117,7 +114,7 @@ function runSpec(turn: Turn, task: Task, worker: WorkerState): ComputeTask["run_
 }
 
 /** Sends a template before its first use, after making room for it. */
-function teach(turn: Turn, worker: WorkerState, template: Template): void {
+function sendTemplate(turn: Turn, worker: WorkerState, template: Template): void {
   const { id, name, body, bytes } = template;
   template.sent += 1;
   const templates = worker.templates;
@@ -150,7 +147,8 @@ function forgetOldest(turn: Turn, worker: WorkerState): void {
  */
 function forgetLarge(turn: Turn, worker: WorkerState, comingBytes: number): void {
   // The worker keeps the bytes, and each of its threads what they stand for.
-  const mostBytes = specBytesMax(worker) / (worker.nthreads + 1);
+  const limitBytes = worker.memoryLimitBytes || coreLimits.unlimitedWorkerBytes;
+  const mostBytes = (coreLimits.templatesShare * limitBytes) / (worker.nthreads + 1);
   // For smaller ones their number is limit enough.
   const largeBytes = mostBytes / coreLimits.templatesPerWorker;
   if (comingBytes < largeBytes) return;
@@ -181,107 +179,6 @@ function joinedPickle({ body }: Template, item: Uint8Array, buffers: Serialized 
   return Pickled.of(pickle, buffers === null ? common : [...common, ...buffers.frames]);
 }
 
-const neverAhead = flag.actor | flag.suspect | flag.lostDependencies;
-
-/** Sends what comes after the tasks that went to workers in this step. */
-export function sendAhead(turn: Turn): void {
-  for (const task of turn.leaders) {
-    const worker = task.processing?.worker;
-    if (worker !== undefined && !isSet(task, flag.suspect)) follow(turn, task, worker);
-  }
-  turn.leaders.length = 0;
-}
-
-/** Whether something comes after a task that may be sent ahead; cheap, since it is asked of each. */
-const mayLead = (task: Task, worker: WorkerState): boolean => task.waiters === 1 && worker.acme > 0;
-
-/** Somebody new needs a task: if that is being computed, or is sent ahead, so may the new one be. */
-export function noteFollower(turn: Turn, input: Task): void {
-  const { ahead } = turn.state;
-  let task: Task | undefined = input;
-  while (task !== undefined && ahead.has(task)) task = madeInput(task);
-  const worker = task?.processing?.worker;
-  if (task !== undefined && worker !== undefined && mayLead(task, worker)) turn.leaders.push(task);
-}
-
-/** An input that is not there yet. */
-function madeInput(task: Task): Task | undefined {
-  for (const input of each(task.dependencies)) if (input.whoHas === null) return input;
-  return undefined;
-}
-
-function follow(turn: Turn, leader: Task, worker: WorkerState): void {
-  const { ahead } = turn.state;
-  let sent = 0;
-  let task = nextOf(leader);
-  while (task !== null && ahead.get(task) === worker) {
-    sent += 1;
-    task = nextOf(task);
-  }
-  // Several in one message cost less than one each time.
-  if (sent > coreLimits.tasksAhead / 2) return;
-  for (; task !== null && sent < coreLimits.tasksAhead; sent++) {
-    if (!canGoAhead(turn.state, task, worker)) return;
-    ahead.set(task, worker);
-    tellToCompute(turn, task, worker);
-    task = nextOf(task);
-  }
-}
-
-/** The only task that needs this one. */
-const nextOf = (task: Task): Task | null =>
-  sizeOf(task.dependents) === 1 ? firstOf(task.dependents) : null;
-
-function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
-  if (task.state !== "waiting" || isSet(task, neverAhead) || !isNative(task)) return false;
-  if (specBytes(task) > coreLimits.specBytesAhead) return false;
-  if (state.ahead.has(task) || sizeOf(task.dependencies) > coreLimits.inputsAhead) return false;
-  for (const input of each(task.dependencies)) {
-    const comes = input.processing?.worker === worker || state.ahead.get(input) === worker;
-    if (!comes && !has(input.whoHas, worker)) return false;
-  }
-  return isRunning(worker) && validWorkers(state, task.constraint).has(worker);
-}
-
-/**
- * Books a task on the worker that has it already, now that its last input is there.
- *
- * @returns false if it was not sent ahead, or has to run elsewhere
- */
-export function beginAhead(turn: Turn, task: Task): boolean {
-  const worker = turn.state.ahead.get(task);
-  if (worker === undefined) return false;
-  if (!validWorkers(turn.state, task.constraint).has(worker) || worker.reservedFor !== null) {
-    recall(turn, task);
-    return false;
-  }
-  turn.state.ahead.delete(task);
-  enter(turn, task, "processing");
-  beginProcessing(turn, task, worker, false);
-  if (mayLead(task, worker)) turn.leaders.push(task);
-  return true;
-}
-
-/** A task that was sent ahead is not to run there, nor is what comes after it. */
-export function recall(turn: Turn, task: Task): void {
-  const { ahead } = turn.state;
-  const worker = ahead.get(task);
-  if (worker === undefined) return;
-  ahead.delete(task);
-  const template = templateOf(task);
-  const known = template === null ? undefined : worker.templates.get(template.id);
-  if (known !== undefined) known.inFlight -= 1;
-  if (turn.aborts) abort(turn, worker, task);
-  freeKey(turn, worker, task.key);
-  recallAfter(turn, task);
-}
-
-/** A task left its worker undone: what was sent there to come after it is called back. */
-export function recallAfter(turn: Turn, task: Task): void {
-  if (turn.state.ahead.size === 0) return;
-  for (const dependent of each(task.dependents)) recall(turn, dependent);
-}
-
 /** Takes a task out of whatever queue it is in; its state changes right after. */
 export function leaveQueue(turn: Turn, task: Task): void {
   if (isSet(task, flag.alone)) {
@@ -290,12 +187,9 @@ export function leaveQueue(turn: Turn, task: Task): void {
     for (const worker of turn.state.workers.values()) {
       if (worker.reservedFor !== task) continue;
       unreserve(turn, worker);
-      loadChanged(worker);
+      loadChanged(turn.state, worker);
     }
     return;
   }
-  task.flags &= ~flag.earmarked;
-  const queue = task.constraint.queue;
-  dropQueued(queue);
-  if (queue.size === 0) turn.state.queued.delete(task.constraint);
+  dequeue(turn.state, task);
 }

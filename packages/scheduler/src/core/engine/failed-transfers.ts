@@ -5,10 +5,10 @@ import { coreLimits } from "../limits.js";
 import { each, has, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";
 import { flag, isSet, type Processing, rareOf, type Task, type WorkerState } from "./model.js";
-import { isRunning, mayRunOn } from "./open-workers.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, log, type Turn } from "./turn.js";
+import { isRunning, mayRunOn } from "./valid-workers.js";
 
 /** Whether a transfer of one of its inputs has failed. */
 export function hasPinnedInput(task: Task): boolean {

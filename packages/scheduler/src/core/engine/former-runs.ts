@@ -6,9 +6,9 @@ import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { has } from "./collections.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
-import { isRunning, validWorkers } from "./open-workers.js";
 import type { FormerRun } from "./state.js";
 import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
+import { isRunning, validWorkers } from "./valid-workers.js";
 
 export function bringRuns(
   turn: Turn,

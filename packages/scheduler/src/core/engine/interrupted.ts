@@ -2,14 +2,15 @@
 // then on: only a task that was alone in a process is to blame for its death. A worker that comes back goes
 // on with what it runs already, so that hours of work are not begun once more elsewhere.
 import { coreLimits } from "../limits.js";
+import { loadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
 import { formerWorker } from "./former-runs.js";
-import { flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
-import { isRunning } from "./open-workers.js";
-import { requestSteal } from "./steal.js";
-import { recommend } from "./task-states.js";
+import { byPriority, flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
+import { requestSteal } from "./steal-requests.js";
+import { enter, recommend } from "./task-states.js";
 import { log, type Turn } from "./turn.js";
+import { isRunning, validWorkers } from "./valid-workers.js";
 
 /**
  * A worker was lost unexpectedly with this task under way on it.
@@ -66,6 +67,37 @@ function giveUp(
   task.flags &= ~flag.suspect;
   log(turn, { level: "warn", event: "killed-worker", text: rare.exceptionText, key: task.key });
   recommend(turn, task, "erred");
+}
+
+/** A suspect that cannot be isolated gets a worker to itself. */
+export function queueAlone(turn: Turn, task: Task): void {
+  enter(turn, task, "queued");
+  task.flags |= flag.alone;
+  turn.state.alone.add(task);
+}
+
+export function placeSuspects(turn: Turn): void {
+  const state = turn.state;
+  if (state.alone.size === 0) return;
+  for (const task of [...state.alone].sort(byPriority)) {
+    const worker = ownWorker(turn, task);
+    if (worker === null) continue;
+    worker.reservedFor = task;
+    loadChanged(state, worker);
+    // A task that left its slot may wait for this very one.
+    if (worker.busySlots === 0) dispatch(turn, task, worker);
+  }
+}
+
+/** The worker reserved for it already, else an empty one, else the one that is done soonest. */
+function ownWorker(turn: Turn, task: Task): WorkerState | null {
+  let best: WorkerState | null = null;
+  for (const worker of validWorkers(turn.state, task.constraint)) {
+    if (worker.reservedFor === task) return worker;
+    if (worker.reservedFor !== null) continue;
+    if (best === null || worker.occupancyUs < best.occupancyUs) best = worker;
+  }
+  return best;
 }
 
 /** Gives a worker that accepts work the tasks that it runs already; called when that may have changed. */

@@ -16,7 +16,8 @@ import {
   wireKey,
 } from "@acme/protocol";
 import type { Link, Rows } from "../events.js";
-import { coreLimits, type PeerVersions } from "../limits.js";
+import type { PeerVersions } from "../limits.js";
+import { policyLimits } from "../policy/limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
 import { type Items, type PickledSpecs, Slab, type Template } from "./run-specs.js";
 
@@ -44,12 +45,10 @@ export type TaskStateName = (typeof stateNames)[number];
 /** Bits of `Task.flags`. */
 export const flag = Object.freeze({
   actor: 1,
-  /** Makes data out of nothing (graphs of Python say so): always queued. */
+  /** Makes data out of nothing (graphs of Python say so): always a root task. */
   dataProducer: 2,
   /** A dependency is neither known nor coming. */
   lostDependencies: 4,
-  /** An entry of a ready queue refers to this task, perhaps a stale one. */
-  inQueue: 8,
   /** In the list of tasks to place at the end of the step. */
   inReady: 16,
   /** Runs alone from now on: it was on a worker that died. */
@@ -59,15 +58,13 @@ export const flag = Object.freeze({
   /** Queued, but for a worker of its own: not in its constraint's queue. */
   alone: 128,
   /** Its value is a collection that Python sends item by item. */
-  itemized: 256,
-  /** Goes to a worker as soon as it can run, though many like it are there. */
-  unqueueable: 512,
+  collection: 256,
+  /** Not a root task, though there are many like it. */
+  neverRoot: 512,
   /** Nobody waits for it now: it runs after all others. */
   postponed: 1024,
   /** A running task has submitted it, and probably waits for it. */
   nested: 2048,
-  /** Queued, and meant for the worker that got one of its siblings. */
-  earmarked: 4096,
   /** dask's loose restrictions: it goes to the workers that it names, and others may steal it. */
   loose: 8192,
   /** Its value could not be sent to a worker: tasks that need it run where it is, if they may. */
@@ -81,17 +78,7 @@ export const recommendationShift = 15;
 export interface Processing {
   worker: WorkerState;
   sentAtMs: number;
-  /** Estimates at dispatch, taken back exactly when the task leaves. */
-  durationUs: number;
-  loadUs: number;
-  costUs: number;
-  readonly specBytes: number;
-  /** Threads that it takes; none once it has left its slot. */
-  slots: number;
-  /** The resources that it needs, also after it left its slot, and its load for each unit of them. */
-  claims: { readonly resources: ReadonlyMap<string, number>; readonly loadUs: number } | null;
-  /** It has waited far too long for an input, and others may go before it. */
-  stalled: boolean;
+  demand: Demand;
   /** An input that its worker got from no holder, and when it first said so. */
   missed: { readonly input: Task; readonly sinceMs: number } | null;
   isolated: boolean;
@@ -104,11 +91,34 @@ export interface Processing {
   started: boolean;
 }
 
-/** What the tasks on a worker need of one resource together. */
-export interface Claim {
-  tasks: number;
-  amount: number;
-  loadUs: number;
+/** What a task takes of a prefetch window: estimates at dispatch, taken back exactly when it leaves. */
+export interface Demand {
+  /** Threads; none once it has left its slot. */
+  readonly slots: number;
+  readonly resources: ReadonlyMap<string, number> | undefined;
+  /** Expected time, transfers included, and the part of its run that lies within the window. */
+  readonly workUs: number;
+  readonly timeUs: number;
+  /** Memory that it will add to the worker, and memory of the inputs that it keeps there. */
+  readonly bytes: number;
+  readonly inputBytes: number;
+}
+
+/** The sum of demands on the threads or on one resource, each multiplied by the amount that it needs. */
+export class Usage {
+  /** Counted for resources only. */
+  tasks = 0;
+  amount = 0;
+  workUs = 0;
+  timeUs = 0;
+  bytes = 0;
+  inputBytes = 0;
+}
+
+/** What is in the prefetch window of a worker. */
+export class Load {
+  readonly threads = new Usage();
+  readonly resources = new Map<string, Usage>();
 }
 
 /** What few tasks need. */
@@ -150,6 +160,7 @@ export class Task {
   waiters = 0;
   whoWants: Relation<ClientState> = null;
   whoHas: Relation<WorkerState> = null;
+  queue: ReadyQueue | null = null;
   processing: Processing | null = null;
   /** Of the latest attempt; −1 before the first. */
   runId = -1 as RunId;
@@ -221,22 +232,16 @@ export class WorkerState {
   unmanaged: UnmanagedMemory[] = [];
   hasWhat: Set<Task> = new Set();
   heldBytes = 0;
-  /** Of the arguments and functions of its tasks, which it cannot spill. */
-  specBytes = 0;
   /** In order of dispatch. */
   processing: Set<Task> = new Set();
   longRunning = 0;
-  /** Threads that its tasks take or wait for. */
-  busySlots = 0;
-  /** Expected duration of the work under way, transfers included. */
-  occupancyUs = 0;
+  readonly load = new Load();
+  /** Tasks that wait in the scheduler for this worker; no queue is empty. */
+  readonly queues = new Map<Constraint, ReadyQueue>();
+  /** At its last heartbeat a thread was idle while an input was long overdue. */
+  stalled = false;
   /** The index of open workers of its language. */
   readonly open!: Buckets;
-  /** Share of the budget of work under way used; full at nthreads × one slot. */
-  loadUs = 0;
-  /** The part of it that stalled tasks have, which leaves room for others. */
-  stalledUs = 0;
-  claimed: Map<string, Claim> = new Map();
   /** Place in the index of open workers; −1: not in it. */
   bucket = -1;
   /** By id, in order of last use: a function that comes again later is the same one there. */
@@ -245,19 +250,23 @@ export class WorkerState {
   leaving = false;
   /** A suspect that gets this worker to itself. */
   reservedFor: Task | null = null;
-  /** When a task last ended here, or left without being stolen. */
-  endedAtMs = 0;
-  /** Its entry in the heap of workers to look at; Infinity: none. */
-  overdueAtMs = Number.POSITIVE_INFINITY;
   /** Steal requests that would bring work to it. */
   stealsComing = 0;
-  /** Siblings of a task that it got, the next one last; some may have left the queue since. */
-  earmarked: Task[] = [];
   /** What it ran when it registered, until it accepts work. */
   broughtRuns: TaskKey[] = [];
 
   constructor(said: WorkerFacts) {
     Object.assign(this, said);
+  }
+
+  /** Threads that its tasks take or wait for. */
+  get busySlots(): number {
+    return this.load.threads.amount;
+  }
+
+  /** Expected time of the tasks in its window, transfers included. */
+  get occupancyUs(): number {
+    return this.load.threads.workUs;
   }
 }
 
@@ -361,8 +370,9 @@ export class TaskPrefix {
   durationUs = -1;
   /** Longest running time seen in heartbeats, for prefixes that never finished. */
   runningUs = 0;
-  /** Its latest result, as it counts when it is fetched. */
+  /** The size of its latest result, and the time to fetch that. */
   resultBytes = 0;
+  resultTransferUs = 0;
   /** What is assumed as long as nothing is known. */
   readonly unknownUs: number;
   /** Live tasks. */
@@ -376,7 +386,7 @@ export class TaskPrefix {
   /** Failures since then, of tasks that nobody wants any more too. */
   failed = 0;
 
-  constructor(name: string, unknownMs: number = coreLimits.unknownDurationMs) {
+  constructor(name: string, unknownMs: number = policyLimits.unknownDurationMs) {
     this.name = name;
     this.unknownUs = unknownMs * 1000;
   }
@@ -412,7 +422,7 @@ export class Constraint {
   readonly open: Buckets;
   /** Live tasks. */
   size = 0;
-  readonly queue: ReadyQueue = new ReadyQueue();
+  readonly queue: ReadyQueue = new ReadyQueue(this, null);
   /** Tasks that nobody may run at present, and since when. */
   readonly unrunnable: Map<Task, number> = new Map();
   /** Tasks are queued and nobody may run them, since then; Infinity: somebody may. */
@@ -446,8 +456,6 @@ export const sixteenths = 16;
 export interface Level {
   userPriority: number;
   heap: PriorityHeap<Task>;
-  /** Earmarked tasks that were moved aside to see what comes after them. */
-  passed: PriorityHeap<Task> | null;
 }
 
 export class ReadyQueue {
@@ -458,6 +466,16 @@ export class ReadyQueue {
   size = 0;
   /** Entries, stale ones included. */
   entries = 0;
+  /** When its worker last took a task from it. */
+  servedAtMs = 0;
+  readonly constraint: Constraint;
+  /** Null: it is the shared queue of its constraint. */
+  readonly worker: WorkerState | null;
+
+  constructor(constraint: Constraint, worker: WorkerState | null) {
+    this.constraint = constraint;
+    this.worker = worker;
+  }
 }
 
 /** Bytes beside those that are managed, at one heartbeat. */

@@ -1,10 +1,10 @@
 // Who holds which value: both directions at once, with bytes per worker. Also keeps the list of
 // results that a leaving worker is the only one to hold.
 import { taskKey, type WireKey } from "@acme/protocol";
+import { bytesOf } from "../policy/estimates.js";
 import { added, copyOf, each, firstOf, has, removed, sizeOf } from "./collections.js";
 import { endedEarly } from "./former-runs.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
-import { bytesOf } from "./processing.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, type Turn } from "./turn.js";

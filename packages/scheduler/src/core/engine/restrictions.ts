@@ -4,17 +4,16 @@
 import { taskKey, type WireKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { queuedTasks } from "../policy/ready-queue.js";
 import { each } from "./collections.js";
 import { internConstraint } from "./create-task.js";
 import { noValidWorker } from "./errors.js";
 import { type ClientState, type Constraint, flag, rareOf, type Task } from "./model.js";
-import { named, validWorkers } from "./open-workers.js";
-import { noteCrowd } from "./processing.js";
-import { queuedTasks } from "./ready-queue.js";
 import type { EngineState, ExpectedWorkers } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { log, stimulate, type Turn, toClient, wakeBy } from "./turn.js";
+import { named, validWorkers } from "./valid-workers.js";
 import { changed } from "./workers.js";
 
 export function setResources(
@@ -25,7 +24,6 @@ export function setResources(
   for (const worker of named(turn.state, [address])) {
     for (const [name, amount] of resources) worker.resources.set(name, amount);
     changed(turn, worker);
-    noteCrowd(turn, worker);
   }
 }
 
@@ -57,7 +55,6 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
   const before = task.constraint;
   if (next === before) return;
   task.constraint = next;
-  task.flags &= ~flag.inQueue;
   next.size += 1;
   before.size -= 1;
   if (before.size === 0) turn.state.constraints.delete(before.id);
@@ -181,7 +178,7 @@ function failStarved(turn: Turn, constraint: Constraint, timeoutMs: number): voi
     wakeBy(turn, constraint.starvedSinceMs + timeoutMs);
     return;
   }
-  for (const task of [...queuedTasks(constraint.queue)]) fail(turn, task, waitedMs);
+  for (const task of new Set(queuedTasks(constraint.queue))) fail(turn, task, waitedMs);
 }
 
 function fail(turn: Turn, task: Task, waitedMs: number): void {

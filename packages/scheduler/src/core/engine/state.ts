@@ -5,11 +5,13 @@ import type { ClientId, RunId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Link } from "../events.js";
 import { coreLimits, type SchedulerOptions } from "../limits.js";
 import type { LogEntry } from "../outbox.js";
-import { PriorityHeap, TaskTable } from "./collections.js";
+import { policyLimits } from "../policy/limits.js";
+import { TaskTable } from "./collections.js";
 import {
   type Buckets,
   type ClientState,
   type Constraint,
+  type ReadyQueue,
   stateNames,
   type Task,
   type TaskGroup,
@@ -50,9 +52,15 @@ export class EngineState {
   queued: Set<Constraint> = new Set();
   /** Constraints with tasks that nobody may run: when to look again, and who was told. */
   unserved: Map<Constraint, { lookMs: number; informed: Set<ClientState> }> = new Map();
-  /** Workers with more work than threads, and when to look whether they are overdue. */
-  crowded: Set<WorkerState> = new Set();
-  overdue = new PriorityHeap<WorkerState>();
+  /** The local queues of all workers. */
+  localQueues: Set<ReadyQueue> = new Set();
+  /** Workers with more tasks in their windows than can run at once. */
+  oversubscribed: Set<WorkerState> = new Set();
+  /** Workers whose load or queues have changed since the last placement. */
+  changedWorkers: Set<WorkerState> = new Set();
+  /** When all idle workers look for tasks to steal again, and when one last found any. */
+  nextStealMs = 0;
+  stolenAtMs = Number.NEGATIVE_INFINITY;
   /** Workers that leave in good order. */
   retiring: Map<WorkerState, Retirement> = new Map();
   /** By the name that a cluster has for itself. */
@@ -110,7 +118,7 @@ function settingsOf(options: SchedulerOptions) {
     noWorkersTimeoutMs: options.noWorkersTimeoutMs ?? null,
     bandwidthBytesPerSecond: options.bandwidthBytesPerSecond ?? 100e6,
     defaultDurationsMs: new Map(options.defaultDurationsMs ?? []),
-    unknownDurationMs: options.unknownDurationMs ?? coreLimits.unknownDurationMs,
+    unknownDurationMs: options.unknownDurationMs ?? policyLimits.unknownDurationMs,
     managesMemory: options.managesMemory ?? true,
     workStealing: options.workStealing ?? true,
     keysPerStep: options.keysPerStep ?? coreLimits.keysPerStep,

@@ -1,10 +1,13 @@
 // Where the engine begins: a batch of events in, messages and wishes out. Handlers record facts in order;
 // decisions that look at many tasks come once at the end. To know all of it, read model.ts, state.ts and
 // turn.ts first, then clients.ts and apply-graph.ts (tasks come), task-states.ts and transitions.ts (what
-// becomes of them), place.ts, dispatch.ts and steal.ts (where they run), workers.ts and worker-messages.ts.
+// becomes of them), ../policy and dispatch.ts (where they run), workers.ts and worker-messages.ts.
 import { clientId } from "@acme/protocol";
 import type { SchedulerEvent } from "../events.js";
 import type { Outbox } from "../outbox.js";
+import { sendAhead } from "../policy/chains.js";
+import { place } from "../policy/place.js";
+import { steal } from "../policy/steal.js";
 import {
   clientMessage,
   dropClient,
@@ -12,13 +15,10 @@ import {
   removeLingering,
   workOffBacklog,
 } from "./clients.js";
-import { sendAhead } from "./dispatch.js";
 import { dropFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
-import { place } from "./place.js";
 import { dropHeld } from "./recovery.js";
 import { failUnrunnable, tellUnserved } from "./restrictions.js";
-import { steal } from "./steal.js";
 import { type FullState, flushFreed, stimulate, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
 import {
@@ -57,8 +57,8 @@ export function step(
   place(turn);
   tellUnserved(turn);
   flushFreed(turn);
-  sendAhead(turn);
   steal(turn);
+  sendAhead(turn);
   for (const hear of state.features.stepEnded) hear(turn);
   if (turn.touched !== null) checkTouched(turn);
 }

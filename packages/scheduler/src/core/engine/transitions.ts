@@ -3,10 +3,12 @@
 // the order of a task's life. Corresponds to dask's _transition_* functions.
 import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
+import { beginAhead, noteFollower, recall, recallAfter } from "../policy/chains.js";
+import { learnDuration, learnResult } from "../policy/estimates.js";
 import { copyOf, each, removed } from "./collections.js";
 import { dropTask } from "./create-task.js";
 import { forgetFired, inMemoryMessage } from "./desires.js";
-import { beginAhead, leaveQueue, noteFollower, recall, recallAfter } from "./dispatch.js";
+import { leaveQueue } from "./dispatch.js";
 import { actorLost, erredMessage } from "./errors.js";
 import {
   type ClientState,
@@ -19,8 +21,7 @@ import {
   type TaskStateName,
   type WorkerState,
 } from "./model.js";
-import { prefer } from "./open-workers.js";
-import { bytesToFetch, endProcessing, measure, noteType } from "./processing.js";
+import { endProcessing } from "./processing.js";
 import { addReplica, removeAllReplicas, setBytes } from "./replicas.js";
 import {
   edge,
@@ -137,16 +138,15 @@ type TaskFinished = Extract<WorkerToScheduler, { op: "task-finished" }>;
 
 /** A worker finished the task it was given. */
 export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: TaskFinished): void {
-  measure(task, message.startstops);
+  learnDuration(task, message.startstops);
   endProcessing(turn, task);
-  prefer(worker);
+  worker.open.recent = worker;
   if (isWorthKeeping(message.metadata)) rareOf(task).metadata = message.metadata;
   task.flags &= ~flag.suspect;
   turn.state.counters.finished += 1;
   enter(turn, task, "memory");
   setBytes(task, message.nbytes);
-  noteType(task, worker, message.typename);
-  task.group.prefix.resultBytes = bytesToFetch(task);
+  learnResult(turn.state, task, worker, message.typename);
   addReplica(turn, task, worker);
   if (isSet(task, flag.actor)) turn.state.actors.set(task, worker);
   stopWaiting(turn, task);

@@ -1,19 +1,22 @@
 // Checks every cross-reference both ways; a broken one is a program error. The whole state for
 // tests, or only the tasks that one step touched.
 import { assert } from "@acme/protocol";
+import { bytesOf } from "../policy/estimates.js";
+import { bucketOf } from "../policy/open-workers.js";
+import { queuedTasks } from "../policy/ready-queue.js";
+import { book, isOversubscribed } from "../policy/window.js";
 import { each, has } from "./collections.js";
 import {
   codeOf,
   flag,
   isSet,
+  Load,
   recommendationShift,
   stateNames,
   type Task,
   type TaskPrefix,
   type WorkerState,
 } from "./model.js";
-import { bucketOf } from "./open-workers.js";
-import { bytesOf, isCrowded } from "./processing.js";
 import type { EngineState } from "./state.js";
 import { isActive, isNeeded, isUnplaced } from "./task-states.js";
 import type { FullState } from "./turn.js";
@@ -121,10 +124,8 @@ function validateState(state: EngineState, task: Task, name: string): void {
     state.alone.has(task) === isSet(task, flag.alone),
     `${name}: waiting for a worker of its own is off`,
   );
-  if (task.state === "queued" && !isSet(task, flag.alone)) {
-    assert(isSet(task, flag.inQueue), `${name} is in no queue`);
-    assert(state.queued.has(constraint), `${name}: its constraint is not listed as queued`);
-  } else assert(!isSet(task, flag.earmarked), `${name} is earmarked outside of a queue`);
+  const isInQueue = task.state === "queued" && !isSet(task, flag.alone);
+  assert(task.queue?.constraint === (isInQueue ? constraint : undefined), `${name}: queue is off`);
   if (task.state === "erred") {
     assert(task.rare?.blame != null, `${name} has nobody to blame`);
     assert(task.rare.blame.rare?.exception != null, `${name} blames a task without an error`);
@@ -133,44 +134,36 @@ function validateState(state: EngineState, task: Task, name: string): void {
 
 function validateWorker(state: EngineState, worker: WorkerState): void {
   const name = worker.address;
-  let load = 0;
-  let cost = 0;
-  let specBytes = 0;
+  const load = new Load();
   let long = 0;
   let held = 0;
-  let slots = 0;
-  let stalled = 0;
-  const claims = new Map<string, number>();
   for (const task of worker.processing) {
     assert(task.processing?.worker === worker, `${name} processes ${task.key}, which is elsewhere`);
-    load += task.processing.loadUs;
-    cost += task.processing.costUs;
-    specBytes += task.processing.specBytes;
+    book(load, task.processing.demand, 1);
     if (task.processing.longRunning) long += 1;
-    slots += task.processing.slots;
-    if (task.processing.stalled) stalled += task.processing.loadUs;
-    for (const resource of task.processing.claims?.resources.keys() ?? []) {
-      claims.set(resource, (claims.get(resource) ?? 0) + 1);
-    }
   }
   for (const task of worker.hasWhat) {
     assert(has(task.whoHas, worker), `${name} holds ${task.key}, which does not know`);
     held += bytesOf(task);
   }
-  assert(load === worker.loadUs, `${name}: load is ${worker.loadUs}, not ${load}`);
-  assert(cost === worker.occupancyUs, `${name}: occupancy is ${worker.occupancyUs}, not ${cost}`);
-  assert(slots === worker.busySlots, `${name} has ${worker.busySlots} busy slots, not ${slots}`);
-  assert(specBytes === worker.specBytes, `${name}: the bytes of its tasks are off`);
-  assert(stalled === worker.stalledUs, `${name}: the load of stalled tasks is off`);
-  assert(claims.size === worker.claimed.size, `${name}: other resources are claimed than needed`);
-  for (const [resource, { tasks }] of worker.claimed) {
-    assert(tasks === claims.get(resource), `${name}: claims of ${resource} are off`);
+  const [booked, summed] = [worker.load, load].map(({ threads }) => JSON.stringify(threads));
+  assert(booked === summed, `${name}: load is ${booked}, not ${summed}`);
+  const { resources } = worker.load;
+  assert(
+    load.resources.size === resources.size,
+    `${name}: other resources are claimed than needed`,
+  );
+  for (const [resource, { tasks }] of resources) {
+    assert(tasks === load.resources.get(resource)?.tasks, `${name}: claims of ${resource} are off`);
   }
   assert(long === worker.longRunning, `${name}: long-running is off`);
   assert(held === worker.heldBytes, `${name} holds ${held} bytes, not ${worker.heldBytes}`);
   assert(worker.bucket === bucketOf(worker), `${name} is in the wrong bucket`);
   assert(state.workerOfLink.get(worker.link) === worker, `${name}: its link is another's`);
-  assert(state.crowded.has(worker) === isCrowded(worker), `${name}: crowded is off`);
+  assert(
+    state.oversubscribed.has(worker) === isOversubscribed(worker),
+    `${name} is listed wrongly`,
+  );
   const buckets = state.open.get(worker.lang);
   const filed = worker.bucket < 0 || buckets?.sets[worker.bucket]?.has(worker) === true;
   assert(filed, `${name} is not in its bucket`);
@@ -193,17 +186,24 @@ function validateQueues(state: EngineState): void {
   for (const task of state.tasks.values()) {
     if (task.state !== "queued") continue;
     if (isSet(task, flag.alone)) alone += 1;
-    else sizes.set(task.constraint, (sizes.get(task.constraint) ?? 0) + 1);
+    else sizes.set(task.queue, (sizes.get(task.queue) ?? 0) + 1);
   }
   assert(
     alone === state.alone.size,
     "the number of tasks that wait for a worker of their own is off",
   );
-  for (const constraint of state.constraints.values()) {
-    const size = sizes.get(constraint) ?? 0;
-    assert(constraint.queue.size === size, `queue of ${constraint.id} has ${size} tasks`);
-    assert(state.queued.has(constraint) === size > 0, `${constraint.id}: listed as queued`);
+  const shared = Array.from(state.constraints.values(), ({ queue }) => queue);
+  for (const queue of [...shared, ...state.localQueues]) {
+    const { constraint, worker } = queue;
+    const size = sizes.get(queue) ?? 0;
+    const name = `queue of ${constraint.id} at ${worker?.address ?? "no worker"}`;
+    assert(queue.size === size, `${name} has ${size} tasks, not ${queue.size}`);
+    assert(new Set(queuedTasks(queue)).size === size, `${name} lacks entries`);
+    if (worker === null) assert(state.queued.has(constraint) === size > 0, `${name}: not listed`);
+    else assert(worker.link >= 0 && worker.queues.get(constraint) === queue, `${name} is lost`);
+    sizes.delete(queue);
   }
+  assert(sizes.size === 0, "tasks wait in a queue that is not listed");
 }
 
 function validateCounts(state: EngineState): void {

@@ -5,15 +5,18 @@
 import { type TaskKey, taskKey, type WireKey, type WorkerToScheduler } from "@acme/protocol";
 import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { recall } from "../policy/chains.js";
+import { reportedUs } from "../policy/estimates.js";
+import { loadChanged } from "../policy/open-workers.js";
+import { isStalled } from "../policy/window.js";
 import { each, has } from "./collections.js";
-import { recall } from "./dispatch.js";
 import { transferMissed, transferRaised } from "./failed-transfers.js";
 import { endedEarly, failedEarly } from "./former-runs.js";
 import { executorDied } from "./interrupted.js";
 import { flag, rareOf, type Task, type WorkerState } from "./model.js";
-import { believedUs, learn, noteStalled, secede } from "./processing.js";
+import { secede } from "./processing.js";
 import { addKeys, addReplica, dropReplica } from "./replicas.js";
-import { answerSteal } from "./steal.js";
+import { answerSteal } from "./steal-requests.js";
 import { edge, recommend } from "./task-states.js";
 import { runTransitions, toMemory, transition } from "./transitions.js";
 import {
@@ -162,7 +165,7 @@ function longRunning(turn: Turn, worker: WorkerState, message: Message<"long-run
   const task = turn.state.tasks.get(taskKey(message.key));
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.processing?.worker !== worker || task.runId !== message.run_id) return;
-  if (message.compute_duration !== null) learn(task, message.compute_duration);
+  // Its time so far is not learned: such tasks would look short, be prefetched, and all keep a thread.
   secede(turn, task);
 }
 
@@ -239,10 +242,13 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
     if (task === undefined || task.processing?.worker !== worker) continue;
     executing.add(task);
     const prefix = task.group.prefix;
-    const runningUs = believedUs(seconds);
+    const runningUs = reportedUs(seconds);
     if (runningUs > prefix.runningUs) prefix.runningUs = runningUs;
   }
-  noteStalled(turn, worker, executing);
+  if (worker.stalled !== isStalled(state, worker, executing)) {
+    worker.stalled = !worker.stalled;
+    loadChanged(state, worker);
+  }
   reply(turn, requestId, {
     status: "OK",
     time: turn.nowMs / 1000,

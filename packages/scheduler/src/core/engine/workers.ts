@@ -10,17 +10,18 @@ import {
 } from "@acme/protocol";
 import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
+import { loadChanged, openOf } from "../policy/open-workers.js";
 import { addTo, sizeOf } from "./collections.js";
 import { bringRuns } from "./former-runs.js";
 import { takeUpRuns, workerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
-import { isRunning, loadChanged, openOf } from "./open-workers.js";
 import { rememberHeld } from "./recovery.js";
 import { addKeys, dropReplica } from "./replicas.js";
 import type { Retirement } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { announce, log, reply, stimulate, type Turn, toWorker, wakeBy } from "./turn.js";
+import { isRunning } from "./valid-workers.js";
 import { refusal, versionsIn, workerWarning } from "./versions.js";
 
 type Registered = Extract<SchedulerEvent, { type: "worker-registered" }>;
@@ -145,7 +146,7 @@ export function heartbeatIntervalS(workers: number): number {
 export function changed(turn: Turn, worker: WorkerState): void {
   turn.state.workersVersion += 1;
   turn.workersChanged = true;
-  loadChanged(worker);
+  loadChanged(turn.state, worker);
 }
 
 /** It will go, and nobody is to blame for it; it gets no more work. */
@@ -226,8 +227,6 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
 }
 
 function forget(turn: Turn, worker: WorkerState): void {
-  const state = turn.state;
-  state.crowded.delete(worker);
   turn.freed.delete(worker);
   worker.templates.clear();
   worker.reservedFor = null;

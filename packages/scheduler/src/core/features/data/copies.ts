@@ -13,11 +13,11 @@ import {
   sizeOf,
 } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
-import { isRunning, named } from "../../engine/open-workers.js";
 import { addReplica, isOriginal, removeReplica } from "../../engine/replicas.js";
 import { type EngineState, randomBelow } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
 import { announce, refuse, reply, stimulate, type TurnWith } from "../../engine/turn.js";
+import { isRunning, named } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { CallAnswer } from "../../outbox.js";

@@ -10,11 +10,11 @@ import {
   type UnmanagedMemory,
   type WorkerState,
 } from "../../engine/model.js";
-import { isRunning } from "../../engine/open-workers.js";
 import { isOriginal, removeReplica } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
 import { isActive } from "../../engine/task-states.js";
 import { refuse, reply, stimulate, type TurnWith, toWorker, wakeBy } from "../../engine/turn.js";
+import { isRunning } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 

@@ -10,10 +10,10 @@ import type {
 } from "@acme/protocol/dashboard";
 import { each, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
-import { isRunning, validWorkers } from "../../engine/open-workers.js";
-import { hasRoom } from "../../engine/resources.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
+import { isRunning, validWorkers } from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
+import { hasRoom } from "../../policy/window.js";
 import { shown } from "../waiting.js";
 import { numberIn } from "./activities.js";
 import { explain } from "./explain.js";

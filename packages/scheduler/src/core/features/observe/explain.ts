@@ -4,10 +4,11 @@
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
 import { each, sizeOf } from "../../engine/collections.js";
 import { flag, isSet, type Task, type WorkerState } from "../../engine/model.js";
-import { fits, isNamed, isRunning, validWorkers } from "../../engine/open-workers.js";
 import { expectedWorkers, wanted } from "../../engine/restrictions.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
+import { fits, isNamed, isRunning, validWorkers } from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
+import { transferUs } from "../../policy/estimates.js";
 import type { TopicEvents } from "../coordination/topics.js";
 import { processMemory } from "../data/memory.js";
 import { shown } from "../waiting.js";
@@ -75,12 +76,16 @@ function explainQueued(state: EngineState, task: Task): string {
       `${valid.size} to become empty.`
     );
   }
+  const { worker = null, size = 0 } = task.queue ?? {};
+  if (worker !== null) {
+    return `It waits for ${worker.address}, where it would start first; ${size} task(s) are queued there.`;
+  }
   if (state.workers.size === 0) return explainNobody(state);
   if (valid.size === 0) return explainNoWorker(state, task);
   const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
   const taken = needs === "" ? "" : ` or have no ${needs} free`;
   return (
-    `All ${valid.size} workers that may run it are busy${taken}; ${task.constraint.queue.size} task(s) ` +
+    `All ${valid.size} workers that may run it are busy${taken}; ${size} task(s) ` +
     "are queued like it."
   );
 }
@@ -130,7 +135,8 @@ function explainProcessing(state: EngineState, task: Task): string {
     return `${where} and is being moved to ${processing.steal.thief.address}.`;
   if (processing.isolated)
     return `${where} and runs alone, since a worker died while it ran before.`;
-  if (processing.stalled) return `${where}; an input took far too long, so others went first.`;
+  if (worker.stalled && transferUs(state, task, worker) > 0)
+    return `${where}; an input took far too long, so others went first.`;
   if (before < worker.nthreads) return `${where} and should be running.`;
   return `${where}; ${before} task(s) are before it on ${worker.nthreads} slot(s).`;
 }

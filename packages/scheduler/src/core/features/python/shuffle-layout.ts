@@ -10,10 +10,10 @@ import {
 } from "@acme/protocol";
 import { each } from "../../engine/collections.js";
 import { flag, type Task } from "../../engine/model.js";
-import { validWorkers } from "../../engine/open-workers.js";
 import { Slab } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { type Turn as AnyTurn, log, reply, type TurnWith } from "../../engine/turn.js";
+import { validWorkers } from "../../engine/valid-workers.js";
 import type { CoreRequest, PlannedShuffle, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { beginQuestion, type Questions } from "./python-work.js";
@@ -242,7 +242,7 @@ function activate(turn: Turn, plan: ShufflePlan, planned: PlannedShuffle): void 
   shuffles.plans.delete(id);
   shuffles.active.set(id, shuffle);
   // They are tried once only to learn where they belong: none of them is worth holding back.
-  for (const output of each(barrier.dependents)) output.flags |= flag.unqueueable;
+  for (const output of each(barrier.dependents)) output.flags |= flag.neverRoot;
   for (const { requestId, worker } of plan.askers) {
     if (workers.has(worker)) handOut(turn, shuffle, requestId, worker);
     else turnDown(turn, requestId, `no worker ${worker} is registered`);

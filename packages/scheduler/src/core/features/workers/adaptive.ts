@@ -9,10 +9,10 @@ import {
 } from "@acme/protocol";
 import { addTo } from "../../engine/collections.js";
 import type { WorkerState } from "../../engine/model.js";
-import { prefixDurationUs } from "../../engine/processing.js";
 import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
+import { prefixDurationUs } from "../../policy/estimates.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { isShuffling } from "../python/shuffle-runs.js";
 

@@ -3,7 +3,6 @@
 // and restart_workers.
 import { undesire } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
-import { isRunning, named } from "../../engine/open-workers.js";
 import { recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {
@@ -15,6 +14,7 @@ import {
   toClient,
   toWorker,
 } from "../../engine/turn.js";
+import { isRunning, named } from "../../engine/valid-workers.js";
 import { expectLeave, removeWorker } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";

@@ -1,9 +1,9 @@
 // The request that workers leave in good order, and its answer. Corresponds to retire_workers of
 // dask's Scheduler.
 import { flag, isSet, type WorkerState } from "../../engine/model.js";
-import { named } from "../../engine/open-workers.js";
-import { requestSteal } from "../../engine/steal.js";
+import { requestSteal } from "../../engine/steal-requests.js";
 import { announce, refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { named } from "../../engine/valid-workers.js";
 import { beginRetirement } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";

@@ -1,7 +1,7 @@
 // Times that workers report are believed within bounds, so that sums of them stay numbers.
 import { expect, test } from "vitest";
 import { coreLimits } from "../limits.js";
-import { believedUs } from "./processing.js";
+import { reportedUs } from "./estimates.js";
 
 test.each([
   [0.25, 250_000],
@@ -10,5 +10,5 @@ test.each([
   [1e300, coreLimits.longestDurationMs * 1000],
   [1e308, coreLimits.longestDurationMs * 1000],
 ])("%d seconds are %d microseconds", (seconds, microseconds) => {
-  expect(believedUs(seconds)).toBe(microseconds);
+  expect(reportedUs(seconds)).toBe(microseconds);
 });

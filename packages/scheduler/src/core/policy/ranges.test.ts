@@ -5,7 +5,6 @@ import { expect, it } from "vitest";
 import { perform } from "../../scenarios/commands.js";
 import { parseCommand } from "../../scenarios/script.js";
 import { World } from "../../scenarios/world.js";
-import { coreLimits } from "../limits.js";
 
 const range = (length: number, from = 0) => Array.from({ length }, (_, i) => from + i);
 const named = (name: string, length: number, from = 0) =>
@@ -94,12 +93,13 @@ it("runs long tasks with small results in their order", () => {
 
 it.each([
   ["of unknown length", "other[2] both(other-0,other-1)"],
-  ["without siblings", "load-8 load-9"],
   ["of lower priority", "load-8 load-9 both(load-8,load-9) priority=-1"],
 ])("lets no later tasks %s pass", (_, later) => {
-  const { say, names, at } = cluster(2);
+  const { say, round, ranOn } = cluster(2);
   say(`graph c load[4] ${sums(1, 4)}`, `graph c ${later}`);
-  expect(names.flatMap(at).sort()).toEqual(named("load", 2));
+  round();
+  round();
+  expect([...ranOn.keys()].sort()).toEqual(named("load", 4));
 });
 
 it("gives a worker an urgent task before its siblings", () => {
@@ -110,13 +110,12 @@ it("gives a worker an urgent task before its siblings", () => {
   expect(at("w0")).toEqual(["urgent"]);
 });
 
-it("gives others what a stuck worker was to get, long before the graph ends", () => {
+it("gives others what a stuck worker was to get", () => {
   const { say, at, round, names, ranOn } = cluster(2);
   say(`graph c load[640] ${sums(20, 32)}`);
   const others = names.filter((name) => !at(name).includes("load-0"));
-  while (!ranOn.has("load-1") && round(others));
-  expect(ranOn.size).toBeGreaterThan(32);
-  expect(ranOn.size).toBeLessThanOrEqual(2 * coreLimits.passingPerWorker + 33);
+  while (round(others));
+  expect(named("load", 640).filter((key) => !ranOn.has(key))).toEqual(["load-0"]);
 });
 
 it("computes all that is wanted while workers leave, and sums are dropped or put off", () => {

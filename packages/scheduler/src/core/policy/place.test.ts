@@ -1,5 +1,5 @@
-// Where queued tasks go when many workers have room at once: short ones together while very many
-// wait, one to each otherwise; and nobody is idle for long where that was wrong.
+// Where root tasks go when many workers have room at once: each gets its share, as far as its window
+// holds it; and nobody is idle for long where the estimates were wrong.
 import { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { firstShares } from "../../fixtures/crowd.js";
@@ -9,33 +9,26 @@ const named = (name: string, count: number): string[] =>
   Array.from({ length: count }, (_, i) => `${name}-${i}`);
 const workers = 100;
 
-it("tells few workers of many short tasks, while as many wait", () => {
-  const found = firstShares({ workers, keys: named("f", 1_000), expectedMs: { f: 0.01 } });
-  expect(found.reduce((sum, count) => sum + count, 0)).toBe(1_000);
-  // Until 256 are left; those are for everybody.
-  expect(found.filter((count) => count === 125)).toHaveLength(5);
-  expect(found).toHaveLength(workers);
+it("fills the windows of a few workers in each step while very many short tasks wait", () => {
+  const found = firstShares({ workers, keys: named("f", 25_000), expectedMs: { f: 0.01 } });
+  expect(found.slice(0, 3)).toEqual([250, 247, 245]);
+  expect(found).toHaveLength(9);
 });
 
 it("sends a worker fewer short tasks in advance if their arguments are large", () => {
   const keys = named("f", 1_000);
   const crowd = { workers: 1, keys, expectedMs: { f: 0.001 } };
-  expect(firstShares(crowd)).toEqual([500]);
-  const offsets = Uint32Array.from({ length: 1_001 }, (_, i) => i * 2_000);
-  const items = Serialized.acme([new Uint8Array(offsets.buffer), new Uint8Array(2e6)]);
-  expect(firstShares({ ...crowd, graph: { items } })).toEqual([127]);
+  expect(firstShares(crowd)).toEqual([256]);
+  const offsets = Uint32Array.from({ length: 1_001 }, (_, i) => i * 1e5);
+  const items = Serialized.acme([new Uint8Array(offsets.buffer), new Uint8Array(1e8)]);
+  expect(firstShares({ ...crowd, graph: { items } })).toEqual([168]);
   const buffers = Serialized.acme([new Uint8Array(1e6)]);
   const buffer_of = new Map(keys.map((_, i) => [i, [0]]));
   expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([17]);
 });
 
-it("sends a worker 40 ms of tasks that take no memory, and 10 ms of others", () => {
-  const keys = named("f", 100);
-  const crowd = { workers: 1, keys, expectedMs: { f: 2 } };
-  expect(firstShares(crowd)).toEqual([20]);
-  const buffers = Serialized.acme([new Uint8Array(1e6)]);
-  const buffer_of = new Map(keys.map((_, i) => [i, [0]]));
-  expect(firstShares({ ...crowd, graph: { buffers, buffer_of } })).toEqual([5]);
+it("sends a worker 40 ms of tasks", () => {
+  expect(firstShares({ workers: 1, keys: named("f", 100), expectedMs: { f: 2 } })).toEqual([20]);
 });
 
 it("gives every worker its share of a few, and of those that take longer", () => {

@@ -1,0 +1,72 @@
+// Takes a task back from the worker that has it, for another one. The worker is asked first, and the task
+// stays there until it answers. Which task is to move, policy/steal.ts decides.
+import { taskKey, type WorkerToScheduler } from "@acme/protocol";
+import { recallAfter } from "../policy/chains.js";
+import { takesTasks } from "../policy/open-workers.js";
+import { sendCompute } from "./dispatch.js";
+import type { Task, WorkerState } from "./model.js";
+import { endProcessing } from "./processing.js";
+import { recommend, touch } from "./task-states.js";
+import { runTransitions } from "./transitions.js";
+import { flushFreed, stimulate, type Turn, toWorker } from "./turn.js";
+import { mayRunOn } from "./valid-workers.js";
+
+/** Asks whoever has the task to give it up; it stays there until the answer comes. */
+export function requestSteal(turn: Turn, task: Task, thief: WorkerState): void {
+  const processing = task.processing;
+  if (processing === null) return;
+  const before = turn.stimulus;
+  const stimulusId = stimulate(turn, "steal");
+  processing.steal = { stimulusId, thief };
+  thief.stealsComing += 1;
+  turn.state.counters.stealsAsked += 1;
+  toWorker(turn, processing.worker, {
+    op: "steal-request",
+    key: task.wire,
+    stimulus_id: stimulusId,
+  });
+  turn.stimulus = before;
+  touch(turn, task);
+}
+
+type StealResponse = Extract<WorkerToScheduler, { op: "steal-response" }>;
+
+/** What the victim says: it gave the task up, or it is too late. */
+export function answerSteal(turn: Turn, victim: WorkerState, message: StealResponse): void {
+  const task = turn.state.tasks.get(taskKey(message.key));
+  const processing = task?.processing ?? null;
+  if (task === undefined || processing === null || processing.worker !== victim) return;
+  if (processing.steal === null || processing.steal.stimulusId !== message.stimulus_id) return;
+  const { thief } = processing.steal;
+  processing.steal = null;
+  thief.stealsComing -= 1;
+  turn.state.changedWorkers.add(thief);
+  switch (message.state) {
+    case "ready":
+    case "constrained":
+    case "waiting":
+      move(turn, task, thief);
+      return;
+    case "released":
+    case null:
+      recommend(turn, task, "released");
+      runTransitions(turn);
+      return;
+    default:
+      processing.started = true;
+  }
+}
+
+function move(turn: Turn, task: Task, thief: WorkerState): void {
+  if (!takesTasks(thief) || !mayRunOn(turn.state, task, thief)) {
+    recommend(turn, task, "released");
+    runTransitions(turn);
+    return;
+  }
+  endProcessing(turn, task);
+  recallAfter(turn, task);
+  flushFreed(turn);
+  sendCompute(turn, task, thief);
+  turn.state.counters.stealsWon += 1;
+  touch(turn, task);
+}

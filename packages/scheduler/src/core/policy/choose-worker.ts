@@ -1,0 +1,82 @@
+// The worker that a ready task is meant for, unless it is a root task: the one where it would start first.
+// Corresponds to dask's decide_worker.
+import { each, someFrom } from "../engine/collections.js";
+import { type Constraint, flag, isSet, type Task, type WorkerState } from "../engine/model.js";
+import { type EngineState, randomBelow } from "../engine/state.js";
+import { isRunning, validWorkers } from "../engine/valid-workers.js";
+import { backlogOf, startUs, staysWithInputs } from "./cost.js";
+import { sendingUs } from "./estimates.js";
+import { policyLimits } from "./limits.js";
+import { hasIdleThread, openWorker } from "./open-workers.js";
+
+/** The worker for a task that is not a root task; null: all that may run it are kept for suspects. */
+export function chooseWorker(state: EngineState, task: Task): WorkerState | null {
+  if (isSet(task, flag.actor)) return cheapest(state, task, withFewestActors(state, task));
+  const holders = mainHolders(state, task);
+  const open = openWorker(state, task.constraint);
+  if (holders.size === 0) return open ?? cheapest(state, task, sample(state, task.constraint));
+  // It would steal the task a moment later. One that has other work is better left to that.
+  const isIdle = open !== null && hasIdleThread(open) && task.constraint.queue.size === 0;
+  if (isIdle && !staysWithInputs(task, open)) holders.add(open);
+  return cheapest(state, task, holders) ?? open;
+}
+
+/** Actors stay where they are: spread them, whatever happens to be idle now. */
+function withFewestActors(state: EngineState, task: Task): WorkerState[] {
+  const counts = new Map<WorkerState, number>();
+  for (const worker of validWorkers(state, task.constraint)) counts.set(worker, 0);
+  for (const [actor, home] of state.actors) {
+    const worker = actor.processing?.worker ?? home;
+    const count = worker === null ? undefined : counts.get(worker);
+    if (count !== undefined) counts.set(worker as WorkerState, count + 1);
+  }
+  const fewest = Math.min(...counts.values());
+  return [...counts.keys()].filter((worker) => counts.get(worker) === fewest);
+}
+
+/**
+ * Workers that hold the inputs which take longest to move. With those of the smaller ones, large blocks
+ * would go to and fro between busy workers whenever one has a little less to do. What many tasks need is
+ * fetched once for all of them, and counts as so much smaller.
+ */
+function mainHolders(state: EngineState, task: Task): Set<WorkerState> {
+  const valid = validWorkers(state, task.constraint);
+  const shareUs = (input: Task): number => sendingUs(state, input) / input.waiters;
+  const found = new Set<WorkerState>();
+  let longestUs = 0;
+  for (const input of each(task.dependencies)) longestUs = Math.max(longestUs, shareUs(input));
+  for (const input of each(task.dependencies)) {
+    if (found.size >= policyLimits.sampleSize) break;
+    if (2 * shareUs(input) < longestUs) continue;
+    for (const worker of someFrom(input.whoHas, state.runs, policyLimits.sampleSize)) {
+      if (isRunning(worker) && valid.has(worker)) found.add(worker);
+    }
+  }
+  return found;
+}
+
+function sample(state: EngineState, constraint: Constraint): Iterable<WorkerState> {
+  if (constraint.valid.size <= policyLimits.sampleSize) return constraint.valid;
+  constraint.validList ??= [...constraint.valid];
+  const all = constraint.validList;
+  const one = () => all[randomBelow(state, all.length)] as WorkerState;
+  return Array.from({ length: policyLimits.sampleSize }, one);
+}
+
+/** Where the task would start first; of equals, the worker that has less to do, then that holds less. */
+function cheapest(state: EngineState, task: Task, workers: Iterable<WorkerState>) {
+  let best: WorkerState | null = null;
+  let bestUs = Number.POSITIVE_INFINITY;
+  for (const worker of workers) {
+    if (worker.reservedFor !== null) continue;
+    const us = startUs(state, task, backlogOf(worker, task));
+    if (us > bestUs) continue;
+    if (us === bestUs && best !== null) {
+      if ((worker.occupancyUs - best.occupancyUs || worker.heldBytes - best.heldBytes) >= 0)
+        continue;
+    }
+    best = worker;
+    bestUs = us;
+  }
+  return best;
+}

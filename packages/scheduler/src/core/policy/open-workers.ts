@@ -1,0 +1,88 @@
+// The workers that have room for a root task, by how full their windows are, so that the least loaded one
+// is found without looking at all: bucket 0 holds idle workers, 1 to 16 the sixteenths of a window.
+// Corresponds to dask's idle and saturated.
+import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engine/model.js";
+import type { EngineState } from "../engine/state.js";
+import { isRunning, validWorkers } from "../engine/valid-workers.js";
+import { policyLimits } from "./limits.js";
+import { awaitsRefill, fullness, hasRoom, isOversubscribed } from "./window.js";
+
+export const takesTasks = (worker: WorkerState): boolean =>
+  isRunning(worker) && worker.reservedFor === null;
+
+/** Whether it has a thread for which no task is there, queued or being stolen. */
+export const hasIdleThread = (worker: WorkerState): boolean =>
+  worker.busySlots < worker.nthreads && worker.queues.size === 0 && worker.stealsComing === 0;
+
+/**
+ * The depth of its window for root tasks. A stalled worker gets one more window of them and no more: with
+ * a slow network, all root tasks would else run before any of their results is used.
+ */
+export const rootDepth = (worker: WorkerState): number =>
+  worker.stalled ? policyLimits.prefetchDepth : 1;
+
+/** Call after every change of a worker's load, resources, status or reservation. */
+export function loadChanged(state: EngineState, worker: WorkerState): void {
+  state.changedWorkers.add(worker);
+  if (isOversubscribed(worker)) state.oversubscribed.add(worker);
+  else state.oversubscribed.delete(worker);
+  const { open } = worker;
+  const bucket = bucketOf(worker);
+  if (bucket === worker.bucket) return;
+  if (worker.bucket >= 0) (open.sets[worker.bucket] as Set<WorkerState>).delete(worker);
+  else open.size += 1;
+  worker.bucket = bucket;
+  if (bucket >= 0) (open.sets[bucket] as Set<WorkerState>).add(worker);
+  else open.size -= 1;
+}
+
+export function bucketOf(worker: WorkerState): number {
+  if (!takesTasks(worker)) return -1;
+  const depth = rootDepth(worker);
+  const share = fullness(worker.load.threads, worker.nthreads, depth);
+  if (share >= 1 || (worker.bucket < 0 && awaitsRefill(worker, depth))) return -1;
+  return Math.ceil(share * sixteenths);
+}
+
+/** Whether a worker has room for a root task of this kind. */
+export const isOpen = (worker: WorkerState, kind: Constraint): boolean =>
+  worker.bucket >= 0 && hasRoom(worker, kind, rootDepth(worker));
+
+/**
+ * The least loaded worker that has room for a root task of this kind, or null. Of idle ones it is the one
+ * that finished last, unless that holds much more than another: it is awake, and has the function loaded.
+ */
+export function openWorker(state: EngineState, kind: Constraint): WorkerState | null {
+  if (kind.open.size === 0) return null;
+  const valid = validWorkers(state, kind);
+  const least = leastLoaded(kind, valid);
+  const { recent } = kind.open;
+  if (least?.bucket !== 0 || recent?.bucket !== 0) return least;
+  const holdsMore = recent.heldBytes > least.heldBytes + policyLimits.warmWorkerBytes;
+  return holdsMore || !valid.has(recent) || !isOpen(recent, kind) ? least : recent;
+}
+
+function leastLoaded(kind: Constraint, valid: ReadonlySet<WorkerState>): WorkerState | null {
+  let best: WorkerState | null = null;
+  if (valid.size < kind.open.size) {
+    for (const worker of valid) {
+      if ((best === null || worker.bucket < best.bucket) && isOpen(worker, kind)) best = worker;
+    }
+    return best;
+  }
+  for (const set of kind.open.sets) {
+    if (set.size === 0) continue;
+    for (const worker of set) if (valid.has(worker) && isOpen(worker, kind)) return worker;
+  }
+  return null;
+}
+
+/** The open workers of one language. */
+export function openOf(state: EngineState, lang: string): Buckets {
+  let buckets = state.open.get(lang);
+  if (buckets === undefined) {
+    buckets = new Buckets();
+    state.open.set(lang, buckets);
+  }
+  return buckets;
+}

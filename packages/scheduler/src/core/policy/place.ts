@@ -1,0 +1,222 @@
+// Placement, at the end of each step. A ready task waits in the scheduler: a root task in the shared
+// queue, any other in the local queue of the worker where it would start first. A worker with room in its
+// prefetch window takes from its local queues, and then from the shared ones.
+import { rotate } from "../engine/collections.js";
+import { dispatch } from "../engine/dispatch.js";
+import { pinnedWorker } from "../engine/failed-transfers.js";
+import { formerWorker } from "../engine/former-runs.js";
+import { placeSuspects, queueAlone } from "../engine/interrupted.js";
+import {
+  byPriority,
+  type Constraint,
+  flag,
+  isNative,
+  isSet,
+  type ReadyQueue,
+  type Task,
+  type WorkerState,
+} from "../engine/model.js";
+import { watchUnserved } from "../engine/restrictions.js";
+import type { EngineState } from "../engine/state.js";
+import { enter, recommend } from "../engine/task-states.js";
+import { runTransitions } from "../engine/transitions.js";
+import type { Turn } from "../engine/turn.js";
+import { fits, validWorkers } from "../engine/valid-workers.js";
+import { chooseWorker } from "./choose-worker.js";
+import { growthBytes, isRoot } from "./estimates.js";
+import { policyLimits } from "./limits.js";
+import { isOpen, openWorker, rootDepth, takesTasks } from "./open-workers.js";
+import { assignRange, joinOf } from "./ranges.js";
+import { enqueue, peek, queuedTasks } from "./ready-queue.js";
+import { awaitsRefill, hasRoom, largestBytes, passesWindow } from "./window.js";
+
+/** Queues the tasks that have become ready, and fills the windows of workers. */
+export function place(turn: Turn): void {
+  const { state } = turn;
+  if (turn.workersChanged) placeAgain(turn);
+  placeReady(turn);
+  for (const worker of state.changedWorkers) sendLocal(turn, worker);
+  sendShared(turn);
+  sendNested(turn);
+  // Those that kept room for urgent root tasks, which others have taken.
+  for (const worker of state.changedWorkers) sendLocal(turn, worker);
+  placeSuspects(turn);
+}
+
+function placeReady(turn: Turn): void {
+  const state = turn.state;
+  while (state.ready.length > 0) {
+    const ready = state.ready.sort(byPriority);
+    state.ready = [];
+    for (const task of ready) {
+      task.flags &= ~flag.inReady;
+      if (task.state === "waiting" && task.waitingOn === 0) placeOne(turn, task);
+    }
+    runTransitions(turn);
+  }
+}
+
+function placeOne(turn: Turn, task: Task): void {
+  const { state } = turn;
+  const runsAlone = isSet(task, flag.suspect) && !isNative(task);
+  const hasWorkers = validWorkers(state, task.constraint).size > 0;
+  const bound = runsAlone ? null : (formerWorker(turn, task) ?? pinnedWorker(state, task));
+  if (bound !== null) dispatch(turn, task, bound);
+  else if (runsAlone) (hasWorkers ? queueAlone : waitForWorker)(turn, task);
+  else if (isRoot(state, task)) {
+    // Without restrictions it is queued even while there is no worker, as in Dask.
+    if (hasWorkers || !task.constraint.restricted) sendOrQueue(turn, task, null);
+    else waitForWorker(turn, task);
+  } else {
+    const worker = chooseWorker(state, task);
+    if (worker !== null) sendOrQueue(turn, task, worker);
+    else waitForWorker(turn, task);
+  }
+}
+
+function sendOrQueue(turn: Turn, task: Task, meant: WorkerState | null): void {
+  if (sendAtOnce(turn, task, meant)) return;
+  enter(turn, task, "queued");
+  enqueue(turn.state, task, meant);
+}
+
+function waitForWorker(turn: Turn, task: Task): void {
+  enter(turn, task, "no-worker");
+  task.constraint.unrunnable.set(task, turn.nowMs);
+  watchUnserved(turn, task.constraint);
+}
+
+/**
+ * Sends a task that would leave its queue again in this step.
+ *
+ * @param meant - the worker that it is meant for; null: it is a root task
+ */
+function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean {
+  const { state } = turn;
+  const { constraint } = task;
+  let worker = meant;
+  if (worker === null) {
+    if (constraint.queue.size > 0 || turn.placementsLeft <= 0) return false;
+    worker = joinOf(state, task) === null ? openWorker(state, constraint) : null;
+    if (worker === null || worker.queues.size > 0) return false;
+    turn.placementsLeft -= 1;
+  } else if (!isSet(task, flag.actor)) {
+    if (worker.queues.has(constraint) || !takesLocal(state, worker, task)) return false;
+  }
+  dispatch(turn, task, worker);
+  return true;
+}
+
+/**
+ * Tasks that use results have a deeper window than those that fill memory with new ones: they pass these,
+ * and their inputs are fetched while earlier tasks run. A stalled worker gets them all, as it is not known
+ * which of them can run.
+ */
+function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
+  if (isRoot(state, task) || growthBytes(task) >= largestBytes) return rootDepth(worker);
+  return worker.stalled ? Number.POSITIVE_INFINITY : policyLimits.prefetchDepth;
+}
+
+/**
+ * Whether a worker has room for a task that is meant for it, and no root task is more urgent. A task of a
+ * task is: what it passes may be another parent, which would keep a thread while it waits.
+ */
+function takesLocal(state: EngineState, worker: WorkerState, task: Task): boolean {
+  const { constraint } = task;
+  const depth = depthOf(state, worker, task);
+  if (!hasRoom(worker, constraint, depth) && !passesWindow(worker, task)) return false;
+  const root = peek(constraint.queue);
+  if (root === null || root.userPriority < task.userPriority) return true;
+  const isUrgent =
+    root.userPriority > task.userPriority ||
+    (isSet(root, flag.nested) && !isSet(task, flag.nested));
+  return !isUrgent || !validWorkers(state, constraint).has(worker);
+}
+
+/** Fills the window of a worker from its local queues, best priority first. */
+export function sendLocal(turn: Turn, worker: WorkerState): void {
+  const { state } = turn;
+  for (let sent = 0; worker.queues.size > 0 && takesTasks(worker); sent++) {
+    const task = bestOf(worker.queues.values(), (first) => takesLocal(state, worker, first));
+    if (task === null || (sent === 0 && awaitsRefill(worker, depthOf(state, worker, task)))) return;
+    (task.queue as ReadyQueue).servedAtMs = turn.nowMs;
+    dispatch(turn, task, pinnedWorker(state, task) ?? worker);
+  }
+}
+
+/** Deals out root tasks while there is room, best priority over all constraints first. */
+function sendShared(turn: Turn): void {
+  const { state } = turn;
+  let queues = Array.from(state.queued, ({ queue }) => queue);
+  for (let task = bestOf(queues); task !== null; task = bestOf(queues)) {
+    if (turn.placementsLeft <= 0) return;
+    const worker = openWorker(state, task.constraint);
+    if (worker !== null) sendBatch(turn, task.constraint, worker, queues.length === 1);
+    // All in one pass: tasks that each ask for something else are as many constraints.
+    else
+      queues = queues.filter((one) => one.size > 0 && openWorker(state, one.constraint) !== null);
+  }
+}
+
+/**
+ * Gives a worker consecutive tasks of a shared queue, up to its share of them.
+ *
+ * @param isOnlyQueue - if not, one task: the next one in priority may be in another queue
+ */
+function sendBatch(turn: Turn, kind: Constraint, worker: WorkerState, isOnlyQueue: boolean): void {
+  const { state } = turn;
+  let left = isOnlyQueue ? Math.floor(kind.queue.size / validWorkers(state, kind).size) : 1;
+  do {
+    const task = peek(kind.queue) as Task;
+    assignRange(state, task, worker);
+    turn.placementsLeft -= 1;
+    dispatch(turn, task, pinnedWorker(state, task) ?? worker);
+    sendLocal(turn, worker);
+  } while (--left > 0 && kind.queue.size > 0 && turn.placementsLeft > 0 && isOpen(worker, kind));
+}
+
+/** Gives tasks of tasks that found no room to workers on which they would run next. */
+function sendNested(turn: Turn): void {
+  const { state } = turn;
+  for (const { queue } of state.queued) {
+    if (!isSet(peek(queue) as Task, flag.nested)) continue;
+    for (const worker of rotate(state.oversubscribed, policyLimits.sampleSize)) {
+      const task = peek(queue);
+      if (task === null || !takesTasks(worker) || !passesWindow(worker, task)) continue;
+      if (validWorkers(state, task.constraint).has(worker)) dispatch(turn, task, worker);
+    }
+  }
+}
+
+/** The best of the first tasks of these queues. */
+function bestOf(queues: Iterable<ReadyQueue>, accepts = (_: Task): boolean => true): Task | null {
+  let best: Task | null = null;
+  for (const queue of queues) {
+    const task = peek(queue);
+    if (task !== null && (best === null || byPriority(task, best) < 0) && accepts(task))
+      best = task;
+  }
+  return best;
+}
+
+/** Workers came, went or changed: tasks that had none, or whose worker will not run them, start over. */
+function placeAgain(turn: Turn): void {
+  const state = turn.state;
+  for (const queue of state.localQueues) {
+    const worker = queue.worker as WorkerState;
+    // A paused worker keeps its queues. It mostly resumes soon, and idle workers steal from it meanwhile.
+    const stays = !worker.leaving && (worker.status === "running" || worker.status === "paused");
+    if (stays && fits(queue.constraint.spec, worker)) continue;
+    for (const task of queuedTasks(queue)) recommend(turn, task, "released");
+  }
+  for (const constraint of state.constraints.values()) {
+    if (constraint.unrunnable.size === 0 || validWorkers(state, constraint).size === 0) continue;
+    for (const task of [...constraint.unrunnable.keys()].sort(byPriority)) {
+      const isShared = isRoot(state, task);
+      const worker = isShared ? null : chooseWorker(state, task);
+      const maySend = !isSet(task, flag.suspect) && (isShared || worker !== null);
+      if (!maySend || !sendAtOnce(turn, task, worker)) recommend(turn, task, "released");
+    }
+  }
+  runTransitions(turn);
+}

@@ -1,0 +1,173 @@
+// Work stealing: a worker with an idle thread takes the last tasks that wait for another worker, if they
+// would start sooner with it. It looks when its load has changed, and again at intervals. A task in a local
+// queue moves at once; one in a window stays until its worker agrees. Corresponds to dask's WorkStealing.
+import { rotate } from "../engine/collections.js";
+import { hasPinnedInput } from "../engine/failed-transfers.js";
+import {
+  flag,
+  isSet,
+  Load,
+  type Processing,
+  type ReadyQueue,
+  type Task,
+  type WorkerState,
+} from "../engine/model.js";
+import type { EngineState } from "../engine/state.js";
+import { requestSteal } from "../engine/steal-requests.js";
+import { type Turn, wakeBy } from "../engine/turn.js";
+import { mayRunOn } from "../engine/valid-workers.js";
+import {
+  type Backlog,
+  backlogOf,
+  startUs,
+  staysWithInputs,
+  waitUs,
+  windowBacklog,
+} from "./cost.js";
+import { durationUs, latencyUs } from "./estimates.js";
+import { policyLimits } from "./limits.js";
+import { hasIdleThread, takesTasks } from "./open-workers.js";
+import { sendLocal } from "./place.js";
+import { moveTo, peek, sortedTasks } from "./ready-queue.js";
+import { book, copyOfLoad, demandOf, hasRoom } from "./window.js";
+
+/** A local queue, or the tasks that wait in a window. */
+interface Victim {
+  readonly worker: WorkerState;
+  readonly size: number;
+  /** Those that may move, in the order in which they would run; thieves remove what they take. */
+  tasks(thief: WorkerState): Task[];
+  /** The time until one of them would start there. */
+  startUs(task: Task, before: number): number;
+}
+
+/** Moves tasks to idle workers; called once at the end of a step. */
+export function steal(turn: Turn): void {
+  const { state, nowMs } = turn;
+  // Placement is not done: it goes on in another step at once, with the same workers.
+  if (turn.placementsLeft <= 0) {
+    wakeBy(turn, nowMs);
+    return;
+  }
+  const changed = [...state.changedWorkers];
+  state.changedWorkers.clear();
+  const hasVictims = state.oversubscribed.size + state.localQueues.size > 0;
+  if (!hasVictims || !state.settings.workStealing) return;
+  if (![...state.open.values()].some(({ size }) => size > 0)) return;
+  const isDue = nowMs >= state.nextStealMs;
+  const thieves = (isDue ? [...state.workers.values()] : changed).filter(
+    (worker) => takesTasks(worker) && hasIdleThread(worker),
+  );
+  const victims = thieves.length === 0 ? [] : someVictims(state);
+  for (const thief of thieves) stealFor(turn, thief, victims, thieves.length);
+  for (const thief of thieves) sendLocal(turn, thief);
+  // What was just stolen may stand behind another long task, so the next look comes sooner.
+  const quietMs = Math.max(nowMs - state.stolenAtMs, policyLimits.latencyMs);
+  const nextMs = nowMs + Math.min(quietMs, policyLimits.stealIntervalMs);
+  state.nextStealMs = isDue ? nextMs : Math.min(state.nextStealMs, nextMs);
+  wakeBy(turn, state.nextStealMs);
+}
+
+function stealFor(
+  turn: Turn,
+  thief: WorkerState,
+  victims: readonly Victim[],
+  thieves: number,
+): void {
+  // Its window, and what it steals.
+  const backlog = windowBacklog(thief, copyOfLoad(thief));
+  for (const victim of victims) {
+    if (victim.worker === thief || victim.worker.lang !== thief.lang) continue;
+    // Where the estimates are wrong, all tasks look worth moving: each worker gets an equal share.
+    const share = Math.ceil(victim.size / (thieves + 1));
+    for (const task of takeLast(turn.state, victim, backlog, share)) {
+      turn.state.stolenAtMs = turn.nowMs;
+      if (task.queue === null) requestSteal(turn, task, thief);
+      else moveTo(turn.state, task, thief);
+    }
+    if (backlog.load.threads.amount >= thief.nthreads) return;
+  }
+}
+
+/** Takes the last tasks of a victim that would start sooner behind the thief's backlog, and adds them to it. */
+function takeLast(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
+  const { worker: thief, load } = backlog;
+  const tasks = victim.tasks(thief);
+  const taken: Task[] = [];
+  let misses = policyLimits.sampleSize as number;
+  for (let at = tasks.length - 1; at >= 0 && taken.length < most && misses > 0; at--) {
+    const task = tasks[at] as Task;
+    if (costAtThiefUs(state, task, backlog) < victim.startUs(task, at)) {
+      book(load, demandOf(state, task, thief), 1);
+      taken.push(...tasks.splice(at, 1));
+    } else misses -= 1;
+  }
+  return taken.reverse();
+}
+
+/** The time until a task would start behind what a thief has and has stolen; Infinity: it may not go there. */
+function costAtThiefUs(state: EngineState, task: Task, backlog: Backlog): number {
+  const { worker: thief, load } = backlog;
+  // Only a thief that has idle what the task needs: estimates for several slots or resources are rough.
+  if (!mayRunOn(state, task, thief) || waitUs(task, backlogOf(thief, task)) > 0) return Infinity;
+  if (task.queue !== null) return startUs(state, task, backlog);
+  const fits = hasRoom(thief, task.constraint, 1, load);
+  return fits ? latencyUs + startUs(state, task, backlog) : Infinity;
+}
+
+/** A sample of the queues and then of the windows. */
+function someVictims(state: EngineState): Victim[] {
+  const { sampleSize } = policyLimits;
+  const longestFirst = (a: Victim, b: Victim): number => b.size - a.size;
+  const queues = rotate(state.localQueues, sampleSize).map((queue) => queueVictim(state, queue));
+  const windows = rotate(state.oversubscribed, sampleSize).map((worker) =>
+    windowVictim(state, worker),
+  );
+  return [...queues.sort(longestFirst), ...windows.sort(longestFirst)];
+}
+
+function queueVictim(state: EngineState, queue: ReadyQueue): Victim {
+  const worker = queue.worker as WorkerState;
+  const waitedMs = state.nowMs - queue.servedAtMs;
+  let sorted: Task[] | undefined;
+  return {
+    worker,
+    size: queue.size,
+    tasks(thief) {
+      // A long queue is sorted only for a thief that can use it.
+      const first = peek(queue);
+      if (first === null || !mayRunOn(state, first, thief)) return [];
+      sorted ??= sortedTasks(queue).filter((task) => mayMove(task, worker, waitedMs));
+      return sorted;
+    },
+    startUs: (task, queued) =>
+      startUs(state, task, { ...backlogOf(worker, task), queued }, waitedMs),
+  };
+}
+
+/** Durations are estimated anew: when the tasks were sent, less may have been known. */
+function windowVictim(state: EngineState, worker: WorkerState): Victim {
+  const before = windowBacklog(worker, new Load());
+  const starts = new Map<Task, number>();
+  for (const task of worker.processing) {
+    const { demand, longRunning, started, sentAtMs, steal } = task.processing as Processing;
+    const waitedMs = state.nowMs - sentAtMs;
+    const stays = longRunning || started || steal !== null || isSet(task, flag.suspect);
+    if (!stays && waitUs(task, before) > 0 && mayMove(task, worker, waitedMs)) {
+      starts.set(task, startUs(state, task, before, waitedMs));
+    }
+    book(before.load, { ...demand, workUs: durationUs(task) }, 1);
+  }
+  const tasks = [...starts.keys()];
+  return {
+    worker,
+    size: tasks.length,
+    tasks: () => tasks,
+    startUs: (task) => starts.get(task) ?? 0,
+  };
+}
+
+function mayMove(task: Task, worker: WorkerState, waitedMs: number): boolean {
+  if (isSet(task, flag.actor) || hasPinnedInput(task)) return false;
+  return waitedMs >= policyLimits.stealIntervalMs || !staysWithInputs(task, worker);
+}
