@@ -41,7 +41,12 @@ export {
 } from "./errors.js";
 export { type CommLimits, commLimits } from "./limits.js";
 export { listen, listenSomewhere } from "./listen.js";
-export { addressTowards, InterfaceError, interfaceAddress } from "./local-address.js";
+export {
+  addressTowards,
+  InterfaceError,
+  interfaceAddress,
+  outwardAddress,
+} from "./local-address.js";
 export { ParkedReplies, type ParkedReply, RequestRefusedError } from "./parked-replies.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
 export { type ServeEnd, serve } from "./rpc-server.js";

@@ -1,10 +1,12 @@
 // Which of this machine's addresses another machine sees, as the routing table says. Sends nothing,
 // and knows no protocol of ours.
+
 import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
 import { isIPv6 } from "node:net";
-import { networkInterfaces } from "node:os";
+import { hostname, networkInterfaces } from "node:os";
 import { AcmeError } from "@acme/protocol";
+import { isLoopback } from "./address.js";
 
 /** Any port will do: a datagram socket that is connected has only looked up its route. */
 const anyPort = 9;
@@ -34,8 +36,23 @@ export async function addressTowards(host: string): Promise<string> {
   }
 }
 
-// The address of a network interface by its name, as `--interface ib0` of the commands means it.
-// Knows this machine's interfaces, no connections.
+/**
+ * An address under which other machines can reach this one: that on the way to the first of them that is
+ * not this machine itself, else any of the network, else loopback.
+ *
+ * @example
+ * ```ts
+ * await outwardAddress(["node001", "node002"]); // "10.0.0.5"
+ * ```
+ */
+export async function outwardAddress(others: readonly string[]): Promise<string> {
+  for (const host of [...others, hostname()]) {
+    const address = await addressTowards(host).catch(() => null);
+    if (address !== null && !isLoopback(address)) return address;
+  }
+  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  return own.find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.1";
+}
 
 /** There is no such interface, or it has no IPv4 address. */
 export class InterfaceError extends AcmeError {

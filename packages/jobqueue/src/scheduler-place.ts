@@ -1,7 +1,7 @@
 // On which of this machine's addresses the scheduler listens: one that nodes can reach. Asks the
 // batch system where they are; starts nothing.
-import { hostname, networkInterfaces } from "node:os";
-import { addressTowards, interfaceAddress, isLoopback } from "@acme/comm";
+import { networkInterfaces } from "node:os";
+import { interfaceAddress, outwardAddress } from "@acme/comm";
 import type { BatchDriver } from "./drivers/driver.js";
 import type { CommandRunner } from "./shell/commands.js";
 
@@ -23,15 +23,7 @@ export async function schedulerHost(
   if (host !== undefined) return host;
   if (schedulerInterface !== undefined) return interfaceAddress(schedulerInterface);
   if (networkInterfaces()[ofWorkers] !== undefined) return interfaceAddress(ofWorkers);
-  const towards = [...(await nodeAddresses(driver, commands)), hostname()];
-  for (const place of towards) {
-    const address = await addressTowards(place).catch(() => null);
-    // A node that is this machine says nothing about the way to others.
-    if (address !== null && !isLoopback(address)) return address;
-  }
-  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  const outer = own.find(({ family, internal }) => family === "IPv4" && !internal);
-  return outer?.address ?? "127.0.0.1";
+  return outwardAddress(await nodeAddresses(driver, commands));
 }
 
 /** Those of a few nodes: they share a network. */

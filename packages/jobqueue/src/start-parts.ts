@@ -2,7 +2,6 @@
 // scheduler that nodes can reach, the script. Submits no workers.
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import type { Security } from "@acme/comm";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
@@ -11,10 +10,10 @@ import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import type { BatchDriver, BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
-import { JobOptionError } from "./errors.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import { resolveJob } from "./options/resolve-job.js";
 import { withSchedulerSettings } from "./options/scheduler-settings.js";
+import { parseOption } from "./options/settings.js";
 import { prologueNotes, watchedPrologue } from "./prologue.js";
 import {
   accessTo,
@@ -76,14 +75,10 @@ export async function startParts(
   }
 }
 
-interface Making {
-  readonly driver: BatchDriver;
+interface Making extends Pick<ClusterParts, "driver" | "security" | "tag" | "options"> {
   readonly commands: Commands;
   readonly directory: OwnDirectory;
-  readonly security: Security | undefined;
-  readonly tag: string;
   readonly watchdog: Watchdog;
-  readonly options: JobQueueOptions;
 }
 
 async function inProcess({ options, driver, commands, directory }: Making): Promise<HeldScheduler> {
@@ -166,18 +161,9 @@ function jobFrom(system: BatchSystem, options: JobOptions, name: string) {
     env: process.env,
   });
   // The batch system does not make it, and would let the jobs fail.
-  if (job.logDirectory !== null && !job.logDirectory.includes("$")) {
-    makeLogFolder(job.logDirectory);
-  }
+  const logs = job.logDirectory;
+  if (logs !== null && !logs.includes("$")) parseOption("logDirectory", () => makeFolder(logs));
   return { job, ownLogs: job.logDirectory === defaultLogs ? defaultLogs : null };
-}
-
-function makeLogFolder(path: string): void {
-  try {
-    makeFolder(path);
-  } catch (cause) {
-    throw new JobOptionError("logDirectory", (cause as Error).message, cause);
-  }
 }
 
 const jobOptionsOf = (options: JobQueueOptions): JobOptions =>

@@ -1,21 +1,14 @@
 // Under which address the machines of teams reach this one: in a job they may be its other machines.
 // Asks SLURM for them, and starts nothing.
 import { execFile } from "node:child_process";
-import { hostname, networkInterfaces } from "node:os";
 import { promisify } from "node:util";
-import { addressTowards } from "@acme/comm";
+import { outwardAddress } from "@acme/comm";
 
 /** Loopback outside of jobs, where nobody else needs to see it. */
 export async function ownAddress(): Promise<string> {
   const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
   if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";
-  for (const place of [...(nodes === undefined ? [] : await addressesOf(nodes)), hostname()]) {
-    const address = await addressTowards(place).catch(() => "127.0.0.1");
-    // A machine that is this one says nothing about the way to others.
-    if (!/^(?:127\.|::1$)/.test(address)) return address;
-  }
-  const all = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  return all.find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.1";
+  return outwardAddress(nodes === undefined ? [] : await addressesOf(nodes));
 }
 
 async function addressesOf(nodes: string): Promise<string[]> {

@@ -3,13 +3,8 @@
 import { isAcmeError } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";
 import { mapLimits } from "../limits.js";
-import {
-  argumentsText,
-  errorCodeOf,
-  MapError,
-  type MapFailure,
-  wholeArgumentsText,
-} from "./map-errors.js";
+import { argumentsText, wholeArgumentsText } from "./arguments-text.js";
+import { errorCodeOf, MapError, type MapFailure } from "./map-errors.js";
 
 export interface FailedRun {
   readonly name: string;

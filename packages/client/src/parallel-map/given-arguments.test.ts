@@ -2,7 +2,7 @@
 import { inspect } from "node:util";
 import { expect, test } from "vitest";
 import { mapLimits } from "../limits.js";
-import { argumentsRecord, argumentsText } from "./map-errors.js";
+import { argumentsRecord, argumentsText } from "./arguments-text.js";
 
 const circular: Record<string, unknown> = { name: "loop" };
 

@@ -19,10 +19,10 @@ import { shortenEnd } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
 import { rawNumber } from "../command/value-text.js";
 import { mapLimits } from "../limits.js";
+import { argumentsText, isLittle } from "./arguments-text.js";
 import type { ArgumentSource } from "./calls/make-calls.js";
 import { inFixedWidth } from "./calls/stacked-arrays.js";
 import type { Inputs } from "./inputs.js";
-import { argumentsText, isLittle } from "./map-errors.js";
 
 /** One argument of all calls. */
 export interface ArgumentColumn {

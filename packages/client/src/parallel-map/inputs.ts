@@ -12,9 +12,9 @@ import { RemoteValue } from "../graph/references.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
+import { argumentsText } from "./arguments-text.js";
 import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
 import { type ArgumentSource, assembleArguments, type CallLayout } from "./calls/make-calls.js";
-import { argumentsText } from "./map-errors.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
 

@@ -5,9 +5,10 @@ import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
 import { mapLimits } from "../limits.js";
 import type { Session } from "../shell/session.js";
+import { argumentsText } from "./arguments-text.js";
 import { stackText } from "./failure-text.js";
 import type { RunPaths } from "./folder/run-paths.js";
-import { argumentsText, type MapFailure } from "./map-errors.js";
+import type { MapFailure } from "./map-errors.js";
 import type { RunCalls } from "./run-calls.js";
 import type { RunningReport } from "./run-report.js";
 

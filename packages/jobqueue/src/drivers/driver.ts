@@ -72,6 +72,21 @@ export interface JobStatus {
   readonly comment: string;
 }
 
+/** What a {@link JobStatus} says of all that its batch system does not report. */
+export const unreported = Object.freeze({
+  outcome: null,
+  reason: "",
+  isHopeless: false,
+  isPreempted: false,
+  exitCode: null,
+  signal: null,
+  nodes: "",
+  startMs: null,
+  endMs: null,
+  restarts: 0,
+  comment: "",
+}) satisfies Partial<JobStatus>;
+
 export interface ScriptContext {
   /** Marks jobs as ours, where the system can keep a comment. */
   readonly tag: string;

@@ -13,7 +13,7 @@ import type {
   ScriptContext,
   SiteArguments,
 } from "./driver.js";
-import { refsOf } from "./index-ranges.js";
+import { arrayRefs } from "./index-ranges.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
 import { isSkipped, shellLines } from "./script-text.js";
 
@@ -40,15 +40,10 @@ function htcondorDriver({
 
     parseSubmit,
 
-    cancel: (refs) =>
-      refs.length === 0
-        ? []
-        : [
-            {
-              argv: ["condor_rm", ...which, ...further, ...refs.map(idOf)],
-              forgives: /not found|Couldn't find/,
-            },
-          ],
+    cancel(refs) {
+      const argv = ["condor_rm", ...which, ...further, ...refs.map(idOf)];
+      return refs.length === 0 ? [] : [{ argv, forgives: /not found|Couldn't find/ }];
+    },
 
     // Without names these are the jobs of this user.
     poll: (): Command => ({
@@ -92,8 +87,7 @@ function parseSubmit(stdout: string, count: number): JobRef[] {
   if (jobId === undefined) {
     throw new BatchOutputError("condor_submit", stdout, "no line is a range of jobs");
   }
-  const indices = Array.from({ length: count }, (_, index) => index);
-  return refsOf(jobId, indices);
+  return arrayRefs(jobId, count);
 }
 
 /** A site with several queues says which one is meant, and every command has to know it. */

@@ -54,7 +54,6 @@ export function groupRefs(refs: readonly JobRef[]): JobGroup[] {
   return [...groups.values()];
 }
 
-/** The elements of a fresh array, or the one job that is none. */
-export function refsOf(jobId: string, indices: readonly number[] | null): JobRef[] {
-  return indices === null ? [{ jobId, index: null }] : indices.map((index) => ({ jobId, index }));
-}
+/** The elements of a fresh array, whose indices begin at `first`. */
+export const arrayRefs = (jobId: string, count: number, first = 0): JobRef[] =>
+  Array.from({ length: count }, (_, at) => ({ jobId, index: first + at }));

@@ -4,6 +4,7 @@
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, Command, JobRef, JobStatus } from "./driver.js";
+import { unreported } from "./driver.js";
 import { scriptText } from "./script-text.js";
 
 /**
@@ -74,8 +75,6 @@ function statusesIn(line: string): JobStatus[] {
   // What has ended may wait for somebody to ask how.
   if (jobId === undefined || stat === undefined || stat.startsWith("Z")) return [];
   const startMs = Date.parse(started ?? "");
-  const rest = { outcome: null, exitCode: null, signal: null, endMs: null, restarts: 0 };
-  const said = { reason: "", isHopeless: false, isPreempted: false, nodes: "", comment: "" };
-  const now = { state: "running", word: "RUNNING" } as const;
-  return [{ ref: { jobId, index: null }, ...now, startMs, ...rest, ...said }];
+  const ref = { jobId, index: null };
+  return [{ ...unreported, ref, state: "running", word: "RUNNING", startMs }];
 }

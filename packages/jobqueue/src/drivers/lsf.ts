@@ -1,5 +1,6 @@
 // IBM Spectrum LSF: job arrays by the job's name, states from `bjobs -o`. What a limit of memory counts
 // is each site's own: its configuration tells.
+
 import { BatchOutputError, JobOptionError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type {
@@ -10,8 +11,9 @@ import type {
   JobRef,
   JobStatus,
 } from "./driver.js";
-import { formatRanges, groupRefs, refsOf } from "./index-ranges.js";
-import { directiveWord, scriptText } from "./script-text.js";
+import { unreported } from "./driver.js";
+import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
+import { clockText, directiveWord, scriptText } from "./script-text.js";
 
 /** Powers of a thousand, as dask-jobqueue counts them. */
 const units = "KMGTPEZ";
@@ -43,19 +45,13 @@ function lsfDriver(unit: string): BatchDriver {
     parseSubmit(stdout, count): JobRef[] {
       const jobId = /^Job <(\d+)> is submitted/m.exec(stdout)?.[1];
       if (jobId === undefined) throw new BatchOutputError("bsub", stdout, "no line names a job");
-      const indices = Array.from({ length: count }, (_, index) => index + 1);
-      return refsOf(jobId, indices);
+      return arrayRefs(jobId, count, 1);
     },
 
-    cancel: (refs) =>
-      refs.length === 0
-        ? []
-        : [
-            {
-              argv: ["bkill", ...names(refs)],
-              forgives: /already finished|no matching|not found/i,
-            },
-          ],
+    cancel(refs) {
+      const forgives = /already finished|no matching|not found/i;
+      return refs.length === 0 ? [] : [{ argv: ["bkill", ...names(refs)], forgives }];
+    },
 
     poll: (refs) => ask(refs, lsfFields),
     parsePoll: parseBjobs,
@@ -115,11 +111,8 @@ function memoryOf({ jobMemory, memoryBytes }: ResolvedJob, unit: string): string
   throw new JobOptionError("lsfUnits", `${JSON.stringify(unit)} is no unit such as "mb"`);
 }
 
-function hourMinute(milliseconds: number): string {
-  const minutes = Math.ceil(milliseconds / 60_000);
-  const parts = [Math.floor(minutes / 60), minutes % 60];
-  return parts.map((part) => String(part).padStart(2, "0")).join(":");
-}
+/** `HH:MM`, rounded up. */
+const hourMinute = (ms: number): string => clockText(Math.ceil(ms / 60_000) * 60_000).slice(0, -3);
 
 // What `bjobs -o` says of LSF's jobs, one line each.
 // Must not know how it was asked for.
@@ -177,20 +170,17 @@ function statusOf(line: string, nowMs: number | undefined): JobStatus {
   const state = states[word] ?? "running";
   const code = exit === "" ? null : Number(exit);
   return {
+    ...unreported,
     ref: { jobId, index: index === undefined ? null : Number(index) },
     state,
     outcome: state === "ended" ? outcomeOf(word, exitReason) : null,
     word,
     reason: state === "ended" ? exitReason : reason.join("^"),
-    isHopeless: false,
-    isPreempted: false,
     exitCode: code !== null && code <= 128 ? code : null,
     signal: code !== null && code > 128 ? code - 128 : null,
     nodes,
     startMs: timeOf(start, nowMs),
     endMs: timeOf(end, nowMs),
-    restarts: 0,
-    comment: "",
   };
 }
 

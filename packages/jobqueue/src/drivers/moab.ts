@@ -1,9 +1,11 @@
 // Moab: the scripts of PBS through msub, states from `showq --xml`. Jobs that are over vanish from its
 // answer; what that means is decided elsewhere.
+
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
-import { refsOf } from "./index-ranges.js";
+import { unreported } from "./driver.js";
+import { arrayRefs } from "./index-ranges.js";
 import { pbsScript } from "./pbs.js";
 import { childrenOf, rootOf } from "./xml.js";
 
@@ -27,7 +29,7 @@ export const moab: BatchDriver = {
   parseSubmit(stdout, count): JobRef[] {
     const jobId = /^((?:[\w-]+\.)?\d+)(?:\[.*\])?$/m.exec(stdout)?.[1];
     if (jobId === undefined) throw new BatchOutputError("msub", stdout, "no line is a job id");
-    return refsOf(jobId, count === 1 ? null : Array.from({ length: count }, (_, index) => index));
+    return count === 1 ? [{ jobId, index: null }] : arrayRefs(jobId, count);
   },
 
   cancel: (refs) =>
@@ -70,19 +72,12 @@ function statusOf({ attributes, text }: XmlElement): JobStatus {
   const limitMs = Number(ReqAWDuration ?? 0) * 1000;
   const hasStarted = startMs > 0 && state !== "pending" && state !== "held";
   return {
+    ...unreported,
     ref: { jobId, index: index === undefined ? null : Number(index) },
     state,
-    outcome: null,
     word,
-    reason: "",
-    isHopeless: false,
-    isPreempted: false,
-    exitCode: null,
-    signal: null,
     nodes: MasterHost,
     startMs: hasStarted ? startMs : null,
     endMs: hasStarted && limitMs > 0 ? startMs + limitMs : null,
-    restarts: 0,
-    comment: "",
   };
 }

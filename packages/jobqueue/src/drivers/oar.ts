@@ -12,6 +12,7 @@ import type {
   JobRef,
   JobStatus,
 } from "./driver.js";
+import { unreported } from "./driver.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
 import { clockText, scriptText } from "./script-text.js";
 
@@ -48,15 +49,11 @@ export const oar: BatchDriver = {
     throw new BatchOutputError("oarsub", stdout, `${ids.length} lines are ids of ${count} jobs`);
   },
 
-  cancel: (refs) =>
-    refs.length === 0
-      ? []
-      : [
-          {
-            argv: ["oardel", ...refs.map(({ jobId }) => jobId)],
-            forgives: /^Cannot frag \d+ ; This job was already killed/,
-          },
-        ],
+  cancel(refs) {
+    const argv = ["oardel", ...refs.map(({ jobId }) => jobId)];
+    const forgives = /^Cannot frag \d+ ; This job was already killed/;
+    return refs.length === 0 ? [] : [{ argv, forgives }];
+  },
 
   // Sites choose how fields are called unless it is said. OAR 2.5 tells all of them only with `-f`.
   poll: (refs): Command => {
@@ -160,19 +157,17 @@ function statusOf(jobId: string, job: Fields): JobStatus {
   const walltimeS = numberOf(job.walltime);
   const nodes = Array.isArray(job.assigned_network_address) ? job.assigned_network_address : [];
   return {
+    ...unreported,
     ref: { jobId, index: null },
     state,
     outcome: state === "ended" ? outcomeOf(exit, events) : null,
     word,
     reason: state === "ended" ? whyEnded(events) : whyWaiting(textOf(job.message)),
-    isHopeless: false,
-    isPreempted: false,
     exitCode: exit === null || signal !== null ? null : exit >> 8,
     signal,
     nodes: nodes.join(","),
     startMs: startS === null ? null : startS * 1000,
     endMs: !startS || walltimeS === null ? null : (startS + walltimeS) * 1000,
-    restarts: 0,
     comment: /^# (acme:\S+)$/m.exec(textOf(job.command))?.[1] ?? "",
   };
 }

@@ -13,7 +13,7 @@ import type {
   JobStatus,
   ScriptContext,
 } from "./driver.js";
-import { formatRanges, groupRefs, refsOf } from "./index-ranges.js";
+import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
@@ -94,7 +94,7 @@ function parseSubmit(stdout: string, count: number): JobRef[] {
     .flatMap((line) => /^(\d+)(?:\[\])?(?:\.\S+)?$/.exec(line.trim())?.[1] ?? []);
   const jobId = ids.at(-1);
   if (jobId === undefined) throw new BatchOutputError("qsub", stdout, "no line is a job id");
-  return refsOf(jobId, count === 1 ? null : Array.from({ length: count }, (_, index) => index));
+  return count === 1 ? [{ jobId, index: null }] : arrayRefs(jobId, count);
 }
 
 const jobNames = (refs: readonly JobRef[]): string[] =>

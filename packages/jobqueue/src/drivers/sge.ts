@@ -1,10 +1,12 @@
 // Grid Engine: job arrays with `-t` (counted from 1), states from `qstat -xml`. Jobs that are over
 // vanish from its answer; what that means is decided elsewhere.
+
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
-import { formatRanges, groupRefs, parseRanges, refsOf } from "./index-ranges.js";
+import { unreported } from "./driver.js";
+import { arrayRefs, formatRanges, groupRefs, parseRanges } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { childrenOf, rootOf } from "./xml.js";
 
@@ -31,10 +33,7 @@ export const sge: BatchDriver = {
       .flatMap((line) => /^(\d+)(?:\.\d+-\d+:\d+)?$/.exec(line.trim())?.[1] ?? []);
     const jobId = ids.at(-1);
     if (jobId === undefined) throw new BatchOutputError("qsub", stdout, "no line is a job id");
-    return refsOf(
-      jobId,
-      Array.from({ length: count }, (_, index) => index + 1),
-    );
+    return arrayRefs(jobId, count, 1);
   },
 
   // `-t` holds for all jobs of a command, so that each array needs one of its own.
@@ -105,19 +104,13 @@ function statusesOf(job: XmlElement): JobStatus[] {
   const word = field("state");
   const started = Date.parse(field("JAT_start_time"));
   const status = {
+    ...unreported,
     state: stateOf(word),
-    outcome: null,
     word,
     reason: word.includes("E") ? "the job is in an error state: see qstat -j" : "",
-    isHopeless: false,
-    isPreempted: false,
-    exitCode: null,
-    signal: null,
     nodes: field("queue_name").split("@")[1] ?? "",
     startMs: Number.isNaN(started) ? null : started,
-    endMs: null,
     restarts: /R/.test(word) ? 1 : 0,
-    comment: "",
   };
   return indicesOf(field("tasks")).map((index) => ({ ...status, ref: { jobId, index } }));
 }

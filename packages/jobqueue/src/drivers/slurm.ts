@@ -4,7 +4,7 @@
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, Command, JobRef, ScriptContext } from "./driver.js";
-import { formatRanges, groupRefs, refsOf } from "./index-ranges.js";
+import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { parseSqueueJson, parseSqueueText, squeueTextFormat } from "./squeue.js";
@@ -45,10 +45,7 @@ export const slurm: BatchDriver = {
     });
     const [, jobId, cluster] = ids.at(-1) ?? [];
     if (jobId === undefined) throw new BatchOutputError("sbatch", stdout, "no line is a job id");
-    const refs = refsOf(
-      jobId,
-      Array.from({ length: count }, (_, index) => index),
-    );
+    const refs = arrayRefs(jobId, count);
     return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
   },
 

@@ -3,6 +3,7 @@
 // Must not know how it is reached.
 
 import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";
+import { unreported } from "../drivers/driver.js";
 import { scriptText } from "../drivers/script-text.js";
 import { BatchOutputError } from "../errors.js";
 
@@ -56,29 +57,26 @@ const names = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => job
 function statusOf(line: string): JobStatus {
   const report = JSON.parse(line) as TaskReport;
   const { id, state, host = "" } = report;
-  const ref = { jobId: id, index: null };
-  const times = { startMs: null, endMs: null, restarts: 0, comment: "" };
-  const rest = { ref, nodes: host, isHopeless: false, isPreempted: false, ...times };
-  const open = { ...rest, outcome: null, exitCode: null, signal: null };
+  const known = { ...unreported, ref: { jobId: id, index: null }, nodes: host };
   // It cannot run anywhere: the machines of one application are alike.
   if (report.missing !== undefined) {
     const reason = whatToDo(host, report.missing);
-    return { ...open, state: "held", word: "HELD", reason, isHopeless: true };
+    return { ...known, state: "held", word: "HELD", reason, isHopeless: true };
   }
   if (state !== "ended") {
     // It is all that Spark tells; why there is none may be in its log.
     const reason = state === "pending" ? "no executor of this size is free" : "";
-    return { ...open, state, word: state.toUpperCase(), reason };
+    return { ...known, state, word: state.toUpperCase(), reason };
   }
   if (report.error !== undefined) {
     const { outcome, reason } = endOfTask(report.error);
-    return { ...open, state, word: "ENDED", outcome, reason };
+    return { ...known, state, word: "ENDED", outcome, reason };
   }
   const { code = 0 } = report;
   const signal = code > 128 ? code - 128 : null;
   const outcome = code === 0 ? "completed" : "failed";
   const exitCode = signal === null ? code : null;
-  return { ...open, state, word: "ENDED", outcome, reason: `on ${host}`, exitCode, signal };
+  return { ...known, state, word: "ENDED", outcome, reason: `on ${host}`, exitCode, signal };
 }
 
 const whatToDo = (host: string, missing: string): string =>

@@ -4,7 +4,8 @@ import { mkdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { recordLimits } from "../../limits.js";
-import { argumentsRecord, type MapFailure } from "../map-errors.js";
+import { argumentsRecord } from "../arguments-text.js";
+import type { MapFailure } from "../map-errors.js";
 import type { OpenRun } from "./open-run.js";
 import type { RunPaths } from "./run-paths.js";
 
