@@ -1,3 +1,5 @@
+// The dashboard's shell and overview in a real browser: its numbers are those of the program that does the
+// work, and whatever people write stays text.
 import { Client } from "@acme/acme";
 import { expect, it } from "vitest";
 import { startMs } from "../commands/processes.js";

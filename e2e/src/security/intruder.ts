@@ -1,6 +1,6 @@
 // A peer that has no business here: connects in every way it can without the credentials, sends all
 // requests that it knows, and listens. It knows the protocol perfectly and checks nobody.
-import { connect as connectTcp, type Socket } from "node:net";
+import { connect as connectTcp } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { makeCertificates } from "@acme/credentials";
 import { encodeMessage, frameHeader, wsFrameCount } from "@acme/protocol";
@@ -30,30 +30,33 @@ export function intrude(
 ): Promise<Outcome> {
   const { hostname: host, port, protocol } = new URL(address.replace(/^(\w+):/, "$1x:"));
   const target = { host, port: Number(port) };
+  // One write, prepared before: a later one would fail once the other side has hung up, and Node then
+  // drops the answer unread.
+  const requests = bytesOf(protocol.startsWith("w"), ops);
   const socket =
     tls === undefined
       ? connectTcp(target)
       : connectTls({ ...target, ...tls, rejectUnauthorized: false });
-  const isWs = protocol.startsWith("w");
   const sinceMs = performance.now();
   const chunks: Buffer[] = [];
   return new Promise((resolve) => {
     socket.on("data", (chunk: Buffer) => chunks.push(chunk));
     socket.on("error", () => {});
-    socket.once("connect", () => send(socket, isWs, ops));
+    socket.once("connect", () => socket.write(requests));
     socket.once("close", () => {
       resolve({ received: Buffer.concat(chunks), tookMs: performance.now() - sinceMs });
     });
   });
 }
 
-function send(socket: Socket, isWs: boolean, ops: readonly string[]): void {
-  if (isWs) socket.write(upgrade);
+function bytesOf(isWs: boolean, ops: readonly string[]): Buffer {
+  const parts: Buffer[] = isWs ? [Buffer.from(upgrade)] : [];
   for (const message of [hello, ...ops.map((op) => ({ op, reply: true, ...everyField }))]) {
     const frames = encodeMessage(message);
-    if (isWs) for (const frame of [wsFrameCount(frames), ...frames]) socket.write(wsFrame(frame));
-    else socket.write(Buffer.concat([frameHeader(frames), ...frames]));
+    if (isWs) parts.push(...[wsFrameCount(frames), ...frames].map(wsFrame));
+    else parts.push(Buffer.concat([frameHeader(frames), ...frames]));
   }
+  return Buffer.concat(parts);
 }
 
 /** Enough for any op to be taken for a good one. */
