@@ -16,7 +16,8 @@ export function chooseWorker(state: EngineState, task: Task): WorkerState | null
   const open = openWorker(state, task.constraint);
   if (holders.size === 0) return open ?? cheapest(state, task, sample(state, task.constraint));
   // It would steal the task a moment later. One that has other work is better left to that.
-  const isIdle = open !== null && hasIdleThread(open) && task.constraint.queue.size === 0;
+  const hasOtherWork = task.constraint.queue.size > 0 || open?.queues.has(task.constraint);
+  const isIdle = open !== null && hasIdleThread(open) && !hasOtherWork;
   if (isIdle && !staysWithInputs(task, open)) holders.add(open);
   return cheapest(state, task, holders) ?? open;
 }

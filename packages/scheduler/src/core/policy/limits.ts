@@ -33,11 +33,11 @@ export const policyLimits = Object.freeze({
 
   /** Dask's test for root tasks: their group depends on fewer tasks than this. */
   rootDependencies: 5,
-  /** A task with more inputs or dependents than this is part of no range and no chain. */
+  /** A task with more inputs than this joins no range and is part of no chain. */
   fanIn: 32,
-  /** The tasks of a range meet in one task within so many steps, … */
+  /** Later tasks that are looked at for the work that follows a task, and for the join of its range. */
   lookahead: 8,
-  /** … and moving a result takes at least this share of the time to compute it. */
+  /** Tasks form a range only if moving a result takes this share of the time to compute it. */
   rangeTransferShare: 0.1,
 
   /** Workers, queues or tasks that one decision compares; of more, a sample is taken. */

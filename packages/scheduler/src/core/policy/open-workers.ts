@@ -10,9 +10,9 @@ import { awaitsRefill, fullness, hasRoom, isOversubscribed } from "./window.js";
 export const takesTasks = (worker: WorkerState): boolean =>
   isRunning(worker) && worker.reservedFor === null;
 
-/** Whether it has a thread for which no task is there, queued or being stolen. */
+/** Whether it has a thread for which no task is there or being stolen. */
 export const hasIdleThread = (worker: WorkerState): boolean =>
-  worker.busySlots < worker.nthreads && worker.queues.size === 0 && worker.stealsComing === 0;
+  worker.busySlots < worker.nthreads && worker.stealsComing === 0;
 
 /**
  * The depth of its window for root tasks. A stalled worker gets one more window of them and no more: with
