@@ -210,18 +210,12 @@ export class TaskSet<Task extends { readonly order: number }> {
 
 /** The first members of a set, which go to its end: the next call begins with others. */
 export function rotate<T>(set: Set<T>, most: number): T[] {
-  const taken = takeSome(set, most);
-  for (const one of taken) set.add(one);
-  return taken;
-}
-
-/** Removes the first members of a set, and gives them. */
-export function takeSome<T>(set: Set<T>, most: number): T[] {
   const taken: T[] = [];
   for (const one of set) {
     if (taken.length >= most) break;
     taken.push(one);
     set.delete(one);
   }
+  for (const one of taken) set.add(one);
   return taken;
 }

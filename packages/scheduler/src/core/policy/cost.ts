@@ -1,4 +1,5 @@
 // The cost function of placement and of work stealing: how soon a task would start on a worker.
+// It compares estimates only, and moves nothing.
 import type { Load, Task, Usage, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { durationUs, isKnown, transferUs } from "./estimates.js";
