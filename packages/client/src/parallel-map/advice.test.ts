@@ -37,5 +37,6 @@ test("an error from a worker names flags for the command, and leaves the user's 
     /sim timeLimitMs .* higher --time-limit,/,
   );
   expect(adviseReader(arrived(), "program").message).toContain("higher timeLimitMs,");
+  expect(adviseReader(arrived(), "shell").stack).not.toContain("higher timeLimitMs");
   expect(Object.keys(arrived())).not.toContain("shellMessage");
 });

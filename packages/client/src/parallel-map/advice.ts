@@ -63,7 +63,9 @@ function asTyped(folder: string): string {
 /** The same error, with the options in its message as its reader would give them. */
 export function adviseReader<T>(error: T, reader: Reader): T {
   // Errors that come back from workers have kept their fields, but not their class.
-  const value = (error as Partial<AcmeError> | undefined)?.shellMessage;
-  if (reader !== "shell" || value === undefined) return error;
-  return Object.defineProperty(error, "message", { value, configurable: true, writable: true });
+  const { message = "", shellMessage, stack }: Partial<AcmeError> = Object(error);
+  if (reader !== "shell" || shellMessage === undefined) return error;
+  // A stack with another message would be printed below this one.
+  const fields = { message: shellMessage, stack: stack?.replace(message, () => shellMessage) };
+  return Object.assign(error as T & object, fields);
 }
