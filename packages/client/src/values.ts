@@ -102,110 +102,66 @@ export function collect(
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
-    const collection = new Collection(collector, records.length, { resolve, reject });
+    const due: Tell[] = [];
+    let open = records.length;
+    let hasFailed = false;
+    const tellAll = () => {
+      try {
+        for (const tell of due.splice(0)) {
+          if (hasFailed) return;
+          tell(collector);
+          open -= 1;
+        }
+        if (open === 0) resolve();
+      } catch (error) {
+        hasFailed = true;
+        reject(error);
+      }
+    };
+    // The collector is told after the batch that brought a value: it may ask the client for more.
+    const later = (tell: Tell) => {
+      if (due.push(tell) === 1) queueMicrotask(tellAll);
+    };
     const unasked = records.filter((record, index) =>
-      startWaiting(session, record, new Place(collection, record, index)),
+      startWaiting(session, record, new Place(later, record, index)),
     );
     if (unasked.length > 0) session.want(unasked);
-    const isOurs = (waiter: ValueWaiter) => waiter instanceof Place && waiter.isOf(collection);
+    const isOurs = (waiter: ValueWaiter) => waiter instanceof Place && waiter.later === later;
     ifGivenUp(() => {
       for (const record of records) record.removeWaiters(isOurs);
     });
   });
 }
 
-interface Ends {
-  resolve(): void;
-  reject(error: unknown): void;
-}
-
-type Told = { readonly index: number } & (
-  | { readonly how: "value"; readonly value: unknown }
-  | { readonly how: "failed" | "unreadable"; readonly error: Error }
-);
-
-class Collection {
-  readonly #collector: Collector;
-  readonly #ends: Ends;
-  #open: number;
-  #told: Told[] = [];
-  #isOver = false;
-
-  constructor(collector: Collector, count: number, ends: Ends) {
-    this.#collector = collector;
-    this.#open = count;
-    this.#ends = ends;
-  }
-
-  /** The collector is told after the batch that brought this: it may ask the client for more. */
-  tell(told: Told): void {
-    if (this.#told.push(told) === 1) queueMicrotask(() => this.#tellAll());
-  }
-
-  #tellAll(): void {
-    const all = this.#told;
-    this.#told = [];
-    try {
-      for (const told of all) {
-        if (this.#isOver) return;
-        this.#tellOne(told);
-      }
-    } catch (error) {
-      this.#isOver = true;
-      this.#ends.reject(error);
-    }
-  }
-
-  #tellOne(told: Told): void {
-    if (told.how === "value") this.#collector.value(told.index, told.value);
-    else this.#collector[told.how](told.index, told.error);
-    this.#open -= 1;
-    if (this.#open === 0) this.#ends.resolve();
-  }
-}
+type Tell = (collector: Collector) => void;
 
 /** Waits for one record. */
 class Place implements ValueWaiter {
-  readonly #collection: Collection;
+  readonly later: (tell: Tell) => void;
   readonly #record: FutureRecord;
   readonly #index: number;
 
-  constructor(collection: Collection, record: FutureRecord, index: number) {
-    this.#collection = collection;
+  constructor(later: (tell: Tell) => void, record: FutureRecord, index: number) {
+    this.later = later;
     this.#record = record;
     this.#index = index;
   }
 
-  isOf(collection: Collection): boolean {
-    return this.#collection === collection;
-  }
-
   value(delivered: DeliveredValue): void {
+    const opened = (value: unknown) => this.later((to) => to.value(this.#index, value));
+    const unreadable = (error: Error) => this.later((to) => to.unreadable(this.#index, error));
     try {
       const value = openValue(delivered);
-      if (!isPromise(value)) this.#opened(value);
-      else {
-        value.then(
-          (opened) => this.#opened(opened),
-          (error) => this.#unreadable(error),
-        );
-      }
+      if (isPromise(value)) value.then(opened, unreadable);
+      else opened(value);
     } catch (error) {
-      this.#unreadable(error as Error);
+      unreadable(error as Error);
     }
   }
 
   failed(): void {
     const error = failureOf(this.#record);
-    this.#collection.tell({ index: this.#index, how: "failed", error });
-  }
-
-  #opened(value: unknown): void {
-    this.#collection.tell({ index: this.#index, how: "value", value });
-  }
-
-  #unreadable(error: Error): void {
-    this.#collection.tell({ index: this.#index, how: "unreadable", error });
+    this.later((to) => to.failed(this.#index, error));
   }
 }
 

@@ -7,8 +7,6 @@ export class LruMap<K, V> {
   readonly #limitBytes: number;
   readonly #entries = new Map<K, V>();
   readonly #weights = new Map<K, number>();
-  /** Mostly the one that is asked for, and need not be moved then. */
-  #newest: K | undefined;
 
   /** @param limitBytes - of the entries that were weighed */
   constructor(limit: number, limitBytes = Number.POSITIVE_INFINITY) {
@@ -26,12 +24,11 @@ export class LruMap<K, V> {
 
   get(key: K): V | undefined {
     const value = this.#entries.get(key);
-    if (value !== undefined && key !== this.#newest) this.set(key, value);
+    if (value !== undefined) this.set(key, value);
     return value;
   }
 
   set(key: K, value: V): void {
-    this.#newest = key;
     this.#entries.delete(key);
     this.#entries.set(key, value);
     if (this.#entries.size <= this.#limit) return;

@@ -137,10 +137,6 @@ export const mallocLimits = Object.freeze({
 export const execLimits = Object.freeze({
   /** Frames of at least this many bytes live in memory of their own, shared between threads. */
   sharedFrameBytes: 64 * KiB,
-  /** Small frames of a batch are copied to an executor up to so many bytes, else moved. */
-  copiedBatchBytes: 4 * KiB,
-  /** So much of the next tasks' inputs is copied at a time while others run. */
-  copyAheadBytes: 16 * MiB,
   /** Values up to this many bytes travel with the message that reports them. */
   inlineBytes: 64 * KiB,
   /** Executions that one thread may hold; more wait here. */

@@ -2,7 +2,7 @@
 // arguments that stay the same, is one template; what each has of its own, and results, are values:
 // plain data is packed as it is, all else goes through the graph walk.
 import type { Description } from "../functions/description.js";
-import { type PackedFunction, packedBefore, packFunction } from "../functions/pack-function.js";
+import { type PackedFunction, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
 import { usesTsx } from "../load/typescript.js";
 import { isPromise, type MaybePromise } from "../maybe-promise.js";
@@ -51,8 +51,6 @@ export async function encodeTemplate(
   options: EncodeOptions = {},
 ): Promise<EncodedTemplate> {
   const items = itemsOnly(template.args);
-  const before = items === undefined ? undefined : encodedBefore(template.fn, items);
-  if (before !== undefined) return before;
   // Both begin at once, so that both see the values of this moment.
   const packing = packFunction(template.fn, options);
   const registering = encodeClasses();
@@ -71,12 +69,6 @@ export async function encodeTemplate(
 
 /** By what they are made of: a packing that comes a second time is that of a function without state. */
 const ofItems = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
-
-/** Of a function without state, and with nothing else that could have changed. */
-function encodedBefore(fn: CallTemplate["fn"], items: string): EncodedTemplate | undefined {
-  const packed = registeredClasses().length === 0 ? packedBefore(fn) : undefined;
-  return packed && ofItems.get(packed)?.get(items);
-}
 
 /** Arguments that say nothing but which item they are, as one text. */
 function itemsOnly(args: readonly unknown[]): string | undefined {

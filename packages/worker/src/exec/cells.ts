@@ -60,8 +60,6 @@ export class Cells {
   readonly #words: Int32Array;
   readonly #doubles: Float64Array;
   readonly #bytes: Uint8Array;
-  /** Of the last result: each task keeps its own, and most have the same. */
-  #typename = "";
 
   constructor(memory: SharedArrayBuffer, cellBytes: number) {
     assert(cellBytes % 8 === 0 && cellBytes > frameAt, "a cell is a multiple of 8 bytes");
@@ -135,22 +133,14 @@ export class Cells {
     const start = this.#start(cell);
     const word = this.#word(cell);
     const frameBytes = this.#words[word + at.frameBytes] as number;
+    const nameEnd = start + at.name + (this.#words[word + at.nameLength] as number);
     return {
-      typename: this.#typenameAt(start + at.name, this.#words[word + at.nameLength] as number),
+      typename: String.fromCharCode(...this.#bytes.subarray(start + at.name, nameEnd)),
       startMs: this.#doubles[start / 8 + at.startMs] as number,
       stopMs: this.#doubles[start / 8 + at.stopMs] as number,
       form: valueForms.acme,
       frames: [this.#bytes.slice(start + frameAt, start + frameAt + frameBytes)],
     };
-  }
-
-  #typenameAt(start: number, length: number): string {
-    const bytes = this.#bytes;
-    const last = this.#typename;
-    let isSame = last.length === length;
-    for (let i = 0; isSame && i < length; i++) isSame = last.charCodeAt(i) === bytes[start + i];
-    if (!isSame) this.#typename = String.fromCharCode(...bytes.subarray(start, start + length));
-    return this.#typename;
   }
 
   #start(cell: number): number {

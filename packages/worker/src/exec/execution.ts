@@ -92,7 +92,7 @@ export class TaskRefusedError extends AcmeError {
   readonly key: string;
 
   constructor(key: string, reason: string) {
-    super(`task ${key} cannot execution here: ${reason}`);
+    super(`task ${key} cannot run here: ${reason}`);
     this.key = key;
   }
 }

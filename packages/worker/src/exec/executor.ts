@@ -52,7 +52,6 @@ export interface ExecContext {
   /** The share of one slot in the memory of the worker. */
   readonly slotBytes: number;
   readonly workerAddress: string;
-  readonly copiesAhead: CopiesAhead;
   readonly logger: Logger | undefined;
   cluster(): ClusterContact;
   signal(): JobSignal | null;
@@ -402,52 +401,8 @@ export abstract class Executor {
     const known = this.#inputs.get(key);
     if (known?.value === value) return known.number;
     const number = this.#inputCount++;
-    const { form, frames } = formed(value);
-    const isNext = this.kind === "thread" && this.executions.size === 1;
-    const copies = isNext ? this.context.copiesAhead.of(frames) : null;
-    if (copies === null) this.#inputs.set(key, { number, value });
-    const own = this.kind === "process" || copies !== null;
-    this.#writer.add({ type: "input", key, own, form, frames: copies ?? frames });
+    this.#inputs.set(key, { number, value });
+    this.#writer.add({ type: "input", key, own: this.kind === "process", ...formed(value) });
     return number;
   }
 }
-
-/**
- * Copies inputs for the next task of a thread while one runs. Tasks may change their inputs, so
- * each gets its own, and nobody waits for a copy made here; but while one is made, the control
- * thread does nothing else.
- */
-export class CopiesAhead {
-  readonly #limits: ExecLimits;
-  /** Copied in this turn of the event loop, for all threads. */
-  #bytes = 0;
-
-  constructor(limits: ExecLimits) {
-    this.#limits = limits;
-  }
-
-  /**
-   * @param frames - of a value; the first tells how to read the others
-   * @returns null if whoever runs the task had better copy them itself
-   */
-  of(frames: readonly Uint8Array[]): readonly Uint8Array[] | null {
-    const { sharedFrameBytes, copyAheadBytes } = this.#limits;
-    const [, ...buffers] = frames;
-    // Text and numbers are read from where they are, and need no copy.
-    if (bytesOf(buffers) < sharedFrameBytes) return null;
-    const bytes = bytesOf(frames);
-    if (this.#bytes + bytes > copyAheadBytes) return null;
-    if (this.#bytes === 0) {
-      setImmediate(() => {
-        this.#bytes = 0;
-      });
-    }
-    this.#bytes += bytes;
-    return frames.map((frame) => {
-      return frame.byteLength < sharedFrameBytes ? frame : new Uint8Array(frame);
-    });
-  }
-}
-
-const bytesOf = (frames: readonly Uint8Array[]): number =>
-  frames.reduce((sum, { byteLength }) => sum + byteLength, 0);

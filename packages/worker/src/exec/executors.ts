@@ -27,7 +27,7 @@ import {
   type KnownTemplate,
   TaskRefusedError,
 } from "./execution.js";
-import { CopiesAhead, type ExecContext, type ExecEvent } from "./executor.js";
+import type { ExecContext, ExecEvent } from "./executor.js";
 import { type ClusterContact, type JobSignal, shareFrame } from "./messages.js";
 import { Sampler } from "./profile/sampler.js";
 import type { CallTree, SampleQuery } from "./profile/samples.js";
@@ -249,7 +249,6 @@ export class Executors {
           ? machineMemoryBytes() / availableParallelism()
           : options.memoryLimitBytes / options.nthreads,
       workerAddress: options.workerAddress ?? "",
-      copiesAhead: new CopiesAhead(limits),
       logger,
       cluster: options.cluster ?? (() => ({ address: "", security: undefined })),
       signal: options.signal ?? (() => null),

@@ -12,7 +12,6 @@ import {
   WireFormatError,
 } from "@acme/protocol";
 import type { ExecutionId } from "../core/events.js";
-import { execLimits } from "../limits.js";
 
 /** How the frames of a value are to be read. */
 export const valueForms = Object.freeze({
@@ -150,16 +149,6 @@ export interface Batch {
   large: Uint8Array[];
 }
 
-/** A run in a batch: most messages are one, and names of fields would be most of what it costs. */
-type PackedRunCommand = [
-  executionId: ExecutionId,
-  cell: number,
-  key: string,
-  template: TemplateNumber,
-  inputs: readonly number[],
-  frames: number[],
-];
-
 /** Stands for the length of a large frame. */
 const isLarge = -1;
 
@@ -168,12 +157,6 @@ export function isBatch(message: unknown): message is Batch {
   if (typeof message !== "object" || message === null) return false;
   const { text, bytes, large } = message as Partial<Batch>;
   return typeof text === "string" && bytes instanceof Uint8Array && Array.isArray(large);
-}
-
-/** Memory of a batch that moves to an executor; so little is copied sooner than it is moved. */
-export function movedWith({ bytes, large }: Batch): ArrayBuffer[] | undefined {
-  if (large.length === 0 && bytes.length <= execLimits.copiedBatchBytes) return undefined;
-  return [bytes, ...large].flatMap(({ buffer }) => (buffer instanceof ArrayBuffer ? [buffer] : []));
 }
 
 /** How a large frame leaves: shared with another thread, or as it is through a pipe. */
@@ -213,28 +196,13 @@ export class BatchWriter {
   }
 
   add(message: Command | Report): void {
-    if (!("frames" in message)) this.#messages.push(message);
-    else {
-      // Nobody here needs the large frames of such an input any more: they leave as they are.
-      const share = message.type === "input" && message.own ? passFrame : this.#share;
-      const frames = message.frames.map((frame) => this.#place(frame, share));
-      if (message.type === "run") {
-        const { executionId, cell, key, template, inputs } = message;
-        this.#messages.push([
-          executionId,
-          cell,
-          key,
-          template,
-          inputs,
-          frames,
-        ] satisfies PackedRunCommand);
-      } else this.#messages.push({ ...message, frames });
-    }
+    const frames = "frames" in message && message.frames.map((frame) => this.#place(frame));
+    this.#messages.push(frames ? { ...message, frames } : message);
   }
 
-  #place(frame: Uint8Array, share: Share): number {
+  #place(frame: Uint8Array): number {
     if (frame.byteLength >= this.#largeBytes) {
-      this.#large.push(share(frame));
+      this.#large.push(this.#share(frame));
       return isLarge;
     }
     this.#small.push(frame);
@@ -274,11 +242,8 @@ export function readBatch<Message extends Command | Report>(batch: Batch): Messa
     assert(at <= bytes.byteLength, "a batch has too few bytes");
     return bytes.subarray(at - length, at);
   };
-  const messageOf = (one: PackedRunCommand | { frames?: number[] }): object => {
-    if (!Array.isArray(one)) return one.frames ? { ...one, frames: one.frames.map(frameOf) } : one;
-    const { 0: executionId, 1: cell, 2: key, 3: template, 4: inputs, 5: lengths } = one;
-    return { type: "run", executionId, cell, key, template, inputs, frames: lengths.map(frameOf) };
-  };
+  const messageOf = (one: { frames?: number[] }): object =>
+    one.frames ? { ...one, frames: one.frames.map(frameOf) } : one;
   return JSON.parse(text).map(messageOf);
 }
 

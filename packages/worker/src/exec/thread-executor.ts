@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { bell, Cells, collect, type ThreadData } from "./cells.js";
 import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
-import { type Batch, isBatch, movedWith, shareFrame } from "./messages.js";
+import { type Batch, isBatch, shareFrame } from "./messages.js";
 import type { Inspected, ThreadInspector } from "./profile/inspection.js";
 import { entryFiles, type SlotEnvironment, startThread, threadExecArgv } from "./start.js";
 
@@ -49,7 +49,7 @@ export class ThreadExecutor extends Executor {
   }
 
   protected post(batch: Batch): void {
-    this.#worker.postMessage(batch, movedWith(batch));
+    this.#worker.postMessage(batch);
   }
 
   protected terminate(): void {

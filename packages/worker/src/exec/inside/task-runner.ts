@@ -64,7 +64,8 @@ interface Execution {
   readonly command: RunCommand;
   readonly inputs: readonly Input[];
   /** Made for code that asks for it. */
-  current: CurrentTask | undefined;
+  current?: RunningTask;
+  controller?: AbortController;
   startMs: number;
   /** What its function is called with, once that is known. */
   args: readonly unknown[] | undefined;
@@ -100,7 +101,11 @@ export class TaskRunner {
 
   constructor(port: RunnerPort) {
     this.#port = port;
-    provideRunningTask(() => this.#running && this.#currentTask(this.#running));
+    provideRunningTask(() => {
+      const execution = this.#running;
+      if (execution !== undefined) execution.current ??= this.#currentTask(execution);
+      return execution?.current;
+    });
   }
 
   /** Takes a batch of commands; runs in it start at once if nothing is under way. */
@@ -139,7 +144,6 @@ export class TaskRunner {
         this.#queue.push({
           command,
           inputs: command.inputs.map((at) => inputs[at] as Input),
-          current: undefined,
           startMs: 0,
           args: undefined,
           cancelled: false,
@@ -150,7 +154,7 @@ export class TaskRunner {
       case "cancel":
         if (this.#running?.command.executionId !== command.executionId) return;
         this.#running.cancelled = true;
-        this.#running.current?.abort();
+        this.#running.controller?.abort();
         return;
       case "cluster":
         // What TLS makes of certificates is kept for as long as they are the same object.
@@ -326,28 +330,47 @@ export class TaskRunner {
     return execution.cancelled || this.#port.isCancelled(execution.command.cell);
   }
 
-  #currentTask(execution: Execution): CurrentTask {
-    execution.current ??= new CurrentTask(execution.command.key, this.#port, {
-      isCancelled: () => this.#isCancelled(execution),
+  /** The task that user code is running in. */
+  #currentTask(execution: Execution): RunningTask {
+    const { key, executionId, cell } = execution.command;
+    const isCancelled = () => this.#isCancelled(execution);
+    return {
+      key,
+      workerAddress: this.#port.workerAddress,
+      slotBytes: this.#port.slotBytes,
+      get signal() {
+        execution.controller ??= new AbortController();
+        if (isCancelled()) execution.controller.abort();
+        return execution.controller.signal;
+      },
+      get isCancelled() {
+        return isCancelled();
+      },
       interruption: () => this.#interruption(execution),
-      cleansUp: (ms) =>
-        this.#port.tell({ type: "cleans-up", executionId: execution.command.executionId, ms }),
-      beginCall: (index) => this.#port.beginCall?.(execution.command.cell, index),
+      cleansUp: (ms) => this.#port.tell({ type: "cleans-up", executionId, ms }),
+      beginCall: (index) => this.#port.beginCall?.(cell, index),
       secede: () => {
         if (execution.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
         this.#queue.length = 0;
-        this.#port.tell({ type: "seceded", executionId: execution.command.executionId });
+        this.#port.tell({ type: "seceded", executionId });
       },
-      hold: (change) => {
-        this.#held += change;
+      hold: () => {
+        this.#held += 1;
+        return () => {
+          this.#held -= 1;
+        };
       },
       cluster: () =>
         new Promise((resolve) => {
           if (this.#askers.push(resolve) === 1) this.#port.tell({ type: "asks-cluster" });
         }),
-    });
-    return execution.current;
+      reschedule() {
+        throw new RescheduleError(
+          "this task asked to be run elsewhere: let the error of reschedule() pass",
+        );
+      },
+    };
   }
 
   /** @param report - the last one */
@@ -367,79 +390,4 @@ const noValues: ReadonlyMap<string, unknown> = new Map();
 /** Thrown by `reschedule()`; a task that throws it has neither failed nor finished. */
 class RescheduleError extends AcmeError {
   readonly code = "RESCHEDULE";
-}
-
-/** What the current task asks of its executor. */
-interface TaskHooks {
-  isCancelled(): boolean;
-  interruption(): ReturnType<JobSignals["during"]>;
-  cleansUp(ms: number): void;
-  beginCall(index: number): void;
-  secede(): void;
-  hold(change: 1 | -1): void;
-  cluster(): Promise<ClusterContact>;
-}
-
-/** The task that user code is running in. */
-class CurrentTask implements RunningTask {
-  readonly key: string;
-  readonly workerAddress: string;
-  readonly slotBytes: number;
-  readonly #hooks: TaskHooks;
-  #controller: AbortController | undefined;
-
-  constructor(key: string, { workerAddress, slotBytes }: RunnerPort, hooks: TaskHooks) {
-    this.key = key;
-    this.workerAddress = workerAddress;
-    this.slotBytes = slotBytes;
-    this.#hooks = hooks;
-  }
-
-  get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
-    if (this.isCancelled) this.abort();
-    return this.#controller.signal;
-  }
-
-  get isCancelled(): boolean {
-    return this.#hooks.isCancelled();
-  }
-
-  interruption(): ReturnType<JobSignals["during"]> {
-    return this.#hooks.interruption();
-  }
-
-  cleansUp(ms: number): void {
-    this.#hooks.cleansUp(ms);
-  }
-
-  beginCall(index: number): void {
-    this.#hooks.beginCall(index);
-  }
-
-  secede(): void {
-    this.#hooks.secede();
-  }
-
-  hold(): () => void {
-    const { hold } = this.#hooks;
-    hold(1);
-    return hold.bind(undefined, -1);
-  }
-
-  cluster(): Promise<ClusterContact> {
-    return this.#hooks.cluster();
-  }
-
-  /** Ends this run, by throwing; the scheduler picks a worker anew. */
-  reschedule(): never {
-    throw new RescheduleError(
-      "this task asked to be run elsewhere: let the error of reschedule() pass",
-    );
-  }
-
-  /** The task was cancelled. */
-  abort(): void {
-    this.#controller?.abort();
-  }
 }
