@@ -2,9 +2,9 @@
 // take effect in client.ts and what it calls.
 import type { Security } from "@acme/comm";
 import { checkOptions, wrongArgument } from "@acme/protocol";
+import type { ClientLogEntry } from "./core/index.js";
 import type { Futures } from "./delayed.js";
 import type { All } from "./known-options.js";
-import type { ClientLogEntry } from "./shell/session.js";
 import { type CallLimits, ofLimits, ofTasks, type TaskOptions } from "./task-options.js";
 
 export interface ConnectOptions {

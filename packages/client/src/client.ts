@@ -14,6 +14,7 @@ import {
 } from "./client-options.js";
 import { clusterOfStarter, startLocalCluster } from "./cluster-provider.js";
 import { computeGraph } from "./compute-graph.js";
+import type { ClientLogEntry } from "./core/index.js";
 import type {
   ArgumentLists,
   Delayed,
@@ -43,7 +44,7 @@ import * as inspection from "./inspection.js";
 import { report } from "./report.js";
 import { type ScatterOptions, scatter } from "./scatter.js";
 import type { WaitOptions } from "./shell/limited.js";
-import { type ClientLogEntry, Session } from "./shell/session.js";
+import { Session } from "./shell/session.js";
 import { submitCalls } from "./shell/submit.js";
 import {
   type ClusterHandle,

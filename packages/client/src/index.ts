@@ -42,7 +42,7 @@ export {
   registerClusterProvider,
 } from "./cluster-provider.js";
 export * from "./command/index.js";
-export type { FutureStatus } from "./core/index.js";
+export type { ClientLogEntry, FutureStatus } from "./core/index.js";
 export {
   type ComputeCallsOptions,
   clientOfTask,
@@ -96,7 +96,7 @@ export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";
 export * from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
-export type { CallOptions, ClientLogEntry } from "./shell/session.js";
+export type { CallOptions } from "./shell/session.js";
 export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
 export { TableError } from "./table/table-file.js";
 export type { ClusterHandle, ConnectTarget } from "./target.js";

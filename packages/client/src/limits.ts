@@ -198,10 +198,9 @@ export const mapLimits = Object.freeze({
   /** Texts get fields of one width if these take so few bytes, or so many times those of the texts. */
   paddedBytes: 2 ** 16,
   paddedFactor: 4,
-  /** Bytes of a stacked array that are put together at a time, and files that are looked at. */
+  /** Bytes of a stacked array that are put together at a time. */
   stackBytes: 2 ** 26,
   blockBytes: 2 ** 20,
-  filesLookedAt: 32,
   /** Bytes of the log of one attempt of a call, and characters of it in reports and on terminals. */
   logBytes: 1_000_000,
   logTailChars: 4_000,

@@ -215,11 +215,6 @@ async function throughScheduler(
 // Gives values to workers without the scheduler between, which has said who shall have them. A value
 // that none of them took is left to the scheduler.
 
-interface Placement extends CallOptions {
-  readonly workers?: readonly string[] | undefined;
-  readonly broadcast?: boolean | number | undefined;
-}
-
 type Holders = ReadonlyMap<WireKey, Iterable<string>>;
 
 /**
@@ -230,7 +225,7 @@ async function scatterDirect(
   session: Session,
   values: ReadonlyMap<TaskKey, Serialized>,
   peers: WorkerPeers,
-  { workers, broadcast, ...options }: Placement,
+  { workers, broadcast, ...options }: ScatterOptions,
 ): Promise<Map<TaskKey, Serialized>> {
   // Before they are given: a worker tells of what it was given, and the scheduler has what it does
   // not know of removed. It also lets go of them should this client vanish half way.

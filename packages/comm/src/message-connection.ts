@@ -10,6 +10,7 @@ import {
   LimitError,
   type WireValue,
 } from "@acme/protocol";
+import { type Deferred, deferred } from "@acme/runtime";
 import { type Flushable, flushAfterTurn } from "./end-of-turn.js";
 import { ConnectionClosedError } from "./errors.js";
 import { Unread } from "./inbox.js";
@@ -25,15 +26,11 @@ import type {
   TransportSink,
 } from "./types.js";
 
-interface Reader {
-  resolve(message: WireValue): void;
-  reject(error: Error): void;
-}
-
 export class MessageConnection implements Connection, TransportSink, Flushable {
   readonly peerAddress: string;
   readonly localAddress: string;
-  readonly closed: Promise<CloseInfo>;
+  readonly #resolveClosed = deferred<CloseInfo>();
+  readonly closed = this.#resolveClosed.promise;
   isAcmePeer = false;
   readonly #transport: Transport;
   #limits: CommLimits;
@@ -44,15 +41,14 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   #outgoing: Frames[] = [];
   #outgoingBytes = 0;
   #callback: ((messages: WireValue[]) => void) | undefined;
-  #reader: Reader | undefined;
-  #drainWaiters: (() => void)[] = [];
+  #reader: Deferred<WireValue> | undefined;
+  #drained: Deferred | undefined;
   #state: "open" | "closing" | "closed" = "open";
   #pausedByOwner = false;
   /** Received since the last complete message. */
   #partBytes = 0;
   #closeReason = "closed";
   #info: CloseInfo | undefined;
-  #resolveClosed!: (info: CloseInfo) => void;
 
   constructor(transport: Transport, options: CommOptions = {}) {
     this.#transport = transport;
@@ -62,9 +58,6 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.#unread = new Unread(this.#limits);
     this.peerAddress = transport.peerAddress;
     this.localAddress = transport.localAddress;
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
     transport.start(this);
   }
 
@@ -115,9 +108,8 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
 
   drained(): Promise<void> {
     if (this.#isDrained()) return Promise.resolve();
-    return new Promise((resolve) => {
-      this.#drainWaiters.push(resolve);
-    });
+    this.#drained ??= deferred();
+    return this.#drained.promise;
   }
 
   onMessages(callback: (messages: WireValue[]) => void): void {
@@ -136,9 +128,8 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
       return Promise.resolve(message);
     }
     if (this.#info !== undefined) return Promise.reject(this.#closedError());
-    return new Promise((resolve, reject) => {
-      this.#reader = { resolve, reject };
-    });
+    this.#reader = deferred();
+    return this.#reader.promise;
   }
 
   pause(): void {
@@ -203,7 +194,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   onDrain(): void {
-    if (this.#drainWaiters.length > 0 && this.#isDrained()) this.#resolveDrained();
+    if (this.#drained !== undefined && this.#isDrained()) this.#resolveDrained();
   }
 
   onBadBytes(error: unknown): void {
@@ -267,9 +258,8 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   #resolveDrained(): void {
-    const waiters = this.#drainWaiters;
-    this.#drainWaiters = [];
-    for (const resolve of waiters) resolve();
+    this.#drained?.resolve();
+    this.#drained = undefined;
   }
 
   #fail(error: AcmeError, event: string, what: string): void {
@@ -287,7 +277,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.#info = info;
     this.#outgoing = [];
     this.#outgoingBytes = 0;
-    this.#resolveClosed(info);
+    this.#resolveClosed.resolve(info);
     this.#resolveDrained();
     this.#reader?.reject(this.#closedError());
     this.#reader = undefined;

@@ -1,6 +1,8 @@
 // Dimension scales: vectors that stand for a dimension of others, which refer to them and are referred to.
 // HDF5 has them as attributes with addresses in both directions, so that scales are finished last.
-import { ByteWriter, totalBytes, UNDEFINED } from "./bytes.js";
+
+import { getOrInsert, totalBytes } from "@acme/runtime/values";
+import { ByteWriter, UNDEFINED } from "./bytes.js";
 import { encodeDataspace } from "./dataspace.js";
 import { encodeDatatype } from "./datatype.js";
 import { elementBlocks } from "./elements.js";
@@ -46,11 +48,7 @@ export class DimensionScales implements ScaleAddresses {
 
   /** Address of the header of a scale, which is written when somebody first asks. */
   addressOf(node: DatasetNode, context: FileContext): number {
-    let begun = this.#begun.get(node);
-    if (begun === undefined) {
-      begun = this.#begin(node, context);
-      this.#begun.set(node, begun);
-    }
+    const begun = getOrInsert(this.#begun, node, () => this.#begin(node, context));
     return begun.place.address;
   }
 

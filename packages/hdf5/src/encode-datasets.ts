@@ -1,7 +1,8 @@
 // Datasets: with elements of their own, contiguous or in one deflated chunk; with elements that are made
 // while the file is written; or put together from other files. Nothing is written to disk here.
 import { deflateSync } from "node:zlib";
-import { ByteWriter, minimalWidth, totalBytes, UNDEFINED } from "./bytes.js";
+import { totalBytes } from "@acme/runtime/values";
+import { ByteWriter, minimalWidth, UNDEFINED } from "./bytes.js";
 import { encodeDataspace } from "./dataspace.js";
 import { encodeDatatype } from "./datatype.js";
 import { appendWithDimensions } from "./dimension-scales.js";

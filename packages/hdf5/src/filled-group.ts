@@ -1,5 +1,7 @@
 // Groups that differ in values only: one is encoded as any other, and the rest are copies of it, moved to
 // their place in the file. What the values mean is for others to say.
+
+import { getOrInsert } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";
 import { encodeText, fixedText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
@@ -19,11 +21,9 @@ export function encodeFilledGroup(
   context: FileContext,
   encode: GroupEncoder,
 ): number {
-  let template = context.templates.get(node.template);
-  if (template === undefined) {
-    template = makeTemplate(node.template, context, encode);
-    context.templates.set(node.template, template);
-  }
+  const template = getOrInsert(context.templates, node.template, () =>
+    makeTemplate(node.template, context, encode),
+  );
   // Texts take room in the file, so that only afterwards it is known where the group will lie.
   const values = withTexts(node, template, context);
   const { address: base, copy: bytes } = context.body.appendCopy(template.bytes);

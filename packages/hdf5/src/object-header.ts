@@ -1,7 +1,8 @@
 // Object headers: the list of messages that makes a group or a dataset.
 // It knows framing and checksums; the bodies of the messages come from elsewhere.
 
-import { ByteWriter, totalBytes } from "./bytes.js";
+import { totalBytes } from "@acme/runtime/values";
+import { ByteWriter } from "./bytes.js";
 import { encodeDataspace } from "./dataspace.js";
 import { encodeDatatype } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { getOrInsert } from "@acme/runtime/values";
 import { type PickleNode, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
 
@@ -34,8 +35,7 @@ const known = new Map<PythonTextName, string>();
  * ```
  */
 export function pythonText(name: PythonTextName): string {
-  const text = known.get(name) ?? readFileSync(textFile(name), "utf8");
-  known.set(name, text);
+  const text = getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
   return text;
 }
 
@@ -69,11 +69,11 @@ export function runRequest<Keywords>(
   functionName: string,
   kwargs: Keywords,
 ): RunFields<Keywords> {
-  let call = requested.get(functionName);
-  if (call === undefined) {
-    call = writePickle(programFunction(program, functionName, unlogged(functionName))).bytes;
-    requested.set(functionName, call);
-  }
+  const call = getOrInsert(
+    requested,
+    functionName,
+    () => writePickle(programFunction(program, functionName, unlogged(functionName))).bytes,
+  );
   return { op: "run", function: call, kwargs, wait: true };
 }
 

@@ -1,5 +1,6 @@
 // One listener per signal, however many things wait for it: signals of users are shared by
 // thousands of tasks and calls, and node warns of more than ten listeners.
+import { getOrInsert } from "./values/objects.js";
 
 const callbacks = new WeakMap<AbortSignal, Set<() => void>>();
 
@@ -18,16 +19,12 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     queueMicrotask(callback);
     return () => {};
   }
-  let waiting = callbacks.get(signal);
-  if (waiting === undefined) {
-    waiting = new Set();
-    callbacks.set(signal, waiting);
-  }
+  const waiting = getOrInsert(callbacks, signal, () => new Set());
   if (waiting.size === 0) signal.addEventListener("abort", aborted, { once: true });
-  const set = waiting.add(callback);
+  waiting.add(callback);
   return () => {
-    set.delete(callback);
-    if (set.size === 0) signal.removeEventListener("abort", aborted);
+    waiting.delete(callback);
+    if (waiting.size === 0) signal.removeEventListener("abort", aborted);
   };
 }
 

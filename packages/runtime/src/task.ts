@@ -35,6 +35,8 @@ export interface RunningTask {
    */
   hold?(): () => void;
   cluster(): Promise<ClusterAccess>;
+  /** Ends this run, by throwing; the scheduler picks a worker anew. */
+  reschedule?(): never;
 }
 
 const taskKey = Symbol.for("acme.task");

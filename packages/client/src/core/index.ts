@@ -1,7 +1,7 @@
 // The client core as a whole, for its shell and for the simulator.
-/** @deprecated Use `GatherRequest`. */
 
 export { GcTrigger } from "./gc-trigger.js";
+/** @deprecated Use `GatherRequest`. */
 export type { GatherRequest as GatherOrder } from "./state.js";
 export {
   type ClientEvent,

@@ -225,10 +225,12 @@ export type Delivered =
   /** Given up after a named number of attempts. */
   | { key: TaskKey; value: null; message: string };
 
+/** One thing worth telling the user of a client. */
 export interface ClientLogEntry {
-  level: "debug" | "info" | "warn";
-  event: string;
-  message: string;
+  readonly level: "debug" | "info" | "warn";
+  /** Stable name, such as `"reconnected"`. */
+  readonly event: string;
+  readonly message: string;
 }
 
 export interface ClientOutbox {

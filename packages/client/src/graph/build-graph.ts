@@ -9,6 +9,7 @@ import {
   taskKey,
   wireKey,
 } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import { clientLimits } from "../limits.js";
 import { SharedBuffers } from "./references.js";
 import {
@@ -117,12 +118,7 @@ class Interned<T> {
   readonly #places = new Map<string, number>();
 
   indexOf(id: string, value: T): number {
-    let place = this.#places.get(id);
-    if (place === undefined) {
-      place = this.values.push(value) - 1;
-      this.#places.set(id, place);
-    }
-    return place;
+    return getOrInsert(this.#places, id, () => this.values.push(value) - 1);
   }
 }
 
@@ -295,11 +291,7 @@ class DependencyIndex {
   #indexOf(key: TaskKey): number {
     const own = this.#own.get(key);
     if (own !== undefined) return own;
-    let index = this.#external.get(key);
-    if (index === undefined) {
-      index = this.external.push(key) - 1;
-      this.#external.set(key, index);
-    }
+    const index = getOrInsert(this.#external, key, () => this.external.push(key) - 1);
     return this.#own.size + index;
   }
 }

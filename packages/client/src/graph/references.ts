@@ -1,6 +1,7 @@
 // Recognises what stands for a remote value inside arguments (futures, delayed calls, `ref("x")`)
 // while values are being packed. How each is named is told by whoever packs.
 import { expectKind } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { Snapshot } from "@acme/serialize";
 import { FutureUseError } from "../errors.js";
 import { clientLimits } from "../limits.js";
@@ -118,17 +119,8 @@ class StretchMap<T> {
 
   getOrMake(frame: Uint8Array, make: () => T): T {
     const range = `${frame.byteOffset}:${frame.byteLength}`;
-    let ranges = this.#ofBuffer.get(frame.buffer);
-    if (ranges === undefined) {
-      ranges = new Map();
-      this.#ofBuffer.set(frame.buffer, ranges);
-    }
-    let found = ranges.get(range);
-    if (found === undefined) {
-      found = make();
-      ranges.set(range, found);
-    }
-    return found;
+    const ranges = getOrInsert(this.#ofBuffer, frame.buffer, () => new Map());
+    return getOrInsert(ranges, range, make);
   }
 }
 

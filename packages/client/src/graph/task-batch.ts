@@ -1,6 +1,7 @@
 // What a graph is made from: calls of one template that share their options. Values are packed
 // already; nothing here knows how.
 import type { ConstraintSpec, TaskKey } from "@acme/protocol";
+import { totalBytes } from "@acme/runtime/values";
 import type { FunctionWarning } from "@acme/serialize";
 
 /** A value as packed: a document, then large buffers; and the keys of futures met inside. */
@@ -43,11 +44,7 @@ export interface TaskBatch {
 export const documentBytes = (value: PackedValue): number =>
   (value.frames[0] as Uint8Array).byteLength;
 
-export function packedBytes(value: PackedValue): number {
-  let sum = 0;
-  for (const frame of value.frames) sum += frame.byteLength;
-  return sum;
-}
+export const packedBytes = (value: PackedValue): number => totalBytes(value.frames);
 
 export interface CallsToPack {
   readonly fn: AnyFunction;

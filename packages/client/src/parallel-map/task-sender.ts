@@ -4,6 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
+import { addTo } from "@acme/runtime/values";
 import { isPromise } from "@acme/serialize";
 import type { Client } from "../client.js";
 import { CancelledError, KilledWorker } from "../errors.js";
@@ -301,9 +302,7 @@ function keyOf({ prefix, idOf }: MapTask, { indexes, attempt }: CallBatch): Task
 function byMemory(batches: readonly CallBatch[]): Map<number | null, CallBatch[]> {
   const groups = new Map<number | null, CallBatch[]>();
   for (const batch of batches) {
-    const group = groups.get(batch.memoryBytes);
-    if (group === undefined) groups.set(batch.memoryBytes, [batch]);
-    else group.push(batch);
+    addTo(groups, batch.memoryBytes, batch);
   }
   return groups;
 }

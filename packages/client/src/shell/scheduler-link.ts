@@ -12,7 +12,7 @@ import {
   schedulerToClient,
   type WireMap,
 } from "@acme/protocol";
-import { Timer } from "@acme/runtime";
+import { type Deferred, deferred, Timer } from "@acme/runtime";
 import { RegistrationError } from "../errors.js";
 import { clientLimits } from "../limits.js";
 import { daskUpdates } from "../python/dask-graph.js";
@@ -267,23 +267,6 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
   } finally {
     timer.clear();
   }
-}
-
-interface Deferred {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-}
-
-function deferred(): Deferred {
-  let resolve = (): void => {};
-  let reject = (_error: Error): void => {};
-  const promise = new Promise<void>((res, rej) => {
-    resolve = res;
-    reject = rej;
-  });
-  promise.catch(() => {});
-  return { promise, resolve, reject };
 }
 
 // What a client of ours says to a scheduler of dask's own: the same messages without what only our

@@ -22,7 +22,7 @@ import {
   type WireValue,
   wireKey,
 } from "@acme/protocol";
-import type { ClientOutbox, GatherRequest } from "../core/index.js";
+import type { ClientLogEntry, ClientOutbox, GatherRequest } from "../core/index.js";
 import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
@@ -35,14 +35,6 @@ import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import { StepLoop } from "./step-loop.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
-
-/** One thing worth telling the user of a client. */
-export interface ClientLogEntry {
-  readonly level: "debug" | "info" | "warn";
-  /** Stable name, such as `"reconnected"`. */
-  readonly event: string;
-  readonly message: string;
-}
 
 interface SessionOptions {
   readonly address: string;

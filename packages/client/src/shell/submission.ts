@@ -1,6 +1,7 @@
 // Calls on their way to the scheduler: first without keys, then with keys, then posted, when each
 // has its record. Futures look here until then. A call that cannot be packed ends here.
 import type { TaskKey } from "@acme/protocol";
+import { deferred } from "@acme/runtime";
 import type { FutureRecord } from "./future-record.js";
 
 export class Submission {
@@ -10,30 +11,20 @@ export class Submission {
   records: readonly FutureRecord[] | null = null;
   /** Why the calls could not be packed. */
   failure: unknown = null;
+  readonly #named = deferred();
   /** Keys are known and the calls stand in line; rejects if they cannot be packed. */
-  readonly named: Promise<void>;
+  readonly named = this.#named.promise;
+  readonly #done = deferred();
   /** Posted or failed; never rejects. */
-  readonly done: Promise<void>;
+  readonly done = this.#done.promise;
   isNamed = false;
   /** Calls that were released before they were posted. */
   readonly releasedEarly: number[] = [];
   /** Calls that are to run without a future, told before they were posted. */
   readonly firedEarly: number[] = [];
-  #markDone = (): void => {};
-  #markNamed = (): void => {};
-  #rejectNamed = (_error: unknown): void => {};
 
   constructor(keys: readonly TaskKey[] | null) {
     this.keys = keys;
-    this.done = new Promise((resolve) => {
-      this.#markDone = resolve;
-    });
-    this.named = new Promise((resolve, reject) => {
-      this.#markNamed = resolve;
-      this.#rejectNamed = reject;
-    });
-    // Nobody may be waiting; the futures tell.
-    this.named.catch(() => {});
   }
 
   /** For keys the scheduler knows already. */
@@ -51,17 +42,17 @@ export class Submission {
   markNamed(keys: readonly TaskKey[]): void {
     this.keys = keys;
     this.isNamed = true;
-    this.#markNamed();
+    this.#named.resolve();
   }
 
   markPosted(records: readonly FutureRecord[]): void {
     this.records = records;
-    this.#markDone();
+    this.#done.resolve();
   }
 
   fail(failure: unknown): void {
     this.failure = failure ?? new Error("packing failed without a reason");
-    this.#rejectNamed(this.failure);
-    this.#markDone();
+    this.#named.reject(this.failure);
+    this.#done.resolve();
   }
 }

@@ -44,15 +44,10 @@ export class WorkerPeers {
 
   /** Values that the worker has; none if it is busy or not to be reached. */
   async take(address: string, keys: readonly TaskKey[]): Promise<Map<TaskKey, Serialized>> {
-    const found = new Map<TaskKey, Serialized>();
     const request = { op: "get_data", keys: keys.map(wireKey), who: null };
     const reply = await this.#call(address, request, true);
     const data: unknown = reply instanceof Map ? reply.get("data") : undefined;
-    if (!(data instanceof Map)) return found;
-    for (const [key, value] of data as Map<never, unknown>) {
-      if (value instanceof Serialized) found.set(taskKey(key), value);
-    }
-    return found;
+    return data instanceof Map ? readValues(data) : new Map();
   }
 
   /** @returns whether the worker has them now, as far as it could tell */

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
+import { deferred } from "@acme/runtime";
 import { reconcileLimits, slotName } from "../core/index.js";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
 import { SchedulerJobError } from "../errors.js";
@@ -35,7 +36,8 @@ export interface NextScheduler {
 export class SchedulerOfJobs implements HeldScheduler {
   readonly place = "job";
   readonly dashboardLink = null;
-  readonly ended: Promise<{ readonly reason: string }>;
+  readonly #end = deferred<{ readonly reason: string }>();
+  readonly ended = this.#end.promise;
   readonly next: NextScheduler | null;
   onSubmitted: (ref: JobRef) => void = () => {};
   readonly #place: Place;
@@ -45,15 +47,11 @@ export class SchedulerOfJobs implements HeldScheduler {
   #address: string;
   /** On its way while the last one still runs. */
   #successor: { readonly ref: JobRef; readonly there: Promise<SchedulerWatch> } | null = null;
-  #end!: (end: { readonly reason: string }) => void;
 
   constructor(place: Place, life: Life, next: NextScheduler | null) {
     this.#place = place;
     this.#poll = new QueuePoll(place.driver, place.commands);
     this.next = next;
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
     this.#life = life;
     this.#address = this.#follow(life);
     void this.#succeedInTime();
@@ -99,7 +97,7 @@ export class SchedulerOfJobs implements HeldScheduler {
         () => true,
         () => false,
       );
-      if (isReplaced !== true) this.#end(end);
+      if (isReplaced !== true) this.#end.resolve(end);
     });
     return (this.#place.directory.contact() as Contact).address;
   }

@@ -3,21 +3,19 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool, type Security } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
+import { deferred } from "@acme/runtime";
 import { shellLimits } from "../shell/limits.js";
 
 export class SchedulerWatch {
-  readonly ended: Promise<{ readonly reason: string }>;
+  readonly #end = deferred<{ readonly reason: string }>();
+  readonly ended = this.#end.promise;
   readonly #pool: RpcPool;
   readonly #address: string;
   readonly #stopped = new AbortController();
-  #end: (end: { reason: string }) => void = () => {};
 
   constructor(address: string, security: Security | undefined) {
     this.#address = address;
     this.#pool = new RpcPool({ security });
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
   }
 
   /** @param whyOver - asked while it does not answer: why it never will again; null: it may */
@@ -54,7 +52,7 @@ export class SchedulerWatch {
       const isLost = performance.now() - answeredMs >= schedulerLostMs;
       const reason = isLost ? `it does not answer any more: ${problem}` : await whyOver();
       if (reason === null) continue;
-      this.#end({ reason });
+      this.#end.resolve({ reason });
       return;
     }
   }

@@ -3,7 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
-import { standardError } from "@acme/runtime";
+import { deferred, standardError } from "@acme/runtime";
 import type { PreparedLaunch } from "../launch-command.js";
 import { mpiLimits } from "../limits.js";
 import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
@@ -17,13 +17,13 @@ export class LaunchedTeam {
   readonly name: string;
   /** Its worker can run tasks. */
   readonly ready: Promise<void>;
+  readonly #end = deferred<string>();
   /** It makes no further calls. Why, in words for people. */
-  readonly over: Promise<string>;
+  readonly over = this.#end.promise;
   /** Nothing of it is left. */
   readonly ended: Promise<void>;
   isReady = false;
   readonly #process: ChildProcess;
-  #end!: (why: string) => void;
   #isOver = false;
   #isWanted = true;
   #tail = "";
@@ -35,9 +35,6 @@ export class LaunchedTeam {
     // Its end tells more than what is written in vain.
     launcher.stdin?.on("error", () => {});
     launcher.stderr?.on("data", (chunk: Buffer) => this.#print(chunk.toString()));
-    this.over = new Promise((resolve) => {
-      this.#end = resolve;
-    });
     this.ready = new Promise((resolve) => {
       createInterface({ input: launcher.stdout as NodeJS.ReadableStream }).on("line", (line) => {
         const at = line.indexOf(wordMark);
@@ -47,17 +44,17 @@ export class LaunchedTeam {
     });
     this.ended = new Promise((resolve) => {
       launcher.once("error", (error) => {
-        this.#end(error.message);
+        this.#end.resolve(error.message);
         resolve();
       });
       launcher.once("close", (code, signal) => {
         clearTimeout(this.#killTimer);
         const how =
           signal === null ? `its launcher ended with exit code ${code}` : `it got ${signal}`;
-        if (this.isReady) this.#end(how);
+        if (this.isReady) this.#end.resolve(how);
         // Members that are still starting kill themselves to leave, which launchers tell as a crash.
-        else if (!this.#isWanted) this.#end("it was no longer wanted before it was ready");
-        else this.#end(`${how}\n${this.#tail.trim()}`);
+        else if (!this.#isWanted) this.#end.resolve("it was no longer wanted before it was ready");
+        else this.#end.resolve(`${how}\n${this.#tail.trim()}`);
         resolve();
       });
     });
@@ -110,7 +107,7 @@ export class LaunchedTeam {
       sayReady();
     } else {
       this.#isOver = true;
-      this.#end(word.failed);
+      this.#end.resolve(word.failed);
     }
   }
 

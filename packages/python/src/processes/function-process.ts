@@ -2,6 +2,7 @@
 // one that unfolds graphs it lives as long as the scheduler: what a function has started is in it.
 // Which Python it is, its user decides.
 import { decodeMessage, encodeMessage, type WireValue } from "@acme/protocol";
+import { type Deferred, deferred } from "@acme/runtime";
 import { PythonError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
 import { PythonChild, splitPieces } from "./python-child.js";
@@ -24,11 +25,6 @@ export interface FunctionProcessOptions {
   readonly onHandlers: (ops: readonly string[]) => void;
 }
 
-interface Waiting {
-  resolve(answer: readonly Uint8Array[]): void;
-  reject(error: PythonError): void;
-}
-
 const text = new TextDecoder();
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
@@ -45,21 +41,18 @@ const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 export class FunctionProcess {
   /** Resolves once it can run functions; rejects if it never will. */
   readonly ready: Promise<FunctionPython>;
+  readonly #end = deferred();
   /** Resolves when it has ended or is about to. */
-  readonly ended: Promise<void>;
+  readonly ended = this.#end.promise;
   readonly #child: PythonChild;
-  readonly #waiting = new Map<string, Waiting>();
+  readonly #waiting = new Map<string, Deferred<readonly Uint8Array[]>>();
   readonly #options: FunctionProcessOptions;
   #asked = 0;
   #isOver = false;
-  #end!: () => void;
 
   constructor(options: FunctionProcessOptions) {
     this.#options = options;
     const { executable, address, id } = options;
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
     this.#child = new PythonChild({
       executable,
       programs: ["functions"],
@@ -101,9 +94,9 @@ export class FunctionProcess {
   }
 
   #answerTo(number: string): Promise<readonly Uint8Array[]> {
-    return new Promise((resolve, reject) => {
-      this.#waiting.set(number, { resolve, reject });
-    });
+    const answer = deferred<readonly Uint8Array[]>();
+    this.#waiting.set(number, answer);
+    return answer.promise;
   }
 
   #readHello([problem, dask, python]: readonly Uint8Array[]): FunctionPython {
@@ -124,7 +117,7 @@ export class FunctionProcess {
 
   #over(why: string): void {
     this.#isOver = true;
-    this.#end();
+    this.#end.resolve();
     const error = this.#failure(why);
     for (const one of this.#waiting.values()) one.reject(error);
     this.#waiting.clear();

@@ -3,6 +3,7 @@
 // neither graphs nor workers.
 import { delimiter } from "node:path";
 import { decodeMessage, encodeMessage } from "@acme/protocol";
+import { type Deferred, deferred } from "@acme/runtime";
 import { PythonError } from "../errors.js";
 import type { UnfoldQuestion } from "../graphs/unfold-question.js";
 import { pythonLimits } from "../limits.js";
@@ -118,18 +119,13 @@ export class PythonHelper {
   }
 }
 
-interface Waiting {
-  resolve(answer: Uint8Array): void;
-  reject(error: PythonError): void;
-}
-
 /** A running process; over once it has ended or was told to. */
 export class PythonProcess {
   /** Resolves once it can answer; rejects if it never will. */
   readonly ready: Promise<PythonVersions>;
   readonly #executable: string;
   readonly #child: PythonChild;
-  readonly #waiting: Waiting[] = [];
+  readonly #waiting: Deferred<Uint8Array>[] = [];
   #said = "";
   #isOver = false;
 
@@ -175,19 +171,13 @@ export class PythonProcess {
 
   #next(timeoutMs: number): Promise<Uint8Array> {
     if (this.#isOver) return Promise.reject(this.#failure("has ended"));
-    return new Promise((resolve, reject) => {
-      const timer = setTimeout(() => {
-        this.#over(`gave no answer within ${timeoutMs / 1000} s`);
-        this.#child.kill();
-      }, timeoutMs);
-      const inTime = <T>(end: (value: T) => void) => {
-        return (value: T) => {
-          clearTimeout(timer);
-          end(value);
-        };
-      };
-      this.#waiting.push({ resolve: inTime(resolve), reject: inTime(reject) });
-    });
+    const timer = setTimeout(() => {
+      this.#over(`gave no answer within ${timeoutMs / 1000} s`);
+      this.#child.kill();
+    }, timeoutMs);
+    const answer = deferred<Uint8Array>();
+    this.#waiting.push(answer);
+    return answer.promise.finally(() => clearTimeout(timer));
   }
 
   #over(why: string): void {

@@ -1,3 +1,11 @@
 // Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
-export { addTo, definedOnly, groupBy, isList, isPlainObject } from "./objects.js";
+export {
+  addTo,
+  definedOnly,
+  getOrInsert,
+  groupBy,
+  isList,
+  isPlainObject,
+  totalBytes,
+} from "./objects.js";

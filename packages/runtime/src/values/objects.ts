@@ -15,6 +15,22 @@ export function addTo<K, T>(lists: Map<K, T[]>, key: K, item: T): void {
   else list.push(item);
 }
 
+/** As `getOrInsertComputed` of later versions of Node, for any kind of map. */
+export function getOrInsert<K, V>(
+  map: { get(key: K): V | undefined; set(key: K, value: V): unknown },
+  key: K,
+  make: () => NoInfer<V>,
+): V {
+  const known = map.get(key);
+  if (known !== undefined) return known;
+  const made = make();
+  map.set(key, made);
+  return made;
+}
+
+export const totalBytes = (blocks: readonly Uint8Array[]): number =>
+  blocks.reduce((sum, block) => sum + block.byteLength, 0);
+
 /** A copy without the fields that are undefined, which would hide others when it is spread. */
 export function definedOnly<T extends object>(fields: T): Partial<T> {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);

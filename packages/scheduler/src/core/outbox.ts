@@ -9,6 +9,7 @@ import type {
   TaskKey,
   WorkerAddress,
 } from "@acme/protocol";
+import { addTo } from "@acme/runtime/values";
 import type { Link, PlanShuffle, RequestId, UpdateGraph } from "./events.js";
 import { coreLimits } from "./limits.js";
 
@@ -62,9 +63,7 @@ export function clearOutbox(out: Outbox): void {
 
 /** Appends one message for a link. */
 export function send(out: Outbox, link: Link, message: OutMessage): void {
-  const messages = out.links.get(link);
-  if (messages === undefined) out.links.set(link, [message]);
-  else messages.push(message);
+  addTo(out.links, link, message);
 }
 
 /** Milliseconds for all messages of one step to one peer; 0: they leave now. */

@@ -12,19 +12,15 @@ import {
   type WorkerAddress,
   wireKey,
 } from "@acme/protocol";
-import { groupBy } from "@acme/runtime/values";
+import { getOrInsert, groupBy } from "@acme/runtime/values";
 import type { RequestId, SchedulerEvent } from "../core/events.js";
 import type { Transfer } from "../core/outbox.js";
 import { shellLimits } from "./limits.js";
 
-interface GatherLimits {
-  readonly gatherPeers: number;
-  readonly gatherKeysPerMessage: number;
-  readonly gatherBytesPerMessage: number;
-  readonly gatherBusyPauseMs: number;
-  readonly gatherBusyMaxMs: number;
-  readonly transferStallMs: number;
-}
+type GatherLimits = Record<
+  Extract<keyof typeof shellLimits, `gather${string}` | "transferStallMs">,
+  number
+>;
 
 interface GatherOptions {
   pool: Pick<RpcPool, "call">;
@@ -146,11 +142,7 @@ class Gathering {
     const answer = await this.#getData(batch);
     if (answer === "busy" || this.#options.signal?.aborted) return answer;
     const absent = batch.keys.filter((key) => !this.#values.has(key));
-    for (const key of absent) {
-      const without = this.#without.get(key);
-      if (without === undefined) this.#without.set(key, new Set([batch.peer]));
-      else without.add(batch.peer);
-    }
+    for (const key of absent) getOrInsert(this.#without, key, () => new Set()).add(batch.peer);
     if (absent.length > 0) this.#options.onMissing(batch.peer, absent);
     return answer;
   }

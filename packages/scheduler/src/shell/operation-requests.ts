@@ -17,6 +17,7 @@ import { reportInSteps } from "./report.js";
 import {
   durationMs,
   type Handler,
+  type Op,
   park,
   type Request,
   type ShellContext,
@@ -67,46 +68,8 @@ export function operationHandlers(shell: ShellContext) {
     echo: (r) => (r.data ?? null) as RpcReply,
     dump_state: (r, c) =>
       inTurns(() => view.dump(state, shell.whereabouts(), r.exclude ?? []), c.signal),
-  } satisfies Operations;
+  } satisfies { [O in Op]?: Handler<O> };
 }
-
-type OperationName =
-  | "replicate"
-  | "rebalance"
-  | "amm_handler"
-  | "log_event"
-  | "get_task_stream_index"
-  | "register_worker_plugin"
-  | "unregister_worker_plugin"
-  | "register_nanny_plugin"
-  | "unregister_nanny_plugin"
-  | "register_scheduler_plugin"
-  | "unregister_scheduler_plugin"
-  | "run_function"
-  | "start_performance_report"
-  | "performance_report"
-  | "dump_cluster_state_to_url"
-  | "feed"
-  | "call_stack"
-  | "profile"
-  | "get_logs"
-  | "logs"
-  | "worker_logs"
-  | "events"
-  | "get_task_stream"
-  | "get_task_prefix_states"
-  | "subscribe_worker_status"
-  | "get_cluster_state"
-  | "benchmark_hardware"
-  | "get_runspec"
-  | "get_error_cause"
-  | "memory_sampler_start"
-  | "memory_sampler_stop"
-  | "check_idle"
-  | "echo"
-  | "dump_state";
-
-type Operations = { [O in OperationName]: Handler<O> };
 
 async function runFunction(
   shell: ShellContext,

@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { AcmeError } from "@acme/protocol";
-import type { LogRecord } from "@acme/runtime";
+import { deferred, type LogRecord } from "@acme/runtime";
 import { tsxIn } from "@acme/runtime/text";
 import { withSettings } from "../configured-settings.js";
 import { schedulerHeapMb } from "./heap-size.js";
@@ -103,10 +103,7 @@ function startThread(
     resourceLimits: { maxOldGenerationSizeMb: schedulerHeapMb() },
   });
   return new Promise((resolve, reject) => {
-    let end: (end: SchedulerEnd) => void = () => {};
-    const ended = new Promise<SchedulerEnd>((settle) => {
-      end = settle;
-    });
+    const { promise: ended, resolve: end } = deferred<SchedulerEnd>();
     let isOver = false;
     const over = (what: SchedulerEnd) => {
       if (isOver) return;

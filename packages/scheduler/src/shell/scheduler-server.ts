@@ -16,7 +16,7 @@ import {
   TurnLoop,
   urlHost,
 } from "@acme/comm";
-import type { Logger, LogRecord } from "@acme/runtime";
+import { deferred, type Logger, type LogRecord } from "@acme/runtime";
 import {
   type LogEntry,
   newOutbox,
@@ -155,7 +155,8 @@ const anywhere = "tcp://127.0.0.1:0";
 class RunningScheduler implements SchedulerServer {
   readonly id = `Scheduler-${randomUUID()}`;
   readonly httpToken: string;
-  readonly ended: Promise<SchedulerEnd>;
+  readonly #end = deferred<SchedulerEnd>();
+  readonly ended = this.#end.promise;
   readonly #options: SchedulerServerOptions;
   readonly #pickles: PythonPickles | undefined;
   readonly #logger: Logger;
@@ -186,7 +187,6 @@ class RunningScheduler implements SchedulerServer {
   readonly #uploads = new Uploads();
   #http: HttpServer | undefined;
   #measuredMs = 0;
-  #end!: (end: SchedulerEnd) => void;
   #closing: Promise<void> | undefined;
   #unwatch: () => void = () => {};
   readonly #questions: Questions;
@@ -196,9 +196,6 @@ class RunningScheduler implements SchedulerServer {
     this.#pickles = pickles;
     this.httpToken = options.httpToken ?? randomBytes(32).toString("base64url");
     this.#logger = makeLogger(options.logLevel ?? "info", onLog);
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
     const startedMs = performance.timeOrigin + performance.now();
     const versions = ownVersions();
     this.#pool = new RpcPool({ security: options.security });
@@ -419,6 +416,6 @@ class RunningScheduler implements SchedulerServer {
     await this.#http?.close();
     await this.#foreign?.close();
     this.#logger.info({ reason }, "scheduler ended");
-    this.#end({ ...end, locksAreHeld });
+    this.#end.resolve({ ...end, locksAreHeld });
   }
 }

@@ -1,12 +1,13 @@
 // Packs one task function: the same document a value would become, with a hash to know it by.
 // How a function is described and written is left to write-functions.ts; sending it, to others.
 import { isAcmeError } from "@acme/protocol";
+import { totalBytes } from "@acme/runtime/values";
 import { codePlace, functionName } from "../inspect/inspector.js";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
-import { bytesOfFrames, hashFrames } from "../values/document.js";
+import { hashFrames } from "../values/document.js";
 import { GraphEncoder } from "../values/encode.js";
 import { optionsVersion, taskChoice } from "./function-options.js";
 import { remark } from "./function-warnings.js";
@@ -91,7 +92,7 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
   if (first?.kind === "source" && first.record.usesThis) {
     warnings.push(remark("USES_THIS", first.located, "uses 'this', which is undefined in a task"));
   }
-  const large = sizeWarning(name, bytesOfFrames(frames), functions);
+  const large = sizeWarning(name, totalBytes(frames), functions);
   if (large !== undefined) warnings.push(large);
   const packed = { hash: hashFrames(frames), name, kind, frames, refs, warnings };
   rememberPacked(fn, { packed, functions });
@@ -228,7 +229,7 @@ export async function explainFunction(
 ): Promise<FunctionReport> {
   const { packed, functions } = await packParts(fn, options);
   const { name, kind, hash, frames, warnings } = packed;
-  const bytes = bytesOfFrames(frames);
+  const bytes = totalBytes(frames);
   return { name, kind, hash, bytes, parts: functions.map(partOf), warnings };
 }
 

@@ -1,5 +1,7 @@
 // Decodes values received from other processes; synchronous whenever no module must be loaded.
 // Must not know tasks: which values a call takes, and where they come from, is for others.
+
+import { totalBytes } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -9,7 +11,6 @@ import { type DecodeOptions, GraphDecoder, type ReadOptions } from "../values/de
 import {
   asBadDocument,
   badDocument,
-  bytesOfFrames,
   type GraphDocument,
   hashFrames,
   type ReferenceRecord,
@@ -90,7 +91,7 @@ export const withFutures = new WeakSet<LoadedFunction>();
 /** What it costs to keep a function that was loaded from these frames. */
 export function keptBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
   const ofFutures = withFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
-  return bytesOfFrames(frames) + ofFutures;
+  return totalBytes(frames) + ofFutures;
 }
 
 /**

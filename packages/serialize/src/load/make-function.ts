@@ -2,6 +2,7 @@
 // Synchronous throughout: loading modules is the business of decode-value.ts.
 import { createRequire } from "node:module";
 import { dirname } from "node:path";
+import { getOrInsert, totalBytes } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { compileWithImports, importFrom, stripQuery } from "../modules/native-import.js";
@@ -11,7 +12,6 @@ import { knownClass, rememberReceived } from "../values/classes.js";
 import { fillBag, follow, type GraphDecoder, openSpecial } from "../values/decode.js";
 import {
   badDocument,
-  bytesOfFrames,
   type Inheritance,
   type ReferenceRecord,
   type SourceRecord,
@@ -90,7 +90,7 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
     decoder.drain();
     const made = named(instance.make(), record.name);
     if (record.classId !== null)
-      rememberReceived(made as object, record.classId, bytesOfFrames(decoder.frames));
+      rememberReceived(made as object, record.classId, totalBytes(decoder.frames));
     decoder.later(() => {
       setAll((name) => !eager.has(name));
       complete(decoder, made as object, node);
@@ -170,11 +170,7 @@ function compileSource(record: SourceRecord, captured: readonly string[]): Sourc
   const names = [...captured, ...record.imports.map(({ local }) => local)];
   const { name, url, line, column, before, text, strict } = record;
   const key = JSON.stringify([name, url, line, column, strict, before, text, names]);
-  let factory = factories.get(key);
-  if (factory === undefined) {
-    factory = compile(record, names);
-    factories.set(key, factory);
-  }
+  const factory = getOrInsert(factories, key, () => compile(record, names));
   return factory(...provisions(record));
 }
 

@@ -8,6 +8,7 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { getOrInsert } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
@@ -109,12 +110,7 @@ const imported = new Map<string, ModuleNames>();
 
 /** What a file imports, as it was when this process first looked. */
 export function importsOf(url: string): ModuleNames {
-  let names = imported.get(url);
-  if (names === undefined) {
-    names = namedModules(specifiersIn(textOf(url)), url);
-    imported.set(url, names);
-  }
-  return names;
+  return getOrInsert(imported, url, () => namedModules(specifiersIn(textOf(url)), url));
 }
 
 const gathered = new LruMap<string, NeededModules>(serializeLimits.packedCode);

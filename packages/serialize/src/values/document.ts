@@ -291,6 +291,3 @@ export function hashFrames(frames: readonly Uint8Array[], seed: Uint8Array | str
   for (const frame of frames) hash.update(`${frame.byteLength}:`).update(frame);
   return hash.digest("hex");
 }
-
-export const bytesOfFrames = (frames: readonly Uint8Array[]): number =>
-  frames.reduce((bytes, frame) => bytes + frame.byteLength, 0);

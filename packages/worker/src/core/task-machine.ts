@@ -2,6 +2,7 @@
 // what has to be set up on entering it, and what becomes of the tasks that wait for this one. It
 // decides nothing that looks at many tasks. Corresponds to dask's worker state machine.
 import { assert, type Serialized, type WireKey, type WorkerAddress } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { ValueSource } from "./outbox.js";
 import { type Core, isWanted, log, type Peer, send, tell } from "./state.js";
 import { type Gather, type Task, TaskHeap, type TaskState, type Template } from "./task.js";
@@ -163,12 +164,7 @@ function leaveReady(core: Core, task: Task, to: TaskState): void {
 /** The heap of the tasks that need the same resources and slots as this one. */
 export function constrainedHeap(core: Core, task: Task): TaskHeap {
   const constraint = task.computation!.constraint!;
-  let heap = core.state.constrained.get(constraint);
-  if (heap === undefined) {
-    heap = new TaskHeap();
-    core.state.constrained.set(constraint, heap);
-  }
-  return heap;
+  return getOrInsert(core.state.constrained, constraint, () => new TaskHeap());
 }
 
 function enterMemoryAndTell(core: Core, task: Task): void {
@@ -415,12 +411,12 @@ function unlistAt(core: Core, address: WorkerAddress, task: Task): void {
 }
 
 function obtainPeer(core: Core, address: WorkerAddress): Peer {
-  let peer = core.state.peers.get(address);
-  if (peer === undefined) {
-    peer = { address, tasks: new Set(), fetchId: null, busyUntilMs: 0 };
-    core.state.peers.set(address, peer);
-  }
-  return peer;
+  return getOrInsert(core.state.peers, address, () => ({
+    address,
+    tasks: new Set(),
+    fetchId: null,
+    busyUntilMs: 0,
+  }));
 }
 
 /** Peers are remembered only while they have something for us. */

@@ -2,6 +2,7 @@
 // cells it shares with the control thread.
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
+import { totalBytes } from "@acme/runtime/values";
 import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
@@ -35,8 +36,7 @@ function tellEnd(cell: number, ...reports: Report[]): void {
 }
 
 /** Once read or sent, the shared frames of a batch are only held by garbage here. */
-const largeBytes = ({ large }: Batch): number =>
-  large.reduce((bytes, frame) => bytes + frame.byteLength, 0);
+const largeBytes = ({ large }: Batch): number => totalBytes(large);
 
 const runner = new TaskRunner({
   slotBytes,

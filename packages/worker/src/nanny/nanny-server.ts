@@ -18,7 +18,7 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, nannyRequest, WireFormatError, type WireMap } from "@acme/protocol";
-import type { Logger, LogRecord } from "@acme/runtime";
+import { deferred, type Logger, type LogRecord } from "@acme/runtime";
 import { nannyLimits, shellLimits } from "../limits.js";
 import { makeLogger } from "../shell/log.js";
 import type { FromWorkerProcess, WorkerServerOptions } from "../shell/worker-options.js";
@@ -94,8 +94,10 @@ export async function startNanny(options: NannyServerOptions): Promise<NannyServ
 }
 
 class Nanny implements NannyServer {
-  readonly ready: Promise<void>;
-  readonly ended: Promise<number>;
+  readonly #sayReady = deferred();
+  readonly ready = this.#sayReady.promise;
+  readonly #end = deferred<number>();
+  readonly ended = this.#end.promise;
   readonly #options: NannyServerOptions;
   readonly #logger: Logger;
   readonly #loop: TurnLoop<NannyEvent, NannyOutbox>;
@@ -104,8 +106,6 @@ class Nanny implements NannyServer {
   readonly #connections = new Set<Connection>();
   #listener!: Listener;
   #child!: Child;
-  #end!: (code: number) => void;
-  #sayReady!: () => void;
 
   constructor(options: NannyServerOptions) {
     this.#options = options;
@@ -114,12 +114,6 @@ class Nanny implements NannyServer {
       options.worker.logLevel,
       options.onLog,
     );
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
-    this.ready = new Promise((resolve) => {
-      this.#sayReady = resolve;
-    });
     const { firstStarts, worker } = options;
     const state = newNannyState({ memoryLimitBytes: worker.memoryLimitBytes, firstStarts });
     this.#loop = new TurnLoop({
@@ -199,7 +193,7 @@ class Nanny implements NannyServer {
   }
 
   #hear(message: FromWorkerProcess): void {
-    if (message.type === "ready") this.#sayReady();
+    if (message.type === "ready") this.#sayReady.resolve();
     else if (message.type === "cleans-up") this.#loop.post(message);
     else if (message.type === "registered") {
       this.#loop.post({ type: "registered" });
@@ -223,14 +217,14 @@ class Nanny implements NannyServer {
   }
 
   async #leaveFor(code: number): Promise<void> {
-    this.#sayReady();
+    this.#sayReady.resolve();
     this.#loop.stop();
     this.#over.abort();
     this.#replies.rejectAll("the nanny ends");
     await this.#listener.close();
     const reason = "the nanny ends";
     await Promise.all([...this.#connections].map((connection) => connection.close({ reason })));
-    this.#end(code);
+    this.#end.resolve(code);
   }
 
   async #watchMemory(limitBytes: number): Promise<void> {

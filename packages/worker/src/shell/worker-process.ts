@@ -1,6 +1,6 @@
 // Entry of the process in which a nanny runs one worker. Takes its options over the channel to
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
-import { type LogRecord, leaveLostFolder } from "@acme/runtime";
+import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { endsForMemory } from "../exec/process-executor.js";
 import { exposeGc } from "../exec/start.js";
 import { exitCodes, shellLimits } from "../limits.js";
@@ -21,10 +21,7 @@ let signalled: (name: string) => void = () => {};
 let leaveGraceMs: number = shellLimits.leaveGraceMs;
 let orphanGraceMs: number = shellLimits.orphanGraceMs;
 
-let schedulerFound!: (address: string) => void;
-const scheduler = new Promise<string>((resolve) => {
-  schedulerFound = resolve;
-});
+const scheduler = deferred<string>();
 
 async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<number> {
   leaveGraceMs = options.leaveGraceMs ?? leaveGraceMs;
@@ -40,7 +37,7 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
       onReady: () => tell({ type: "ready" }),
       ...(options.tellsLog ? { onLog: (record: LogRecord) => tell({ type: "log", record }) } : {}),
     };
-    const worker = await startWorker({ ...options, scheduler }, hooks);
+    const worker = await startWorker({ ...options, scheduler: scheduler.promise }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
     signalled = (name) => worker.signalled(name);
     const { exitCode, schedulerEnded } = await worker.ended;
@@ -75,6 +72,6 @@ process.once("disconnect", () => {
 process.on("message", (message: ToWorkerProcess) => {
   if (message.type === "ends-for-memory") endsForMemory(message.pid);
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
-  else if (message.type === "scheduler") schedulerFound(message.address);
+  else if (message.type === "scheduler") scheduler.resolve(message.address);
   else void run(message.options).then((code) => process.exit(code));
 });

@@ -14,7 +14,7 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, workerAddress } from "@acme/protocol";
-import type { Logger, LogRecord } from "@acme/runtime";
+import { deferred, type Logger, type LogRecord } from "@acme/runtime";
 import * as core from "../core/index.js";
 import { Executors } from "../exec/executors.js";
 import type { JobSignal } from "../exec/messages.js";
@@ -86,7 +86,8 @@ export async function startWorker(
 
 class RunningWorker implements WorkerServer {
   readonly name: string;
-  readonly ended: Promise<WorkerEnd>;
+  readonly #end = deferred<WorkerEnd>();
+  readonly ended = this.#end.promise;
   readonly #options: WorkerServerOptions;
   readonly #hooks: WorkerHooks;
   readonly #serverId = `Worker-${randomUUID()}`;
@@ -109,7 +110,6 @@ class RunningWorker implements WorkerServer {
   readonly #processor = new ProcessorMeter();
   /** What a scheduler of dask's compares. */
   #comparedPackages: unknown;
-  #end!: (end: WorkerEnd) => void;
   #ending = false;
   #isReady = false;
   #signal: JobSignal | null = null;
@@ -122,9 +122,6 @@ class RunningWorker implements WorkerServer {
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
     this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
-    this.ended = new Promise((resolve) => {
-      this.#end = resolve;
-    });
   }
 
   get address(): string {
@@ -383,7 +380,7 @@ class RunningWorker implements WorkerServer {
     await executorsClosed;
     await this.#store?.close();
     await this.#translator.close();
-    this.#end({ exitCode, message, ...(schedulerEnded && { schedulerEnded }) });
+    this.#end.resolve({ exitCode, message, ...(schedulerEnded && { schedulerEnded }) });
   }
 }
 

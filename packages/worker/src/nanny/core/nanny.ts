@@ -2,6 +2,7 @@
 // starts, when it has to go, what follows its exit, and when to give up. It must not know
 // processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
 import type { NannyRequest } from "@acme/protocol";
+import type { LogEntry } from "../../core/outbox.js";
 import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../limits.js";
 
 export { type NannyLimits, nannyExitCodes, nannyLimits };
@@ -33,12 +34,6 @@ export type NannyEvent =
   /** SIGTERM to the nanny itself: end the child within `graceMs`, then go. */
   | { type: "leave"; graceMs: number; clusterEnds?: boolean };
 
-interface NannyLogEntry {
-  level: "info" | "warn" | "error";
-  message: string;
-  fields?: Readonly<Record<string, unknown>>;
-}
-
 /** Everything a nanny wants done, in the order start, signals, replies; a new one for each step. */
 export class NannyOutbox {
   /** Start the child; `attempt` counts starts since the last one that registered, from 1. */
@@ -48,7 +43,7 @@ export class NannyOutbox {
   /** Processes that the child started, to be killed in its place. */
   killDescendants: number[] = [];
   replies: { requestId: number; reply: unknown }[] = [];
-  log: NannyLogEntry[] = [];
+  log: LogEntry[] = [];
   /** Call `step` again no later than this, milliseconds; null: no need. */
   wakeAtMs: number | null = null;
   /** The nanny is done; its process may end with this code. */
@@ -125,7 +120,7 @@ interface NannyCore {
 
 function log(
   core: NannyCore,
-  level: NannyLogEntry["level"],
+  level: LogEntry["level"],
   message: string,
   fields: Readonly<Record<string, unknown>> = {},
 ): void {

@@ -2,6 +2,7 @@
 // one of one lease), and locks of several names, which are taken and left together. Corresponds to
 // dask's EventExtension, SemaphoreExtension and MultiLockExtension.
 import { assert, type WireKey } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import { hasPredecessor } from "../../engine/recovery.js";
 import { log, refuse, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
@@ -37,12 +38,8 @@ export function setFlag(turn: Turn, asked: Asked<"event_set">): void {
 function flagNamed(turn: Turn, asked: Asked<"event_set"> | Asked<"event_wait">): Flag | null {
   const { flags } = turn.state.extensions;
   const name = nameOf(asked.request.name);
-  const known = flags.get(name);
-  if (known !== undefined) return known;
-  if (!hasRoomForName(turn, asked)) return null;
-  const made: Flag = { isSet: false, waiters: new Set() };
-  flags.set(name, made);
-  return made;
+  if (!flags.has(name) && !hasRoomForName(turn, asked)) return null;
+  return getOrInsert(flags, name, () => ({ isSet: false, waiters: new Set() }));
 }
 
 export function clearFlag(turn: Turn, { requestId, request }: Asked<"event_clear">): void {

@@ -2,6 +2,7 @@
 // Python gets back what it gave. Reading is left to the view. Corresponds to set_metadata of dask's
 // scheduler.py.
 import { isAcmeError, taskKey, type WireKey } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { Task } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
@@ -68,12 +69,7 @@ export function setMetadata(
 
 function entryFor(level: MetadataLevel, key: unknown): MetadataEntry {
   const name = nameOf(key);
-  let entry = level.get(name);
-  if (entry === undefined) {
-    entry = { key, value: null };
-    level.set(name, entry);
-  }
-  return entry;
+  return getOrInsert(level, name, () => ({ key, value: null }));
 }
 
 /** A dictionary given whole is a level like those that paths make. */

@@ -2,6 +2,7 @@
 // name, and so is one that was handed out until whoever took it has said so. Corresponds to dask's
 // VariableExtension and QueueExtension.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import { handOver, keepFor, releaseFor } from "../../engine/clients.js";
 import { isPseudo } from "../../engine/desires.js";
 import type { ClientState } from "../../engine/model.js";
@@ -93,12 +94,9 @@ function setVariable(turn: Turn, asked: Asked<"variable_set">, key: TaskKey | nu
 
 function variableNamed(turn: Turn, asked: Waiting, name: Name): Variable | null {
   const { variables } = turn.state.extensions;
-  const known = variables.get(name);
-  if (known !== undefined) return known;
-  if (!hasRoomForName(turn, asked)) return null;
-  const made: Variable = { stored: null, getters: new Set(), handedOut: new Map() };
-  variables.set(name, made);
-  return made;
+  if (!variables.has(name) && !hasRoomForName(turn, asked)) return null;
+  const make = (): Variable => ({ stored: null, getters: new Set(), handedOut: new Map() });
+  return getOrInsert(variables, name, make);
 }
 
 function dropIfUnused(turn: Turn, name: Name, variable: Variable): void {
@@ -130,11 +128,7 @@ function giveVariable(
   const { extensions, settings } = turn.state;
   extensions.tokens += 1;
   const token = `${settings.incarnation}.${extensions.tokens}`;
-  let tokens = variable.handedOut.get(stored.key);
-  if (tokens === undefined) {
-    tokens = new Map();
-    variable.handedOut.set(stored.key, tokens);
-  }
+  const tokens = getOrInsert(variable.handedOut, stored.key, () => new Map());
   for (const oldest of tokens.keys()) {
     if (tokens.size < coreLimits.handedOut) break;
     tokens.delete(oldest);
@@ -268,7 +262,8 @@ function putItem(turn: Turn, asked: Asked<"queue_put">, key: TaskKey | null): vo
 }
 
 function admit(turn: Turn, queue: Queue, asked: Waiting): void {
-  for (const stored of asked.taken) pushItem(queue, stored);
+  // They were counted when they came.
+  queue.items.push(...asked.taken);
   asked.taken = [];
   reply(turn, asked.requestId, null);
 }
@@ -407,11 +402,7 @@ export function forgetTaken(turn: Turn): void {
 
 function refer(turn: Turn, name: Name, key: TaskKey): void {
   const { queueRefs } = turn.state.extensions;
-  let refs = queueRefs.get(name);
-  if (refs === undefined) {
-    refs = new Map();
-    queueRefs.set(name, refs);
-  }
+  const refs = getOrInsert(queueRefs, name, () => new Map());
   refs.set(key, (refs.get(key) ?? 0) + 1);
 }
 
@@ -427,11 +418,6 @@ function unrefer(turn: Turn, name: Name, key: TaskKey): void {
   refs.delete(key);
   if (refs.size === 0) queueRefs.delete(name);
   releaseFor(turn, queueKeeper(name), [key]);
-}
-
-/** It has been counted when it came. */
-function pushItem(queue: Queue, item: Stored): void {
-  queue.items.push(item);
 }
 
 function takeItem(turn: Turn, queue: Queue): Stored | null {

@@ -8,6 +8,7 @@ import type {
   TaskDetails,
   WorkerDetails,
 } from "@acme/protocol/dashboard";
+import { getOrInsert } from "@acme/runtime/values";
 import { each, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
@@ -108,11 +109,7 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
   let seen = 0;
   for (const task of worker.hasWhat) {
     const { name } = task.group.prefix;
-    let sum = sums.get(name);
-    if (sum === undefined) {
-      sum = { function: name, count: 0, bytes: 0 };
-      sums.set(name, sum);
-    }
+    const sum = getOrInsert(sums, name, () => ({ function: name, count: 0, bytes: 0 }));
     sum.count += 1;
     sum.bytes += Math.max(0, task.nbytes);
     if (++seen % coreLimits.lookedAtOnce === 0) yield;

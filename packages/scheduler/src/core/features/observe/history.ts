@@ -2,6 +2,7 @@
 // at most. When there is no more room, two become one, so that a long life is remembered whole. Decides
 // nothing, and has no clock.
 import type { History } from "@acme/protocol/dashboard";
+import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import type { TurnWith } from "../../engine/turn.js";
@@ -91,11 +92,11 @@ type Turn = TurnWith<{ histories: Histories }>;
 /** A heartbeat came. */
 export function sample(turn: Turn, worker: WorkerState): void {
   const { histories } = turn.state;
-  let own = histories.workers.get(worker);
-  if (own === undefined) {
-    own = new Samples(workerNumbers, coreLimits.historyOfWorker);
-    histories.workers.set(worker, own);
-  }
+  const own = getOrInsert(
+    histories.workers,
+    worker,
+    () => new Samples(workerNumbers, coreLimits.historyOfWorker),
+  );
   if (own.isDue(turn.nowMs)) own.add(turn.nowMs, numbersOf(worker));
   histories.cluster ??= new Samples(clusterNumbers, coreLimits.historyOfCluster);
   if (histories.cluster.isDue(turn.nowMs)) sampleCluster(turn, histories.cluster);

@@ -2,6 +2,7 @@
 // How bars are kept and joined to make room is in timeline-bars.ts. Decides nothing.
 import { isInternalKey, type TaskKey, taskKey } from "@acme/protocol";
 import type { TimelineLane } from "@acme/protocol/dashboard";
+import { getOrInsert } from "@acme/runtime/values";
 import type { Task, WorkerState } from "../../engine/model.js";
 import type { Heartbeat, RunEnd, TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
@@ -143,11 +144,7 @@ function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup
 }
 
 function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
-  let lanes = workers.get(address);
-  if (lanes === undefined) {
-    lanes = new WorkerLanes(address);
-    workers.set(address, lanes);
-  }
+  const lanes = getOrInsert(workers, address, () => new WorkerLanes(address));
   lanes.isGone = false;
   lanes.threads.most = Math.max(1, nthreads);
   return lanes;

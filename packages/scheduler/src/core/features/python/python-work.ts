@@ -4,6 +4,7 @@
 
 import { assert } from "@acme/protocol";
 import { formatBytes } from "@acme/runtime/text";
+import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import { log, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { heartbeatIntervalS } from "../../engine/workers.js";
@@ -241,9 +242,7 @@ const heartbeatMs = ({ state }: Turn): number => heartbeatIntervalS(state.worker
 export function joinQuestions({ state }: Turn, worker: WorkerState): void {
   if (!runsPython(worker)) return;
   const release = worker.versions.dask ?? "";
-  const known = state.questions.workers.get(release);
-  if (known === undefined) state.questions.workers.set(release, new Set([worker]));
-  else known.add(worker);
+  getOrInsert(state.questions.workers, release, () => new Set()).add(worker);
 }
 
 /** What it was at is heard of from whoever has asked it. */

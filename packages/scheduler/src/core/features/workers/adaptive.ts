@@ -7,7 +7,7 @@ import {
   type OwnWorkers,
   taskKey,
 } from "@acme/protocol";
-import { addTo } from "../../engine/collections.js";
+import { groupBy } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
@@ -224,9 +224,7 @@ function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
 }
 
 export function grouped(workers: Workers, key: WorkerGrouping): Iterable<Workers> {
-  const members = new Map<string, WorkerState[]>();
-  for (const worker of workers) addTo(members, groupName(worker, key), worker);
-  return members.values();
+  return groupBy(workers, (worker) => groupName(worker, key)).values();
 }
 
 function groupName(worker: WorkerState, key: WorkerGrouping): string {
