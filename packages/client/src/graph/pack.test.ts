@@ -193,6 +193,7 @@ test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a
   const ownArgs = Array.from({ length: count }, (_, i) => [i, `subject-${i}`]);
   const times: number[] = [];
   for (let round = 0; round < 3; round++) {
+    const cpuBefore = process.cpuUsage();
     const start = performance.now();
     const packed = await packCalls({ fn: add, ownArgs, shared: [] }, { name: refuseRemote });
     const packedMs = performance.now() - start;
@@ -200,7 +201,7 @@ test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a
     const keysMs = performance.now() - start - packedMs;
     const { updates } = planUpdates([{ ...packed, keys, desired: true, options }]);
     const totalMs = performance.now() - start;
-    times.push(totalMs);
+    times.push(process.cpuUsage(cpuBefore).user / 1000);
     expect(updates.length).toBe(4);
     const us = (ms: number) => ((ms / count) * 1000).toFixed(2);
     console.info(
@@ -208,6 +209,6 @@ test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a
         `lay out ${us(totalMs - packedMs - keysMs)}, total ${us(totalMs)}`,
     );
   }
-  // Other programs run beside tests; anything quadratic would take minutes.
+  // CPU time, since other programs run beside tests; anything quadratic would take minutes.
   expect(Math.min(...times)).toBeLessThan(3_000);
 });

@@ -207,7 +207,7 @@ it("tells a task its key and address, and sends its output to the worker's stder
   }
 });
 
-it("costs the control thread little for a task that does nothing", async () => {
+it("takes little CPU time for a task that does nothing", async () => {
   room = await Room.open({ nthreads: 1 });
   const template = await room.teach((x: number) => x);
   const rows = Array.from({ length: 64 }, (_, x) => [x]);
@@ -218,16 +218,12 @@ it("costs the control thread little for a task that does nothing", async () => {
     for (const executionId of instructions) room.executors.takeResult(executionId);
   };
   for (let i = 0; i < 50; i++) await batch();
-  const startMs = performance.now();
-  const from = performance.eventLoopUtilization();
+  const from = process.cpuUsage();
   const batches = 200;
   for (let i = 0; i < batches; i++) await batch();
-  const perTask = 1_000 / (batches * rows.length);
-  const wallUs = (performance.now() - startMs) * perTask;
-  const activeUs = performance.eventLoopUtilization(from).active * perTask;
-  console.info(`no-op task: ${wallUs.toFixed(1)} µs, control thread ${activeUs.toFixed(1)} µs`);
-  // Encoding the rows and awaiting outcomes in this test is counted too; the machine is shared.
-  expect(activeUs).toBeLessThan(100);
+  const { user, system } = process.cpuUsage(from);
+  // CPU time of both threads, this test's own work included: wall time depends on what else runs.
+  expect((user + system) / (batches * rows.length)).toBeLessThan(200);
   expect(execLimits.cells).toBeGreaterThanOrEqual(64);
 });
 
