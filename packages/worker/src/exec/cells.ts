@@ -12,8 +12,6 @@ export interface ThreadData {
   readonly slotBytes: number;
   readonly workerAddress: string;
   readonly memoryLimitBytes: number | undefined;
-  /** Becomes its `process.execArgv`, which node fills from the real command line. */
-  readonly execArgv: string[];
 }
 
 /** Something ended in a cell. */

@@ -16,12 +16,6 @@ function compiled(file: URL): URL {
   return file;
 }
 
-/**
- * The first option of a worker process, for `garbage.ts`. It holds for all threads, and is taken out of
- * their `process.execArgv`: the processes that tasks fork must not inherit it.
- */
-export const exposeGc = "--expose-gc";
-
 /** What makes node do something else than run a file, or concerns one process alone. */
 const ofProgram =
   /^(-(e|p|pe|i|c)$|--(eval|print|input-type|interactive|check|inspect|watch|test|max-old-space-size)\b)/;

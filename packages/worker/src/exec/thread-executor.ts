@@ -6,7 +6,7 @@ import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, isBatch, shareFrame } from "./messages.js";
 import type { Inspected, ThreadInspector } from "./profile/inspection.js";
-import { entryFiles, type SlotEnvironment, startThread, threadExecArgv } from "./start.js";
+import { entryFiles, type SlotEnvironment, startThread } from "./start.js";
 
 export class ThreadExecutor extends Executor {
   readonly kind = "thread";
@@ -26,7 +26,6 @@ export class ThreadExecutor extends Executor {
       slotBytes,
       workerAddress,
       memoryLimitBytes,
-      execArgv: threadExecArgv() ?? process.execArgv,
     };
     this.#worker = startThread(entryFiles.thread, memoryLimitBytes, {
       ...(environment === undefined ? {} : { env: { ...process.env, ...environment } }),

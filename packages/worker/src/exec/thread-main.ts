@@ -11,7 +11,6 @@ import { type Batch, BatchWriter, isBatch, type Report, shareCopy } from "./mess
 const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
 const { limits, slotBytes, workerAddress, ...data } = workerData as ThreadData;
-process.execArgv = data.execArgv;
 const cells = new Cells(data.cells, limits.cellBytes);
 const garbage = new GarbageWatch(data.memoryLimitBytes);
 // A result may lie in shared memory that later tasks write to, such as that of WebAssembly with threads.

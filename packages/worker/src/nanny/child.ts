@@ -2,7 +2,7 @@
 // how much memory it takes, `process-tree.ts` finds out.
 import { type ChildProcess, fork } from "node:child_process";
 import { tsxIn } from "@acme/runtime/text";
-import { exposeGc, inheritedExecArgv } from "../exec/start.js";
+import { inheritedExecArgv } from "../exec/start.js";
 import { mallocVariables } from "../shell/process-memory.js";
 import type {
   FromWorkerProcess,
@@ -136,7 +136,7 @@ export function spawnWorker(entry: string): ChildProcess {
   const child = fork(entry, forExecutors, {
     detached: true,
     env: childEnvironment(process.env),
-    execArgv: [exposeGc, ...execArgv],
+    execArgv,
     stdio: ["ignore", "inherit", "inherit", "ipc"],
   });
   // Whoever uses it listens for this as well; until then nobody does.

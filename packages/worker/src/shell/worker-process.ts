@@ -2,7 +2,6 @@
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { endsForMemory } from "../exec/process-executor.js";
-import { exposeGc } from "../exec/start.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
@@ -52,7 +51,6 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
   }
 }
 
-if (process.execArgv[0] === exposeGc) process.execArgv.shift();
 // Options of node that only executors need, which take them from there.
 process.execArgv.push(...process.argv.splice(2));
 // What tasks print goes there. Its reader may leave, and a disk may be full: no reason to lose them.
