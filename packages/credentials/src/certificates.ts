@@ -3,6 +3,9 @@
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
 import { credentialLimits } from "./limits.js";
 
+// This file is the entry `@acme/credentials/certificates`, which was released with these names.
+export { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
+
 /** What every peer of one cluster has, as PEM text. */
 export interface Certificates {
   /** The authority. Its key is forgotten as soon as it has signed. */
