@@ -11,8 +11,9 @@ import { RpcPool } from "./rpc-pool.js";
 import { serve } from "./rpc-server.js";
 
 const MiB = 2 ** 20;
-const stallMs = 2_000;
-const value = new Serialized(new Map(), [new Uint8Array(96 * MiB)]);
+const stallMs = 3_000;
+// Well above the buffers of sockets; and ws copies it whole, which must not block the process for `stallMs`.
+const value = new Serialized(new Map(), [new Uint8Array(48 * MiB)]);
 const sizeIn = (message: unknown) =>
   ((message as WireMap).get("value") as Serialized).frames[0]?.byteLength;
 
@@ -20,7 +21,7 @@ async function* slowly(chunks: AsyncIterable<Buffer>) {
   let bytes = 0;
   for await (const chunk of chunks) {
     yield chunk;
-    for (bytes += chunk.length; bytes >= MiB; bytes -= MiB) await sleep(45);
+    for (bytes += chunk.length; bytes >= MiB; bytes -= MiB) await sleep(135);
   }
 }
 
@@ -63,7 +64,7 @@ it.each(["tcp", "tls", "ws"])(
       call("put", { value }),
       call("never").catch((error) => error.code),
     ]);
-    expect(ends).toEqual([96 * MiB, 96 * MiB, "RPC_TIMEOUT"]);
+    expect(ends).toEqual([48 * MiB, 48 * MiB, "RPC_TIMEOUT"]);
     expect(performance.now() - startMs).toBeGreaterThan(2 * stallMs);
   },
 );
