@@ -97,7 +97,7 @@ it("keys of the command line that others may read are used, but not in silence",
   });
   await using site = await ClusterSite.start("shown", "--port", "0", ...flags);
   await site.startWorkers(2, ...flags);
-  const remedy = `\\(mode 604\\).* chmod 600 '${folder.file("key.pem")}'`;
+  const remedy = `\\(mode 604\\).* chmod 600 ${folder.file("key.pem")}`;
   const told = site.said.match(new RegExp(`^acme-\\w+: WARNING: .*${remedy}`, "gm")) ?? [];
   expect(told.map((line) => line.split(":")[0])).toEqual(["acme-scheduler", "acme-worker"]);
 });
