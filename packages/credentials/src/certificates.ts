@@ -1,25 +1,12 @@
 // Makes the certificates of a cluster: an authority of its own, and one certificate signed by it
 // that all its peers show. Keys and signatures are node's; files are others' business.
 import { createHash, generateKeyPairSync, type KeyObject, randomBytes, sign } from "node:crypto";
+import type { Certificates, Validity } from "./check-certificates.js";
 import { credentialLimits } from "./limits.js";
 
 // This file is the entry `@acme/credentials/certificates`, which was released with these names.
 export { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
-
-/** What every peer of one cluster has, as PEM text. */
-export interface Certificates {
-  /** The authority. Its key is forgotten as soon as it has signed. */
-  readonly ca: string;
-  /** For servers and clients alike. */
-  readonly cert: string;
-  readonly key: string;
-}
-
-export interface Validity {
-  /** Milliseconds since 1970. */
-  readonly fromMs: number;
-  readonly untilMs: number;
-}
+export type { Certificates, Validity };
 
 const ids = {
   commonName: "2.5.4.3",

@@ -2,9 +2,23 @@
 // two peers is the business of their connection.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import type { Certificates, Validity } from "./certificates.js";
 import { CredentialsError } from "./errors.js";
 import { nameOf } from "./places.js";
+
+/** What every peer of one cluster has, as PEM text. */
+export interface Certificates {
+  /** The authority. Its key is forgotten as soon as it has signed. */
+  readonly ca: string;
+  /** For servers and clients alike. */
+  readonly cert: string;
+  readonly key: string;
+}
+
+export interface Validity {
+  /** Milliseconds since 1970. */
+  readonly fromMs: number;
+  readonly untilMs: number;
+}
 
 /** Where certificates come from, for messages. */
 interface CertificateOrigin {
