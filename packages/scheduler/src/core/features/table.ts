@@ -17,7 +17,7 @@ import { heartbeat } from "../engine/worker-messages.js";
 import { unregister } from "../engine/workers.js";
 import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
 import type { SchedulerOptions } from "../limits.js";
-import type { CallAnswer } from "../outbox.js";
+import { callAnswered } from "./call-answers.js";
 import {
   acquireLease,
   acquireLocks,
@@ -71,7 +71,7 @@ import {
   unsubscribe,
   unsubscribeAll,
 } from "./coordination/topics.js";
-import { copyAnswered, rebalance, replicate } from "./data/copies.js";
+import { rebalance, replicate } from "./data/copies.js";
 import {
   beginSampling,
   endSampling,
@@ -144,7 +144,6 @@ import {
   barrierMoved,
   endShufflesOf,
   finishShuffles,
-  inputsDone,
   noteProgress,
   reachBarrier,
   restrictTask,
@@ -159,13 +158,7 @@ import {
   type Waiting,
 } from "./waiting.js";
 import { expireRemaining, noteRemaining, type Remaining } from "./workers/adaptive.js";
-import {
-  finishRestarts,
-  nannyAnswered,
-  restart,
-  restartTimedOut,
-  restartWorkers,
-} from "./workers/restart.js";
+import { finishRestarts, restart, restartTimedOut, restartWorkers } from "./workers/restart.js";
 import { retireWorkers, workerRetired } from "./workers/retire.js";
 
 /** The state of the engine, and what each feature remembers. */
@@ -487,16 +480,4 @@ function tendParked(turn: Turn): void {
       refuse(turn, parked.requestId, "no worker took the scattered data in time", "TimeoutError");
     }
   }
-}
-
-/** A peer answered a call that was made for a parked request, or could not be reached. */
-function callAnswered(turn: Turn, callId: number, answer: CallAnswer): void {
-  const { calls, parked: waiting } = turn.state;
-  const requestId = calls.get(callId);
-  calls.delete(callId);
-  const parked = requestId === undefined ? undefined : waiting.get(requestId);
-  const failure = "failure" in answer ? answer : null;
-  if (parked?.kind === "restart") nannyAnswered(turn, parked, callId, failure?.failure ?? null);
-  else if (parked?.kind === "shuffle-barrier") inputsDone(turn, parked, callId, failure);
-  else if (parked?.kind === "copies") copyAnswered(turn, parked, callId, answer);
 }

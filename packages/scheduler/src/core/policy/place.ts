@@ -118,8 +118,8 @@ function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
 }
 
 /**
- * Whether a worker has room for a task that is meant for it, and no root task is more urgent. A task of a
- * task is: what it passes may be another parent, which would keep a thread while it waits.
+ * Whether a worker has room for a task that is meant for it, and no root task is more urgent. Tasks that
+ * other tasks submitted are urgent: their parents keep a thread each while they wait.
  */
 function takesLocal(state: EngineState, worker: WorkerState, task: Task): boolean {
   const { constraint } = task;
