@@ -53,6 +53,7 @@ const known: Readonly<Record<keyof BackendOptions, true>> = {
   host: true,
   interface: true,
   timeoutMs: true,
+  handleSignals: true,
 };
 
 /**

@@ -17,6 +17,11 @@ export interface RankOptions {
   readonly interface?: string | undefined;
   /** Milliseconds for all ranks to come; default 60 000. */
   readonly timeoutMs?: number | undefined;
+  /**
+   * true (default): on SIGTERM the program waits a moment, to name a rank that has died, unless it listens
+   * for that signal itself. false: its signals are left alone.
+   */
+  readonly handleSignals?: boolean | undefined;
 }
 
 /**

@@ -40,7 +40,7 @@ export async function startRankZero(
   };
   // Also when the program ends without a word: the others end when nobody answers any more.
   process.once("exit", leave);
-  const watch = new DeathWatch();
+  const watch = new DeathWatch(options);
   const given = options.host ?? (options.interface && (await interfaceAddress(options.interface)));
   const listen = [`tls://${given ?? "0.0.0.0"}:0`];
   const scheduler = await hostScheduler({ listen, security, logLevel: "warn" }, watch.heard);
@@ -106,8 +106,8 @@ function removeLeftovers(folder: string): void {
 class DeathWatch {
   #isStopped = false;
 
-  constructor() {
-    process.on("SIGTERM", this.#asked);
+  constructor({ handleSignals = true }: RankOptions) {
+    if (handleSignals) process.on("SIGTERM", this.#asked);
   }
 
   readonly heard = (record: LogRecord): void => {

@@ -101,3 +101,15 @@ it("says how many ranks came in time, and keeps its file from another run", asyn
     `another run uses ${meeting.path}`,
   );
 }, 30_000);
+
+it.each([true, false])("listens for SIGTERM only with handleSignals: %s", async (handleSignals) => {
+  const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const meeting = { path: join(folder, "meeting.json"), run: "13.0", timeoutMs: 50 };
+  const before = process.listenerCount("SIGTERM");
+  const options = { host: "127.0.0.1", handleSignals };
+  const cluster = await startRankZero(meeting, launcher("slurm", 0), options);
+  expect(process.listenerCount("SIGTERM")).toBe(before + Number(handleSignals));
+  await cluster.close?.();
+  expect(process.listenerCount("SIGTERM")).toBe(before);
+});

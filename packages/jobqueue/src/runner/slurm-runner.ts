@@ -68,7 +68,7 @@ export class SLURMRunner {
     const world = readWorld(process.env, hasClient);
     // Jobs may be sent it before their end (`--signal`). Node would open its debugger, through which
     // everybody on this node could run code as this user.
-    process.on("SIGUSR1", () => {});
+    if (options.handleSignals !== false || world.role !== "client") process.on("SIGUSR1", () => {});
     const { schedulerFile = runnerDefaults.schedulerFile } = options;
     const path = resolve(fillIn(schedulerFile, world));
     const run = new Run(world, options, path);
@@ -150,4 +150,5 @@ const runnerOptions = {
   localDirectory: true,
   workerExtraArgs: true,
   logLevel: true,
+  handleSignals: true,
 } satisfies Record<keyof RunnerOptions, true>;

@@ -101,6 +101,8 @@ export interface RunnerOptions {
   readonly workerExtraArgs?: readonly string[] | undefined;
   /** What scheduler and workers print on standard error; default `"warn"`. */
   readonly logLevel?: "info" | "warn" | "error" | "silent" | undefined;
+  /** true (default): the program ignores SIGUSR1, on which Node opens its debugger. false: it is left alone. */
+  readonly handleSignals?: boolean | undefined;
 }
 
 export const runnerDefaults = Object.freeze({
