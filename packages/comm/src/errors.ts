@@ -2,39 +2,44 @@
 // do next; `code` is what programs look at.
 import { AcmeError } from "@acme/protocol";
 
-/** An address cannot be read, or names a transport that does not exist. */
-export class AddressError extends AcmeError {
-  readonly code = "BAD_ADDRESS";
+/** What went wrong at one address. */
+abstract class AtAddressError extends AcmeError {
   readonly address: string;
+
+  constructor(address: string, message: string, options?: { cause?: unknown }) {
+    super(message, options);
+    this.address = address;
+  }
+}
+
+/** An address cannot be read, or names a transport that does not exist. */
+export class AddressError extends AtAddressError {
+  readonly code = "BAD_ADDRESS";
 
   constructor(address: string, why: string) {
     super(
+      address,
       `${why}: ${JSON.stringify(address)}. Write it as scheme://host:port, with one of the ` +
         "schemes tcp, tls, ws, wss, inproc",
     );
-    this.address = address;
   }
 }
 
 /** No connection could be made. */
-export class ConnectError extends AcmeError {
+export class ConnectError extends AtAddressError {
   readonly code = "CONNECT_FAILED";
-  readonly address: string;
 
   constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(`cannot connect to ${address}: ${why}`, options);
-    this.address = address;
+    super(address, `cannot connect to ${address}: ${why}`, options);
   }
 }
 
 /** A listener could not be opened. */
-export class ListenError extends AcmeError {
+export class ListenError extends AtAddressError {
   readonly code = "LISTEN_FAILED";
-  readonly address: string;
 
   constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(`cannot listen on ${address}: ${why}`, options);
-    this.address = address;
+    super(address, `cannot listen on ${address}: ${why}`, options);
   }
 }
 
@@ -52,9 +57,8 @@ export class ConnectionClosedError extends AcmeError {
 }
 
 /** The peer did not say hello as dask's peers do. */
-export class HandshakeError extends AcmeError {
+export class HandshakeError extends AtAddressError {
   readonly code = "HANDSHAKE_FAILED";
-  readonly address: string;
   /** The peer answered in another protocol: trying again is of no use. */
   readonly speaksOther: boolean;
 
@@ -63,20 +67,17 @@ export class HandshakeError extends AcmeError {
     why: string,
     options: { cause?: unknown; speaksOther?: boolean } = {},
   ) {
-    super(`handshake with ${address} failed: ${why}`, options);
-    this.address = address;
+    super(address, `handshake with ${address} failed: ${why}`, options);
     this.speaksOther = options.speaksOther ?? false;
   }
 }
 
 /** Encryption is required here, or certificates for it are missing. */
-export class TlsRequiredError extends AcmeError {
+export class TlsRequiredError extends AtAddressError {
   readonly code = "TLS_REQUIRED";
-  readonly address: string;
 
   constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(`${address}: ${why}`, options);
-    this.address = address;
+    super(address, `${address}: ${why}`, options);
   }
 }
 
@@ -90,43 +91,38 @@ export class TlsExpectedError extends AcmeError {
 }
 
 /** The two sides cannot agree on TLS; trying again is of no use. */
-export class TlsError extends AcmeError {
+export class TlsError extends AtAddressError {
   readonly code = "TLS_FAILED";
-  readonly address: string;
 
   constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(`no TLS with ${address}: ${why}`, options);
-    this.address = address;
+    super(address, `no TLS with ${address}: ${why}`, options);
   }
 }
 
 /** A call got no reply in time. Its connection was dropped; whether the peer acted is unknown. */
-export class RpcTimeoutError extends AcmeError {
+export class RpcTimeoutError extends AtAddressError {
   readonly code = "RPC_TIMEOUT";
-  readonly address: string;
   readonly op: string;
   readonly timeoutMs: number;
 
   constructor(address: string, op: string, timeoutMs: number) {
     super(
+      address,
       `${address} did not answer ${op} within ${timeoutMs} ms: ` +
         "it may be busy or gone; call again or give a longer timeoutMs",
     );
-    this.address = address;
     this.op = op;
     this.timeoutMs = timeoutMs;
   }
 }
 
 /** A call was aborted by its signal. Its connection was dropped. */
-export class RpcAbortedError extends AcmeError {
+export class RpcAbortedError extends AtAddressError {
   readonly code = "RPC_ABORTED";
-  readonly address: string;
   readonly op: string;
 
   constructor(address: string, op: string, options?: { cause?: unknown }) {
-    super(`the call of ${op} on ${address} was aborted by its signal`, options);
-    this.address = address;
+    super(address, `the call of ${op} on ${address} was aborted by its signal`, options);
     this.op = op;
   }
 }
@@ -143,17 +139,15 @@ export interface RemoteFailure {
 }
 
 /** The peer's handler of a call threw. */
-export class RpcError extends AcmeError implements RemoteFailure {
+export class RpcError extends AtAddressError implements RemoteFailure {
   readonly code = "RPC_FAILED";
-  readonly address: string;
   readonly op: string;
   readonly remoteText: string;
   readonly remoteTraceback: string;
   readonly exception: unknown;
 
   constructor(failure: RemoteFailure) {
-    super(`${failure.op} failed on ${failure.address}: ${failure.remoteText}`);
-    this.address = failure.address;
+    super(failure.address, `${failure.op} failed on ${failure.address}: ${failure.remoteText}`);
     this.op = failure.op;
     this.remoteText = failure.remoteText;
     this.remoteTraceback = failure.remoteTraceback;

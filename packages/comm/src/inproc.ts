@@ -1,6 +1,5 @@
 // The in-memory transport: both ends in this process. Messages are encoded and decoded as on any
 // wire, but frames are handed over by reference, so payloads are shared and must not be changed.
-import type { AcmeError } from "@acme/protocol";
 import { ConnectError, ListenError } from "./errors.js";
 import type { Accept, Frames, Transport, TransportSink } from "./types.js";
 
@@ -146,11 +145,11 @@ class InprocTransport implements Transport {
     if (!this.#isOver) this.#sink?.onDrain();
   }
 
-  #finish(error?: AcmeError): void {
+  #finish(): void {
     if (this.#isOver) return;
     this.#isOver = true;
     this.#inbox = [];
     this.#inboxBytes = 0;
-    setImmediate(() => this.#sink?.onEnd(error));
+    setImmediate(() => this.#sink?.onEnd());
   }
 }

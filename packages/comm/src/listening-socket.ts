@@ -1,5 +1,7 @@
 // Listening sockets of tcp, tls, ws and wss. On an encrypted port the first byte tells plaintext
 // at once: such a peer is cut off and the log says how to connect.
+
+import { once } from "node:events";
 import { createServer as createTcpServer, type Server, type Socket } from "node:net";
 import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import {
@@ -14,7 +16,7 @@ import { ListenError } from "./errors.js";
 import { commLimits } from "./limits.js";
 import { isEncrypted, tlsServerOptions } from "./security.js";
 import { SocketReader } from "./socket-reader.js";
-import { SocketTransport, socketOptions } from "./socket-transport.js";
+import { endAddress, SocketTransport, socketOptions } from "./socket-transport.js";
 import { explainRefused, noTlsAlert } from "./tls-errors.js";
 import type { Accept, Listener, ListenOptions, Take } from "./types.js";
 
@@ -36,7 +38,9 @@ export async function listenServer(
     const host = isWildcard(parsed.host)
       ? parsed.host || "0.0.0.0"
       : await numericHost(parsed.host);
-    await opened(server, { host, port: parsed.port, backlog: limits.backlog });
+    // Else the processes of `node:cluster` share one port, and each gets connections of the others.
+    server.listen({ host, port: parsed.port, backlog: limits.backlog, exclusive: true });
+    await once(server, "listening");
   } catch (error) {
     throw new ListenError(text, explain(error), { cause: error });
   }
@@ -60,20 +64,6 @@ function makeListener(server: Server, scheme: Scheme, options: ListenOptions): L
       setImmediate(resolve);
     });
   return { address, addresses, unref: () => void server.unref(), close };
-}
-
-function opened(
-  server: Server,
-  place: { host: string; port: number; backlog: number },
-): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    // Else the processes of `node:cluster` share one port, and each gets connections of the others.
-    server.listen({ ...place, exclusive: true }, () => {
-      server.off("error", reject);
-      resolve();
-    });
-  });
 }
 
 /** From an accepted tcp socket to a transport, through TLS and the websocket upgrade as needed. */
@@ -110,8 +100,7 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
     socket.destroy();
   });
   return (socket) => {
-    const { remoteAddress = "unknown", remotePort = 0 } = socket;
-    peers.set(socket, formatAddress(scheme, remoteAddress, remotePort));
+    peers.set(socket, endAddress(scheme, socket.remoteAddress, socket.remotePort));
     socket.on("error", () => socket.destroy());
     socket.setTimeout(limits.handshakeTimeoutMs, () => socket.destroy());
     socket.once("readable", () => {

@@ -255,11 +255,6 @@ class PoolSlots {
     if (this.#isClosed) connection.abort("the rpc pool is closed");
   }
 
-  /** A permission was not used. */
-  giveBack(): void {
-    this.#passOn();
-  }
-
   /** The call is over and its connection clean. */
   release(connection: Connection): void {
     const address = this.#members.get(connection);
@@ -342,10 +337,11 @@ class PoolSlots {
     const rest = this.#idle.get(address)?.filter((other) => other !== connection) ?? [];
     if (rest.length === 0) this.#idle.delete(address);
     else this.#idle.set(address, rest);
-    this.#passOn();
+    this.giveBack();
   }
 
-  #passOn(): void {
+  /** A permission was not used, or a connection has ended. */
+  giveBack(): void {
     const waiter = takeFirst(this.#waiters);
     if (waiter !== undefined) waiter.resolve("may-connect");
     else this.#taken -= 1;

@@ -2,6 +2,7 @@
 // other's; names are not checked, because dask's peers are known by authority, not by host.
 
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext } from "node:tls";
+import { getOrInsert } from "@acme/runtime/values";
 import { type Address, formatAddress, parseAddress } from "./address.js";
 import { TlsRequiredError } from "./errors.js";
 import type { Security } from "./types.js";
@@ -71,10 +72,6 @@ export function tlsServerOptions({ ca, cert, key }: Security) {
 }
 
 function secureContextOf(security: Security): SecureContext {
-  const kept = contexts.get(security);
-  if (kept !== undefined) return kept;
   const { ca, cert, key } = security;
-  const context = createSecureContext({ ca, cert, key, minVersion });
-  contexts.set(security, context);
-  return context;
+  return getOrInsert(contexts, security, () => createSecureContext({ ca, cert, key, minVersion }));
 }

@@ -18,22 +18,41 @@ export const socketOptions = {
   keepAliveInitialDelay: 7_000,
 } as const;
 
-export class SocketTransport implements Transport {
+/** What tcp, tls and websockets have in common: a connected socket below them. */
+export abstract class OverSocket {
   readonly peerAddress: string;
   readonly localAddress: string;
-  readonly #socket: Socket;
+  protected readonly socket: Socket;
+
+  constructor(socket: Socket, scheme: Scheme) {
+    this.socket = socket;
+    this.peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);
+    this.localAddress = endAddress(scheme, socket.localAddress, socket.localPort);
+    if (socket instanceof TLSSocket) writeInPieces(socket);
+  }
+
+  /** Node's own limit also sees one large write leave bit by bit, which no counter of a socket shows. */
+  onStall(stallMs: number, callback: () => void): () => void {
+    this.socket.setTimeout(stallMs, callback);
+    return () => void this.socket.setTimeout(0, callback);
+  }
+
+  keepAlive(yes: boolean): void {
+    if (yes) this.socket.ref();
+    else this.socket.unref();
+  }
+}
+
+export class SocketTransport extends OverSocket implements Transport {
   readonly #reader: SocketReader;
   readonly #gatherFrameBytes: number;
   #error: Error | undefined;
   #paused = false;
 
   constructor(socket: Socket, scheme: Scheme, reader: SocketReader, options: CommOptions) {
-    this.#socket = socket;
+    super(socket, scheme);
     this.#reader = reader;
     this.#gatherFrameBytes = options.limits?.gatherFrameBytes ?? commLimits.gatherFrameBytes;
-    this.peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);
-    this.localAddress = endAddress(scheme, socket.localAddress, socket.localPort);
-    if (socket instanceof TLSSocket) writeInPieces(socket);
     // Before anything else can happen to it: an error without listener would end the process.
     socket.on("error", (error) => {
       this.#error = error;
@@ -41,54 +60,45 @@ export class SocketTransport implements Transport {
   }
 
   get writableLength(): number {
-    return this.#socket.writableLength;
+    return this.socket.writableLength;
   }
 
   start(sink: TransportSink): void {
-    this.#reader.start(this.#socket, sink);
-    this.#socket.on("drain", () => sink.onDrain());
+    this.#reader.start(this.socket, sink);
+    this.socket.on("drain", () => sink.onDrain());
     // Before node's own listener, which ends the sending side as well.
-    this.#socket.prependListener("end", () => sink.onEnding());
-    this.#socket.on("close", () => sink.onEnd(this.#endError()));
-    if (this.#socket.destroyed) queueMicrotask(() => sink.onEnd(this.#endError()));
+    this.socket.prependListener("end", () => sink.onEnding());
+    this.socket.on("close", () => sink.onEnd(this.#endError()));
+    if (this.socket.destroyed) queueMicrotask(() => sink.onEnd(this.#endError()));
   }
 
   write(messages: readonly Frames[]): number {
-    if (!this.#socket.writable) return 0;
+    if (!this.socket.writable) return 0;
     const chunks = gather(messages, this.#gatherFrameBytes);
     let bytes = 0;
-    if (chunks.length > 1) this.#socket.cork();
+    if (chunks.length > 1) this.socket.cork();
     for (const chunk of chunks) {
       bytes += chunk.byteLength;
-      this.#socket.write(chunk);
+      this.socket.write(chunk);
     }
-    if (chunks.length > 1) this.#socket.uncork();
+    if (chunks.length > 1) this.socket.uncork();
     return bytes;
   }
 
   pause(): void {
     if (this.#paused) return;
     this.#paused = true;
-    this.#reader.pause(this.#socket);
+    this.#reader.pause(this.socket);
   }
 
   resume(): void {
     if (!this.#paused) return;
     this.#paused = false;
-    this.#reader.resume(this.#socket);
-  }
-
-  onStall(stallMs: number, callback: () => void): () => void {
-    return watchForStall(this.#socket, stallMs, callback);
-  }
-
-  keepAlive(yes: boolean): void {
-    if (yes) this.#socket.ref();
-    else this.#socket.unref();
+    this.#reader.resume(this.socket);
   }
 
   end(_reason: string, timeoutMs: number): void {
-    const socket = this.#socket;
+    const socket = this.socket;
     const cut = (): void => void socket.destroy();
     // Node's own limit counts a queue that shrinks as activity.
     socket.setTimeout(timeoutMs, cut);
@@ -99,7 +109,7 @@ export class SocketTransport implements Transport {
   }
 
   destroy(): void {
-    this.#socket.destroy();
+    this.socket.destroy();
   }
 
   #endError(): AcmeError | undefined {
@@ -112,15 +122,8 @@ export class SocketTransport implements Transport {
   }
 }
 
-/** Node's own limit also sees one large write leave bit by bit, which no counter of a socket shows. */
-export function watchForStall(socket: Socket, stallMs: number, callback: () => void): () => void {
-  socket.setTimeout(stallMs, callback);
-  return () => void socket.setTimeout(0, callback);
-}
-
-function endAddress(scheme: Scheme, host: string | undefined, port: number | undefined): string {
-  return formatAddress(scheme, host ?? "unknown", port ?? 0);
-}
+export const endAddress = (scheme: Scheme, host = "unknown", port = 0): string =>
+  formatAddress(scheme, host, port);
 
 // Has a TLS socket write what is large piece by piece. Node encrypts all that it is given before it
 // sends any of it, in one call that fails beyond 2 GiB, and joins what waits into one copy first.
@@ -134,7 +137,7 @@ interface Writes {
 }
 
 /** Holds for whatever is written from now on. */
-export function writeInPieces(socket: TLSSocket): void {
+function writeInPieces(socket: TLSSocket): void {
   const writes = socket as unknown as Writes;
   const { _write: write, _writev: writeMany } = writes;
   const { tlsPieceBytes } = commLimits;

@@ -16,8 +16,8 @@ export interface TurnLoopOptions<Event, Out extends Wakeable> {
   step: (events: readonly Event[], nowMs: number) => Out;
   /** Carries out what the step asked for. */
   act: (out: Out, events: readonly Event[]) => void;
-  /** Called instead of throwing into the event loop; the loop has stopped then. */
-  onCrash: (error: unknown) => void;
+  /** Called instead of throwing into the event loop, if given; the loop has stopped then. */
+  onCrash?: ((error: unknown) => void) | undefined;
   /** Whether waiting to be woken keeps the process alive; default true. */
   keepsAlive?: boolean | undefined;
 }
@@ -106,6 +106,7 @@ export class TurnLoop<Event, Out extends Wakeable> {
       this.#wakeAt(out.wakeAtMs ?? Number.POSITIVE_INFINITY);
     } catch (error) {
       this.stop();
+      if (this.#options.onCrash === undefined) throw error;
       this.#options.onCrash(error);
       return;
     }

@@ -1,7 +1,7 @@
 // Websockets as a transport: one binary websocket message with the frame count, then one per
 // frame. The library joins and masks; what it gives in one go is delivered as one batch.
+
 import type { Socket } from "node:net";
-import { TLSSocket } from "node:tls";
 import {
   type AcmeError,
   isAcmeError,
@@ -11,10 +11,10 @@ import {
   wsFrameCount,
 } from "@acme/protocol";
 import { type RawData, WebSocket } from "ws";
-import { type Address, formatAddress } from "./address.js";
+import { type Address, formatAddress, type Scheme } from "./address.js";
 import { ConnectError, ConnectionClosedError } from "./errors.js";
 import { tlsClientOptions } from "./security.js";
-import { socketOptions, watchForStall, writeInPieces } from "./socket-transport.js";
+import { OverSocket, socketOptions } from "./socket-transport.js";
 import type { CommOptions, Frames, Transport, TransportSink } from "./types.js";
 
 const smallFrameBytes = 64 * 2 ** 10;
@@ -29,16 +29,8 @@ export function wsOptions(options: CommOptions) {
   return { perMessageDeflate: false, maxPayload, closeTimeout: hourMs } as const;
 }
 
-export interface WsEnds {
-  peerAddress: string;
-  localAddress: string;
-}
-
-export class WsTransport implements Transport {
-  readonly peerAddress: string;
-  readonly localAddress: string;
+export class WsTransport extends OverSocket implements Transport {
   readonly #ws: WebSocket;
-  readonly #socket: Socket;
   readonly #options: CommOptions;
   readonly #assembler: WsFrameAssembler;
   #sink: TransportSink | undefined;
@@ -50,14 +42,11 @@ export class WsTransport implements Transport {
   #fault: unknown;
 
   /** Make it before the websocket is open: the peer's first message may come with the opening. */
-  constructor(ws: WebSocket, socket: Socket, ends: WsEnds, options: CommOptions) {
+  constructor(ws: WebSocket, socket: Socket, scheme: Scheme, options: CommOptions) {
+    super(socket, scheme);
     this.#ws = ws;
-    this.#socket = socket;
-    if (socket instanceof TLSSocket) writeInPieces(socket);
     this.#options = options;
     this.#assembler = new WsFrameAssembler(options.wireLimits);
-    this.peerAddress = ends.peerAddress;
-    this.localAddress = ends.localAddress;
     ws.on("message", (data, isBinary) => this.#onMessage(data, isBinary));
     ws.on("error", (error) => this.#onError(error));
     ws.on("close", () => this.#onClose());
@@ -69,13 +58,13 @@ export class WsTransport implements Transport {
 
   start(sink: TransportSink): void {
     this.#sink = sink;
-    this.#socket.on("drain", () => sink.onDrain());
+    this.socket.on("drain", () => sink.onDrain());
     this.#schedule();
   }
 
   write(messages: readonly Frames[]): number {
     let bytes = 0;
-    this.#socket.cork();
+    this.socket.cork();
     for (const frames of messages) {
       this.#ws.send(wsFrameCount(frames), sendOptions);
       bytes += 8;
@@ -84,7 +73,7 @@ export class WsTransport implements Transport {
         bytes += frame.byteLength;
       }
     }
-    this.#socket.uncork();
+    this.socket.uncork();
     return bytes;
   }
 
@@ -96,17 +85,8 @@ export class WsTransport implements Transport {
     this.#ws.resume();
   }
 
-  onStall(stallMs: number, callback: () => void): () => void {
-    return watchForStall(this.#socket, stallMs, callback);
-  }
-
-  keepAlive(yes: boolean): void {
-    if (yes) this.#socket.ref();
-    else this.#socket.unref();
-  }
-
   end(reason: string, timeoutMs: number): void {
-    this.#socket.setTimeout(timeoutMs, () => this.#ws.terminate());
+    this.socket.setTimeout(timeoutMs, () => this.#ws.terminate());
     const text = Buffer.from(reason)
       .subarray(0, reasonBytesMax)
       .toString()
@@ -219,27 +199,14 @@ export function connectWebSocket(
     });
     // The transport listens from here on: the server's first message may come with the answer.
     ws.once("upgrade", ({ socket }) => {
-      const transport = makeTransport(ws, socket, address, options);
+      socket.setKeepAlive(true, socketOptions.keepAliveInitialDelay);
+      const transport = new WsTransport(ws, socket, address.scheme, options);
       ws.once("open", () => {
         signal.removeEventListener("abort", onAbort);
         resolve(transport);
       });
     });
   });
-}
-
-function makeTransport(
-  ws: WebSocket,
-  socket: Socket,
-  { scheme, host, port }: Address,
-  options: CommOptions,
-): WsTransport {
-  socket.setKeepAlive(true, socketOptions.keepAliveInitialDelay);
-  const ends = {
-    peerAddress: formatAddress(scheme, host, port),
-    localAddress: formatAddress(scheme, socket.localAddress ?? "unknown", socket.localPort ?? 0),
-  };
-  return new WsTransport(ws, socket, ends, options);
 }
 
 /**

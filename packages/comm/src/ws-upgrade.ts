@@ -4,8 +4,9 @@
 import { createServer as createHttpServer } from "node:http";
 import type { Socket } from "node:net";
 import { type VerifyClientCallbackAsync, WebSocketServer } from "ws";
-import { formatAddress, type Scheme } from "./address.js";
+import type { Scheme } from "./address.js";
 import { commLimits } from "./limits.js";
+import { endAddress } from "./socket-transport.js";
 import type { Accept, ListenOptions, Take } from "./types.js";
 import { WsTransport, wsOptions } from "./ws-transport.js";
 
@@ -17,12 +18,8 @@ export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept
   const verifyClient = refuseWebPages(scheme, options);
   const upgrader = new WebSocketServer({ noServer: true, verifyClient, ...wsOptions(options) });
   http.on("upgrade", (request, socket: Socket, head) => {
-    const ends = {
-      peerAddress: endOf(scheme, socket.remoteAddress, socket.remotePort),
-      localAddress: endOf(scheme, socket.localAddress, socket.localPort),
-    };
     upgrader.handleUpgrade(request, socket, head, (ws) => {
-      accept(new WsTransport(ws, socket, ends, options));
+      accept(new WsTransport(ws, socket, scheme, options));
     });
   });
   const { handshakeTimeoutMs } = { ...commLimits, ...options.limits };
@@ -33,9 +30,6 @@ export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept
   };
 }
 
-const endOf = (scheme: Scheme, host = "unknown", port = 0): string =>
-  formatAddress(scheme, host, port);
-
 /**
  * Browsers let every page connect to every address, this machine's loopback too, and name the page in
  * `Origin`. Programs have none.
@@ -43,7 +37,7 @@ const endOf = (scheme: Scheme, host = "unknown", port = 0): string =>
 function refuseWebPages(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
   return ({ req: { headers, socket } }, answer) => {
     if (headers.origin === undefined) return answer(true);
-    const peerAddress = endOf(scheme, socket.remoteAddress, socket.remotePort);
+    const peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);
     const message = `refused ${peerAddress}: a web page in a browser wanted to connect`;
     onLog?.({ level: "warn", event: "web-page", message, peerAddress });
     answer(false, 403, noWebPages, { "Content-Type": "text/plain" });

@@ -3,10 +3,20 @@
 // a name also says whose process numbers it goes by.
 
 import { createHash, randomUUID } from "node:crypto";
-import { constants, existsSync, mkdirSync, readdirSync, readlinkSync, statSync } from "node:fs";
+import {
+  constants,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { open, readdir, rm, rmdir } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
+import { UsageError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
 
 /** Who may write in a folder can have put anything there. */
@@ -92,4 +102,15 @@ function processSpace(): string {
     // No Linux: the host name must do.
   }
   return createHash("sha1").update(`${hostname()} ${namespace}`).digest("hex").slice(0, 8);
+}
+
+/** Writes the file that `--pid-file` names, which goes with this process. @throws UsageError */
+export function writePidFile(path: string | undefined, pid: number): void {
+  if (path === undefined) return;
+  try {
+    writeFileSync(path, `${pid}\n`);
+  } catch (cause) {
+    throw new UsageError(`--pid-file: ${(cause as Error).message}`, { cause });
+  }
+  process.on("exit", () => rmSync(path, { force: true }));
 }
