@@ -1,7 +1,8 @@
 // Whoever unfolds the graphs of the simulated Python client: it takes its time, fails, dies over a
 // graph, says that it cannot be opened, or answers when nobody waits any more.
+import type { UnfoldedGraph } from "@acme/protocol";
 import { Pickled, type TaskKey } from "@acme/protocol";
-import type { Outbox, PythonGraph, QuestionOrder, SchedulerEvent } from "@acme/scheduler/core";
+import type { Outbox, QuestionOrder, SchedulerEvent } from "@acme/scheduler/core";
 import type { Task } from "./catalogue.js";
 import { packNumbers, unpackNumbers } from "./payload.js";
 import type { Plan } from "./plan.js";
@@ -72,7 +73,7 @@ export class Unfolder {
 }
 
 /** Columns in any order of the keys; ranks say in which they run. */
-function unfolded(inOrder: readonly Task[], tasks: readonly Task[]): PythonGraph {
+function unfolded(inOrder: readonly Task[], tasks: readonly Task[]): UnfoldedGraph {
   const placeOf = new Map(tasks.map(({ key }, index) => [key, index]));
   const rankOf = new Map(inOrder.map(({ key }, rank) => [key, rank]));
   const externals: TaskKey[] = [];
@@ -108,7 +109,7 @@ function annotationsOf({ constraint, retries, priority }: Task): ReadonlyMap<str
   return new Map(Object.entries(given).filter(([, value]) => value !== undefined));
 }
 
-function specsOf(tasks: readonly Task[]): PythonGraph["slabs"][number] {
+function specsOf(tasks: readonly Task[]): UnfoldedGraph["slabs"][number] {
   const specs = tasks.map(({ number }) => Pickled.of(packNumbers(number)).headerBytes);
   const offsets = new Uint32Array(tasks.length + 1);
   for (const [index, spec] of specs.entries()) {

@@ -126,6 +126,16 @@ export {
   Serialized,
   type ValuePart,
 } from "./payloads.js";
+export type {
+  DependencyRows,
+  PlacedShuffle,
+  ProgressWish,
+  SpecSlab,
+  SpreadPlugin,
+  UnfoldedGraph,
+  UnplacedShuffle,
+  UploadedFile,
+} from "./python-side.js";
 export {
   LongValue,
   type PackedPart,

@@ -1,5 +1,13 @@
 // Public API of this package; nothing else is reachable from outside.
 
+export type {
+  PlacedShuffle,
+  ProgressWish,
+  SpecSlab,
+  UnfoldedGraph,
+  UnplacedShuffle,
+  UploadedFile,
+} from "@acme/protocol";
 export { PickleFormatError, PythonError, PythonValueError, RunSpecError } from "./errors.js";
 export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
@@ -12,8 +20,6 @@ export {
   unfoldRequest,
 } from "./graphs/unfold-question.js";
 export {
-  type SpecSlab,
-  type UnfoldedGraph,
   UnfoldedReader,
   type UnfoldFailure,
 } from "./graphs/unfolded-graph.js";
@@ -52,18 +58,14 @@ export {
   sourceCall,
 } from "./python-programs.js";
 export {
-  type ProgressWish,
   progressWish,
   schedulerPickles,
-  type UploadedFile,
   uploadedFile,
 } from "./scheduler-pickles.js";
 export {
   layoutFields,
-  type PlacedShuffle,
   readLayout,
   standardWorkerPlugins,
-  type UnplacedShuffle,
 } from "./shuffle.js";
 export { evaluateSpec, readSpecValue, type SpecSurroundings } from "./specs/evaluate-spec.js";
 export {
@@ -89,12 +91,10 @@ export {
   pickledException,
   pythonException,
 } from "./values/exceptions.js";
-
 export {
   PythonObject,
   readPython,
   readPythonException,
   readPythonPickle,
 } from "./values/read-value.js";
-
 export { pythonNode, writePython } from "./values/write-value.js";

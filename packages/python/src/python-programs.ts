@@ -91,14 +91,11 @@ export function programFunction(
   once?: string,
 ): PickleNode {
   const id = `${name}.${functionName}`;
-  let node = functions.get(id);
-  if (node === undefined) {
+  return getOrInsert(functions, id, () => {
     const loaded = `getattr(__import__('sys').modules.get('${moduleOf(name)}'), '${functionName}', 0)`;
     const names = new Map([["text", programExpression(name, functionName, once)]]);
-    node = pyCall("builtins", "eval", `${loaded} or eval(text)`, names);
-    functions.set(id, node);
-  }
-  return node;
+    return pyCall("builtins", "eval", `${loaded} or eval(text)`, names);
+  });
 }
 
 const moduleOf = (name: PythonTextName): string =>

@@ -1,6 +1,12 @@
 // All that a scheduler has read and written of pickles, in one object that it can be given: the
 // scheduler itself knows no pickle.
-import { isAcmeError, type WireKey } from "@acme/protocol";
+import {
+  isAcmeError,
+  type ProgressWish,
+  type SpreadPlugin,
+  type UploadedFile,
+  type WireKey,
+} from "@acme/protocol";
 import {
   type PickleNode,
   PyFrozenSet,
@@ -53,15 +59,6 @@ function asksMonitorCount(pickled: Uint8Array): boolean {
 
 const readsMonitorCount = (part: unknown): boolean =>
   part instanceof PyTuple && part.items.join(".") === "monitor.count";
-
-/** The wish of a progress bar. */
-export interface ProgressWish {
-  keys: WireKey[];
-  /** All that the keys depend on counts too, done or not. */
-  complete: boolean;
-  /** One number for all, or one for each prefix of keys or span of the program. */
-  groups: "all" | "prefix" | "spans";
-}
 
 const progressModule = "distributed.diagnostics.progressbar";
 
@@ -143,13 +140,6 @@ function wireKeyOf(node: PickleNode): WireKey | null {
   return parts;
 }
 
-/** What a plugin of the scheduler is on the side of the workers. */
-interface SpreadPlugin {
-  readonly to: "workers" | "nannies";
-  /** The pickled plugin for them. */
-  readonly plugin: Uint8Array;
-}
-
 const pluginModule = "distributed.diagnostics.plugin";
 const installs = ["InstallPlugin", "PipInstall", "CondaInstall"];
 
@@ -179,14 +169,6 @@ export function spreadPlugin(plugin: Uint8Array): SpreadPlugin | null {
     return null;
   const parts = ["path", "data", "restart_workers", "update_path", "name"];
   return { to: "nannies", plugin: made("_UploadDirectoryNannyPlugin", ...parts) };
-}
-
-/** A file that is to be importable everywhere. */
-export interface UploadedFile {
-  filename: string;
-  data: Uint8Array;
-  /** Import it as well. */
-  load: boolean;
 }
 
 /**

@@ -1,30 +1,18 @@
 // P2P shuffles of Python workers: what to ask one of them so that it lays out a shuffle, its
 // answer, and the plugin by which all take part. The specs of the user's data stay pickled. Must
 // not know when a shuffle is laid out, or who asked for it.
-import { decodeMessage, encodeMessage, isAcmeError, Pickled } from "@acme/protocol";
+import {
+  decodeMessage,
+  encodeMessage,
+  isAcmeError,
+  Pickled,
+  type PlacedShuffle,
+  type UnplacedShuffle,
+} from "@acme/protocol";
 import { PythonError } from "./errors.js";
 import { pyCall } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
 import { type RunFields, runRequest } from "./python-programs.js";
-
-/** A shuffle that needs a layout. */
-export interface UnplacedShuffle {
-  /** Run spec of its barrier task. */
-  readonly barrier: Pickled;
-  readonly runId: number;
-  /** Addresses in the order in which they get partitions. */
-  readonly workers: readonly string[];
-  /** Places of the partitions of shuffles that share its outputs, as {@link PlacedShuffle} has them. */
-  readonly aligned: readonly Uint8Array[];
-}
-
-export interface PlacedShuffle {
-  /** What every worker makes its part of it from. */
-  readonly runSpec: Pickled;
-  readonly workerFor: Uint8Array;
-  /** Workers that have a partition. */
-  readonly participants: string[];
-}
 
 /** The question as fields of a `run` request. */
 export function layoutFields({ barrier, runId, workers, aligned }: UnplacedShuffle): RunFields {

@@ -10,7 +10,7 @@ import { type HttpAddress, parseHttpAddress } from "./shell/http-door.js";
 import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
 import { packageVersion } from "./shell/shell-context.js";
 
-export interface Flags {
+export interface Flags extends SecurityFiles {
   host: string[];
   port?: string;
   interface?: string;
@@ -21,9 +21,6 @@ export interface Flags {
   name?: string;
   takeOver?: boolean;
   insecure?: boolean;
-  tlsCaFile?: string;
-  tlsCert?: string;
-  tlsKey?: string;
   dashboard: boolean;
   dashboardAddress: string;
   pidFile?: string;

@@ -33,27 +33,6 @@ export interface ClusterFlags {
   readonly former?: FormerCluster | undefined;
 }
 
-/** The cluster of one scheduler. */
-export interface SchedulersCluster {
-  /** Another one after `announce`, if a scheduler that has no name either was faster. */
-  readonly directory: ClusterDirectory;
-  /** Whether the directory goes with the scheduler. */
-  readonly passes: boolean;
-  /** Whose place is taken, if it still runs. */
-  readonly predecessor: Contact | null;
-  /** Another scheduler had it, and has not ended in good order. */
-  readonly isInherited: boolean;
-  /** Writes the contact file. @throws ContactFileError */
-  announce(source: ContactSource): void;
-  /**
-   * Takes back what must not outlive the scheduler.
-   *
-   * @param locksAreHeld - the contact file stays, as after a sudden death, so that the next scheduler
-   *   knows of an earlier one
-   */
-  release(locksAreHeld: boolean): void;
-}
-
 /**
  * The named cluster, else the default one. When that has a scheduler already, an unnamed scheduler
  * gets a cluster that goes with it.
@@ -64,21 +43,36 @@ export interface SchedulersCluster {
 export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster> {
   const { security, job, pid, former, takesOver = false } = flags;
   const certificates = security as Certificates | undefined;
-  const claim = { certificates, job };
-  if (former?.passes) return new Passing(openClusterDirectory(former.folder));
+  if (former?.passes) return new SchedulersCluster(openClusterDirectory(former.folder), passing);
   const name = former?.folder ?? flags.name;
-  if (name !== undefined) return lasting(name, { ...claim, takesOver });
+  if (name !== undefined) return lasting(name, { certificates, job, takesOver });
   try {
-    return new Unnamed(await lasting(defaultClusterName, claim), pid);
+    return await lasting(defaultClusterName, { certificates, job }, pid);
   } catch (error) {
     if (!isAcmeError(error, "CLUSTER_NAME")) throw error;
-    return new Passing(createPassingCluster("scheduler", { certificates, pid }));
+    return new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), passing);
   }
 }
 
-async function lasting(name: string, claim: ClaimOptions): Promise<Lasting> {
+/** How a scheduler came by its cluster. */
+interface Claim {
+  /** Whether the directory goes with the scheduler. */
+  readonly passes: boolean;
+  /** Whose place is taken, if it still runs. */
+  readonly predecessor: Contact | null;
+  /** Another scheduler had it, and has not ended in good order. */
+  readonly isInherited: boolean;
+  /** Process of an unnamed scheduler, which has the default cluster unless another one is faster. */
+  readonly unnamedPid?: number | undefined;
+}
+
+const passing: Claim = { passes: true, predecessor: null, isInherited: false };
+
+async function lasting(name: string, options: ClaimOptions, unnamedPid?: number) {
   const isInherited = hasContact(name);
-  return new Lasting(await claimClusterDirectory(name, claim), isInherited);
+  const directory = await claimClusterDirectory(name, options);
+  const predecessor = directory.contact();
+  return new SchedulersCluster(directory, { passes: false, predecessor, isInherited, unnamedPid });
 }
 
 function hasContact(name: string): boolean {
@@ -91,96 +85,46 @@ function hasContact(name: string): boolean {
   }
 }
 
-class Lasting implements SchedulersCluster {
-  readonly passes = false;
-  readonly isInherited: boolean;
-  readonly directory: ClusterDirectory;
-  readonly predecessor: Contact | null;
+/** The cluster of one scheduler. */
+export class SchedulersCluster {
+  /** Both are others after `announce`, if a scheduler that has no name either was faster. */
+  directory: ClusterDirectory;
+  claim: Claim;
   #announced: ContactSource | undefined;
 
-  constructor(directory: ClusterDirectory, isInherited: boolean) {
-    this.isInherited = isInherited;
+  constructor(directory: ClusterDirectory, claim: Claim) {
     this.directory = directory;
-    this.predecessor = directory.contact();
+    this.claim = claim;
   }
 
+  /** Writes the contact file. @throws ContactFileError */
   announce(source: ContactSource): void {
-    const { files, folder } = this.directory;
-    writeContactFile(
-      files.contact,
-      { ...source, folder },
-      { exclusive: this.predecessor === null },
-    );
-    this.#announced = source;
-  }
-
-  release(locksAreHeld: boolean): void {
-    if (this.#announced === undefined || locksAreHeld) return;
-    removeContactFile(this.directory.files.contact, this.#announced);
-  }
-}
-
-class Passing implements SchedulersCluster {
-  readonly passes = true;
-  readonly predecessor = null;
-  readonly isInherited = false;
-  readonly directory: ClusterDirectory;
-
-  constructor(directory: ClusterDirectory) {
-    this.directory = directory;
-  }
-
-  announce(source: ContactSource): void {
-    const { files, folder } = this.directory;
-    writeContactFile(files.contact, { ...source, folder });
-  }
-
-  release(): void {
-    removePassingCluster(this.directory);
-  }
-}
-
-/** Has the default cluster, unless another one announces itself there first. */
-class Unnamed implements SchedulersCluster {
-  readonly #pid: number;
-  #cluster: SchedulersCluster;
-
-  constructor(cluster: SchedulersCluster, pid: number) {
-    this.#cluster = cluster;
-    this.#pid = pid;
-  }
-
-  get passes(): boolean {
-    return this.#cluster.passes;
-  }
-
-  get directory(): ClusterDirectory {
-    return this.#cluster.directory;
-  }
-
-  get isInherited(): boolean {
-    return this.#cluster.isInherited;
-  }
-
-  get predecessor(): Contact | null {
-    return this.#cluster.predecessor;
-  }
-
-  announce(source: ContactSource): void {
+    const { files, folder, security: certificates, token } = this.directory;
+    const { passes, predecessor, unnamedPid: pid } = this.claim;
     try {
-      this.#cluster.announce(source);
+      const exclusive = !passes && predecessor === null;
+      writeContactFile(files.contact, { ...source, folder }, { exclusive });
+      this.#announced = source;
     } catch (error) {
-      if (!isTaken(error)) throw error;
+      if (pid === undefined || !isTaken(error)) throw error;
       // It listens with these credentials by now.
-      const { security: certificates, token } = this.directory;
-      const options = { certificates, token, pid: this.#pid };
-      this.#cluster = new Passing(createPassingCluster("scheduler", options));
-      this.#cluster.announce(source);
+      this.directory = createPassingCluster("scheduler", { certificates, token, pid });
+      this.claim = passing;
+      this.announce(source);
     }
   }
 
+  /**
+   * Takes back what must not outlive the scheduler.
+   *
+   * @param locksAreHeld - the contact file stays, as after a sudden death, so that the next scheduler
+   *   knows of an earlier one
+   */
   release(locksAreHeld: boolean): void {
-    this.#cluster.release(locksAreHeld);
+    if (this.claim.passes) removePassingCluster(this.directory);
+    else if (this.#announced !== undefined && !locksAreHeld) {
+      removeContactFile(this.directory.files.contact, this.#announced);
+    }
   }
 }
 

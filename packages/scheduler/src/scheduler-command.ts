@@ -1,6 +1,6 @@
 // The scheduler of the command `acme-scheduler`, with the flags of `dask scheduler`. Beside cli.ts, which
 // watches it, the only file of this package that may use signals, the environment and process exit.
-import { rmSync, writeFileSync } from "node:fs";
+
 import { addressTowards, RpcPool, type Security, type SecurityFiles } from "@acme/comm";
 import { homeFolder } from "@acme/config";
 import {
@@ -9,6 +9,7 @@ import {
   removeContactFile,
   writeContactFile,
 } from "@acme/credentials";
+import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { leaveLostFolder } from "@acme/runtime";
 import { CommanderError } from "commander";
@@ -61,7 +62,7 @@ async function main(): Promise<void> {
     ...life.former?.place,
   };
   await refuseUnlessEncrypted(options.listen ?? []);
-  writePidFile(flags.pidFile);
+  writePidFile(flags.pidFile, life.pid);
   const cluster = await clusterOf({
     name: flags.name,
     takesOver: flags.takeOver,
@@ -73,7 +74,7 @@ async function main(): Promise<void> {
   let locksAreHeld = false;
   process.on("exit", () => cluster.release(locksAreHeld));
   const { security, token: httpToken } = cluster.directory;
-  const succeeds = life.former !== undefined || cluster.isInherited;
+  const succeeds = life.former !== undefined || cluster.claim.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
   // Before anybody can find it: who has read its file may end it at once.
@@ -82,7 +83,8 @@ async function main(): Promise<void> {
   try {
     tellOfMove(options.listen ?? [], scheduler.addresses);
     announce(scheduler, cluster, flags);
-    if (cluster.predecessor !== null) await relieve(cluster.predecessor, security);
+    const { predecessor } = cluster.claim;
+    if (predecessor !== null) await relieve(predecessor, security);
     // It may have another directory now, if somebody else was faster.
     await tellWatcher(scheduler, cluster);
   } catch (error) {
@@ -129,7 +131,7 @@ function heeding(scheduler: SchedulerServer): (signal: EndingSignal) => void {
 /** Resolves when signals to the process that users know reach this one. */
 async function tellWatcher(
   { place }: SchedulerServer,
-  { directory: { folder }, passes }: SchedulersCluster,
+  { directory: { folder }, claim: { passes } }: SchedulersCluster,
 ): Promise<void> {
   if (watched === undefined) return;
   await new Promise<void>((resolve) => {
@@ -188,12 +190,8 @@ const warn = (text: string) => process.stderr.write(`acme-scheduler: WARNING: ${
 /** A cluster that is named has certificates of its own. */
 function configured({ name, insecure }: Flags): SecurityFiles {
   if (name !== undefined || insecure) return {};
-  return about(() => configuredCertificates(process.env, homeFolder()));
-}
-
-function about<T>(read: () => T): T {
   try {
-    return read();
+    return configuredCertificates(process.env, homeFolder());
   } catch (cause) {
     throw new UsageError(`Configuration: ${(cause as Error).message}`, { cause });
   }
@@ -213,16 +211,6 @@ function insecureLines(addresses: readonly string[]): string[] {
     "WARNING: --insecure: connections are not encrypted and nobody is asked who they are.",
     `WARNING: Whoever can reach ${addresses.join(", ")} can run code as you and read your data.`,
   ];
-}
-
-function writePidFile(path: string | undefined): void {
-  if (path === undefined) return;
-  try {
-    writeFileSync(path, `${life.pid}\n`);
-  } catch (cause) {
-    throw new UsageError(`--pid-file: ${(cause as Error).message}`, { cause });
-  }
-  process.on("exit", () => rmSync(path, { force: true }));
 }
 
 try {

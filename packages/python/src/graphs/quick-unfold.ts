@@ -7,6 +7,7 @@ import {
   Serialized,
   type TaskKey,
   taskKey,
+  type UnfoldedGraph,
   WholeFloat,
 } from "@acme/protocol";
 import { pythonLimits } from "../limits.js";
@@ -24,7 +25,6 @@ import { writePickle } from "../pickle/write-pickle.js";
 import { programFunction } from "../python-programs.js";
 import { keyOfNode } from "../specs/run-spec.js";
 import type { FoldedGraph } from "./unfold-question.js";
-import type { UnfoldedGraph } from "./unfolded-graph.js";
 
 /** PROTO 5 and FRAME, whose length follows. */
 const head = Uint8Array.of(0x80, 5, 0x95);

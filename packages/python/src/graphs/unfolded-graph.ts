@@ -5,42 +5,13 @@ import {
   isAcmeError,
   Pickled,
   patchBytes,
-  type TaskKey,
+  type SpecSlab,
   taskKey,
+  type UnfoldedGraph,
   type WireKey,
 } from "@acme/protocol";
 import { PythonError } from "../errors.js";
 import { splitPieces } from "../processes/python-child.js";
-
-/** Run specs of some tasks that follow each other, each a header of a `Pickled` payload. */
-export interface SpecSlab {
-  /** One more than there are tasks. */
-  readonly offsets: Uint32Array;
-  readonly bytes: Uint8Array;
-  /** Which headers are patches of which, as `PatchedBytes` has it; null: all are whole. */
-  readonly references: Uint32Array | null;
-  /** Large buffers of a task, by its place in the slab. */
-  readonly buffers: ReadonlyMap<number, readonly Uint8Array[]> | null;
-}
-
-/** All that is known of the tasks of a graph, column by column. */
-export interface UnfoldedGraph {
-  readonly keys: TaskKey[];
-  /** Keys outside of the graph that it depends on. */
-  readonly externals: TaskKey[];
-  /** Dependencies by index: below `keys.length` keys, above externals. */
-  readonly rows: { readonly offsets: Uint32Array; readonly indices: Uint32Array } | null;
-  /** Place of each task when they run one by one; null: as they stand. */
-  readonly ranks: Uint32Array | null;
-  /** 1 where a task makes data out of nothing. */
-  readonly producers: Uint8Array | null;
-  /** 1 where a task calls functions of JavaScript; null: none does. */
-  readonly javascript: Uint8Array | null;
-  readonly annotations: readonly ReadonlyMap<string, unknown>[];
-  /** Which annotations a task has, −1: none; null: none has any. */
-  readonly annotationOf: Int32Array | null;
-  readonly slabs: SpecSlab[];
-}
 
 /** Python could not unfold it: its exception as text, and as Python would send it to a client. */
 export interface UnfoldFailure {

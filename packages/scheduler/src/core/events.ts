@@ -1,13 +1,17 @@
 // What can happen to the scheduler, as one closed union, with the data that it brings. Every change of
 // state arrives as one of these; the shell makes them, the core never asks. Nothing here knows sockets: a
 // connection is a number (`Link`), and messages of a link that is no longer current are dropped.
+
 import type {
   ClientId,
   ClientToScheduler,
   ExtensionRequest,
-  Pickled,
+  PlacedShuffle,
+  ProgressWish,
   SchedulerRequest,
   TaskKey,
+  UnfoldedGraph,
+  UnplacedShuffle,
   WorkerAddress,
   WorkerToScheduler,
 } from "@acme/protocol";
@@ -73,7 +77,7 @@ export type FeatureEvent =
   | { type: "unwatched"; watchId: number }
   /** Answers to questions: a graph as its tasks or why it has none, and the layout of a shuffle. */
   | { type: "materialized"; questionId: number; graph: Unfolded; behind?: readonly Unfolded[] }
-  | { type: "shuffle-planned"; questionId: number; layout: PlannedShuffle | { error: string } }
+  | { type: "shuffle-planned"; questionId: number; layout: PlacedShuffle | { error: string } }
   /** Whoever was asked could not do it; somebody else may. */
   | { type: "question-failed"; questionId: number; message: string }
   /** Python looked into buffers that had stayed here. */
@@ -132,7 +136,9 @@ export type UpdateGraph = Extract<ClientToScheduler, { op: "update-graph" }> & {
   refused?: string;
 };
 
-export type Unfolded = PythonGraph | UnfoldFailure;
+export type Unfolded = UnfoldedGraph | UnfoldFailure;
+
+export type Annotations = ReadonlyMap<string, unknown>;
 
 /** Why a graph of Python could not be unfolded; an exception of Python's goes to the client as it is. */
 export interface UnfoldFailure {
@@ -141,70 +147,13 @@ export interface UnfoldFailure {
   traceback?: Uint8Array | null | undefined;
 }
 
-/** All tasks of an unfolded graph, column by column. */
-export interface PythonGraph {
-  readonly keys: TaskKey[];
-  /** Keys outside of the graph that it depends on. */
-  readonly externals: TaskKey[];
-  /** Indices below `keys.length` are keys, the others externals. */
-  readonly rows: Rows | null;
-  /** Place of each task when they run one by one; null: as they stand. */
-  readonly ranks: Uint32Array | null;
-  /** 1 where a task makes data out of nothing: always queued. */
-  readonly producers: Uint8Array | null;
-  /** 1 where a task calls functions of JavaScript; null: none does. */
-  readonly javascript: Uint8Array | null;
-  /** Every set of annotations once. */
-  readonly annotations: readonly Annotations[];
-  /** Which set a task has, −1: none; null: no task has any. */
-  readonly annotationOf: Int32Array | null;
-  /** Run specs in order of the keys. */
-  readonly slabs: readonly SpecSlab[];
-}
-
-export type Annotations = ReadonlyMap<string, unknown>;
-
-/** Run specs of some tasks. Each of Python's is the header of a `Pickled` payload, ready to be sent. */
-export interface SpecSlab {
-  /** One more than there are tasks. */
-  readonly offsets: Uint32Array;
-  readonly bytes: Uint8Array;
-  /** Which of them are patches of which, as `PatchedBytes` has it; null: all are whole. */
-  readonly references: Uint32Array | null;
-  /** Large buffers of the few tasks that have some. */
-  readonly buffers: ReadonlyMap<number, readonly Uint8Array[]> | null;
-}
-
-/** Dependencies in rows: those of task i are `indices[offsets[i] … offsets[i + 1]]`. */
-export interface Rows {
-  offsets: Uint32Array;
-  indices: Uint32Array;
-}
-
 /** Have a Python peer decide who gets which partition; a question, answered by `shuffle-planned`. */
-export interface PlanShuffle {
+export interface PlanShuffle extends UnplacedShuffle {
   planId: number;
-  runId: number;
-  /** The run spec of the barrier task, which holds the spec of the shuffle. */
-  barrier: Pickled;
-  workers: WorkerAddress[];
-  /** Partitions of shuffles with the same outputs: these are where they are. */
-  aligned: Uint8Array[];
-}
-
-/** The answer to {@link PlanShuffle}. */
-export interface PlannedShuffle {
-  runSpec: Pickled;
-  workerFor: Uint8Array;
-  participants: string[];
 }
 
 /** What a watcher wants to be told. */
-export interface WatchWish {
+export interface WatchWish extends Omit<ProgressWish, "keys"> {
   readonly keys: readonly TaskKey[];
-  /** All that the keys need counts too, done or not. */
-  readonly complete: boolean;
-  /** One number for all, or one for each prefix of keys or span of the program. */
-  readonly groups: "all" | "prefix" | "spans";
   readonly everyMs: number;
 }

@@ -6,9 +6,7 @@ export { validate } from "./engine/validate.js";
 export type {
   CoreRequest,
   Link,
-  PlannedShuffle,
   PlanShuffle,
-  PythonGraph,
   RequestId,
   SchedulerEvent,
   UnfoldFailure,

@@ -13,48 +13,33 @@ import { addTo } from "@acme/runtime/values";
 import type { Link, PlanShuffle, RequestId, UpdateGraph } from "./events.js";
 import { coreLimits } from "./limits.js";
 
-export interface Outbox {
+export class Outbox {
   /**
    * Messages per link, in order. The reply to a registration is in `replies` and goes out before
    * anything here for that link.
    */
-  links: Map<Link, OutMessage[]>;
-  replies: Reply[];
-  transfers: Transfer[];
-  calls: Call[];
+  links = new Map<Link, OutMessage[]>();
+  replies: Reply[] = [];
+  transfers: Transfer[] = [];
+  calls: Call[] = [];
   /** Workers of these links are silent: can their machines be reached? Else `worker-unreachable`. */
-  probes: { link: Link; address: WorkerAddress }[];
+  probes: { link: Link; address: WorkerAddress }[] = [];
   /** Close these links after their messages are sent. */
-  close: { link: Link; reason: string }[];
-  log: LogEntry[];
+  close: { link: Link; reason: string }[] = [];
+  log: LogEntry[] = [];
   /** What watchers are told. */
-  progress: { watchId: number; report: object }[];
+  progress: { watchId: number; report: object }[] = [];
   /** Answered by `materialized` or `shuffle-planned`, or by `question-failed`. */
-  questions: QuestionOrder[];
+  questions: QuestionOrder[] = [];
   /** Questions whose answers nobody wants any more. */
-  abandoned: number[];
+  abandoned: number[] = [];
   /** Which dask has the process beside the scheduler? Answered by `helper-answered`. */
-  asksHelper: boolean;
+  asksHelper = false;
   /** Call `step` again no later than this; Infinity: only when something happens. */
-  wakeAtMs: number;
+  wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
-export function newOutbox(): Outbox {
-  return {
-    links: new Map(),
-    replies: [],
-    transfers: [],
-    calls: [],
-    probes: [],
-    close: [],
-    log: [],
-    progress: [],
-    questions: [],
-    abandoned: [],
-    asksHelper: false,
-    wakeAtMs: Number.POSITIVE_INFINITY,
-  };
-}
+export const newOutbox = (): Outbox => new Outbox();
 
 /** Empties an outbox for reuse; arrays that the shell still holds are not touched. */
 export function clearOutbox(out: Outbox): void {

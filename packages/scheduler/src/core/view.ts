@@ -1,5 +1,6 @@
 // Reads of the scheduler's state, for rpc, HTTP and logs. Nothing here changes anything. Replies
 // are wire values in dask's shapes.
+
 import {
   LongValue,
   type Pickled,
@@ -14,6 +15,7 @@ import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engin
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
 import { isRunning, named } from "./engine/valid-workers.js";
+import { addressesOf } from "./features/observe/explain.js";
 import { isUsersTask } from "./features/observe/outcomes.js";
 import { runsIn, type StreamQuery } from "./features/observe/run-records.js";
 import { keysIn } from "./features/observe/status.js";
@@ -34,8 +36,6 @@ export function holdersOf(state: SchedulerState, key: TaskKey): string[] {
 /** Bytes of a value; 0 as long as nobody knows. */
 export const bytesOf = (state: SchedulerState, key: TaskKey): number =>
   Math.max(state.tasks.get(key)?.nbytes ?? 0, 0);
-
-const addressesOf = (task: Task): string[] => Array.from(each(task.whoHas), (w) => w.address);
 
 /** {key: [address]} */
 export function whoHas(state: SchedulerState, keys?: readonly WireKey[]): LongValue {
@@ -232,10 +232,6 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
   return null;
 }
 
-/** Numbers for metrics: tasks per state, and what happened so far. */
-export function counters(state: SchedulerState): Readonly<SchedulerState["counters"]> {
-  return state.counters;
-}
 export { getMetadata } from "./features/coordination/metadata.js";
 export { keyNamed, taskDetails, workerDetails } from "./features/observe/details.js";
 export { dump, explain } from "./features/observe/explain.js";

@@ -1,9 +1,10 @@
 // Asks Python about graphs: a connected worker, through dask's own request, or the helper process.
 // Where scheduler and Python are put together; who is asked, and how often, the core decides.
+
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
-import { Serialized } from "@acme/protocol";
+import { Serialized, type UnfoldedGraph, type UploadedFile } from "@acme/protocol";
 import {
   firstAnswers,
   layoutFields,
@@ -13,14 +14,12 @@ import {
   readLayout,
   standardWorkerPlugins,
   thinGraph,
-  type UnfoldedGraph,
   UnfoldedReader,
   type UnfoldFailure,
   type UnfoldQuestion,
   unfoldRequest,
 } from "@acme/python";
-import type { PlannedShuffle, PlanShuffle } from "../core/index.js";
-import type { UploadedFile } from "../shell/newcomers.js";
+import type { PlanShuffle } from "../core/index.js";
 import type { PythonSide, PythonSideParts, UnfoldOrder } from "../shell/python-side.js";
 import { unfoldLimits } from "./limits.js";
 import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
@@ -29,32 +28,9 @@ type Outcome = UnfoldedGraph | UnfoldFailure;
 type Ask = (question: UnfoldQuestion) => Promise<Uint8Array>;
 type Message = Parameters<PythonSide["quick"]>[0];
 
-/**
- * @param parts - of the scheduler that needs its graphs unfolded
- * @param python - executable of the helper, which is then preferred to workers; undefined:
- *   `python3`, when no worker is connected; null: no helper
- */
-export function pythonGraphs(parts: PythonSideParts, python?: string | null): PythonSide {
-  const graphs = new PythonGraphs(parts, python);
-  return {
-    settings: {
-      helper: python === null ? null : (python ?? defaultPython),
-      isHelperFirst: python != null,
-    },
-    quick: (message) => graphs.quick(message),
-    unfold: (order, signal) => graphs.unfold(order, signal),
-    layOut: (plan, at, signal) => layOutShuffle(parts, plan, { at, signal }),
-    helperDask: () => graphs.helperDask(),
-    workerPlugins: standardWorkerPlugins(),
-    exception: pythonException,
-    functions: graphs.functions,
-    close: () => graphs.close(),
-  };
-}
-
 const defaultPython = "python3";
 
-class PythonGraphs {
+export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideParts;
   readonly #helper: PythonHelper;
   readonly #known = new KnownNames();
@@ -62,9 +38,19 @@ class PythonGraphs {
   readonly #unknown = new WeakMap<object, ReadonlySet<string>>();
   readonly #files = new UploadedFiles();
   readonly functions: SchedulerFunctions;
+  readonly settings: PythonSide["settings"];
+  readonly workerPlugins = standardWorkerPlugins();
+  readonly exception = pythonException;
 
+  /**
+   * @param parts - of the scheduler that needs its graphs unfolded
+   * @param python - executable of the helper, which is then preferred to workers; undefined:
+   *   `python3`, when no worker is connected; null: no helper
+   */
   constructor(parts: PythonSideParts, python: string | null | undefined) {
     this.#parts = parts;
+    const helper = python === null ? null : (python ?? defaultPython);
+    this.settings = { helper, isHelperFirst: python != null };
     this.functions = new SchedulerFunctions(parts, python, () => this.#files.paths);
     const importFrom = () => this.#files.importFrom;
     this.#helper = new PythonHelper(python ?? defaultPython, importFrom);
@@ -101,6 +87,13 @@ class PythonGraphs {
       outcomes.push(outcome);
     }
     return outcomes;
+  }
+
+  /** Has a P2P shuffle laid out by a connected Python worker, which the core has chosen. */
+  async layOut(plan: PlanShuffle, at: string, signal: AbortSignal) {
+    const request = { ...layoutFields(plan) };
+    const options = { timeoutMs: unfoldLimits.layoutMs, signal };
+    return readLayout(bytesOfRun(await this.#parts.pool.call(at, request, options)));
   }
 
   async helperDask(): Promise<string> {
@@ -184,15 +177,4 @@ class UploadedFiles {
     this.#folder = undefined;
     this.#archives.clear();
   }
-}
-
-/** Has a P2P shuffle laid out by a connected Python worker, which the core has chosen. */
-async function layOutShuffle(
-  { pool }: PythonSideParts,
-  plan: PlanShuffle,
-  { at, signal }: { at: string; signal: AbortSignal },
-): Promise<PlannedShuffle | { error: string }> {
-  const request = { ...layoutFields(plan) };
-  const timeoutMs = unfoldLimits.layoutMs;
-  return readLayout(bytesOfRun(await pool.call(at, request, { timeoutMs, signal })));
 }

@@ -2,8 +2,13 @@
 // that is unfolded at once. With `by=x` it is the running task x that submits a native one.
 // `template=g:100` names its template and gives it a size; `item=50` is that of each task's arguments,
 // and `buffer=50` that of an array among them.
-import { type ConstraintSpec, type NativeGraph, Serialized, type TaskKey } from "@acme/protocol";
-import type { PythonGraph } from "../core/index.js";
+import {
+  type ConstraintSpec,
+  type NativeGraph,
+  Serialized,
+  type TaskKey,
+  type UnfoldedGraph,
+} from "@acme/protocol";
 import type { Command } from "./script.js";
 
 interface Node {
@@ -108,7 +113,7 @@ function slab(count: number, itemBytes: number): Uint8Array[] {
   return [words(offsets), new Uint8Array(count * itemBytes)];
 }
 
-export function foreignGraph(command: Command): PythonGraph {
+export function foreignGraph(command: Command): UnfoldedGraph {
   const { keys, external, dependencies, buffers: arrays } = nativeGraph(command);
   const [offsets, indices] = (dependencies?.frames ?? []).map((one) => new Uint32Array(one.buffer));
   const { workers, resources, allow_other_workers } = constraintOf(command);

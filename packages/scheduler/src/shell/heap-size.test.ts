@@ -1,6 +1,6 @@
 // The heap of a scheduler follows what a batch system allows, not what the machine has.
 import { expect, it } from "vitest";
-import { schedulerHeapMb } from "./heap-size.js";
+import { schedulerHeapMb } from "./scheduler-host.js";
 
 const GiB = 2 ** 30;
 

@@ -80,7 +80,7 @@ function respond(request: IncomingMessage, answer: Answer, { access, pages }: Si
       const page = pages.get(path);
       if (page === undefined) {
         answer.text(404, `no such page: try ${[...pages.keys()].join(", ")}\n`);
-      } else void show(page, query, { request, answer });
+      } else void show(page, query, request, answer);
     }
   }
 }
@@ -93,15 +93,11 @@ function targetOf(url: string): { path: string; search: string } {
   return { path: place === "/" ? "/status" : place, search: query };
 }
 
-interface Exchange {
-  readonly request: IncomingMessage;
-  readonly answer: Answer;
-}
-
 async function show(
   page: Page,
   query: URLSearchParams,
-  { request, answer }: Exchange,
+  request: IncomingMessage,
+  answer: Answer,
 ): Promise<void> {
   try {
     const made = await page.body(query);

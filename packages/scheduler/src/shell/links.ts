@@ -1,5 +1,6 @@
 // Streams of registered workers and clients, by link number. Turns batches into events and
 // outbox entries into messages; which messages, the core has decided.
+
 import { connect } from "node:net";
 import { type Connection, type OnLog, parseAddress, Stream } from "@acme/comm";
 import {
@@ -10,8 +11,6 @@ import {
   keysInMemory,
   type MessageReader,
   type PayloadHeader,
-  plainErrorFields,
-  Serialized,
   schedulerCloseReason,
   taskKey,
   tasksFinished,
@@ -23,6 +22,7 @@ import {
 import type { Link, SchedulerEvent, UpdateGraph } from "../core/events.js";
 import { mayWaitMs, type OutMessage } from "../core/outbox.js";
 import { shellLimits } from "./limits.js";
+import { forPython } from "./python-replies.js";
 
 interface LinksOptions {
   post: (event: SchedulerEvent) => void;
@@ -97,7 +97,10 @@ export class Links {
     const open = this.#open.get(link);
     if (open === undefined) return;
     if (open.peer.kind === "client" && open.peer.isPython) {
-      open.stream.send(messages.map((message) => this.#forPython(message)));
+      const { exceptionOf } = this.#options;
+      const readable = (one: OutMessage) =>
+        one.op === "task-erred" ? forPython(one, exceptionOf) : one;
+      open.stream.send(messages.map(readable));
     } else {
       const ms = mayWaitMs(messages);
       const columns = open.peer.kind === "worker" ? computeTasks : keysInMemory;
@@ -108,14 +111,6 @@ export class Links {
     if (!open.backlogged && open.stream.writableLength > shellLimits.backlogBytes) {
       void this.#reportBacklog(link, open);
     }
-  }
-
-  /** What a Python client cannot read in it is put into its words. */
-  #forPython(message: OutMessage): OutMessage {
-    if (message.op !== "task-erred" || !(message.exception instanceof Serialized)) return message;
-    const fields = plainErrorFields(message.exception);
-    const exception = fields === undefined ? undefined : this.#options.exceptionOf(fields);
-    return exception === undefined ? message : { ...message, exception };
   }
 
   /** Ends a link after what was sent; the core has asked for it. */

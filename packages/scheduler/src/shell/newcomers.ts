@@ -1,6 +1,8 @@
 // What those hear who come later: files that clients have uploaded, for whoever unfolds graphs, and
 // plugins, for nannies that are only starting.
+
 import type { RpcContext, RpcReply } from "@acme/comm";
+import type { UploadedFile } from "@acme/protocol";
 import { shellLimits } from "./limits.js";
 
 // Files that clients uploaded: whoever unfolds graphs beside the workers needs them too, those that
@@ -64,12 +66,4 @@ export class StartingNannies {
   async allStarted(signal: AbortSignal): Promise<void> {
     while (this.#starting.size > 0 && !signal.aborted) await Promise.all(this.#starting);
   }
-}
-
-/** A file that `upload_file` wants everywhere. */
-export interface UploadedFile {
-  filename: string;
-  data: Uint8Array;
-  /** Import it as well. */
-  load: boolean;
 }

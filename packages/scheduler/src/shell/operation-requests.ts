@@ -4,7 +4,7 @@
 import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";
 import { addTo } from "@acme/runtime/values";
-import { view } from "../core/index.js";
+import { type CoreRequest, view } from "../core/index.js";
 import { recordNow } from "./detail-pages.js";
 import { clusterState, writeDump } from "./dump-file.js";
 import { broadcast, forward, pythonWorkers, workersThatAnswer } from "./forward.js";
@@ -25,8 +25,7 @@ import {
 
 export function operationHandlers(shell: ShellContext) {
   const { state } = shell;
-  const core = (request: Parameters<typeof park>[1], context: RpcContext) =>
-    park(shell, request, context);
+  const core = (request: CoreRequest, context: RpcContext) => park(shell, request, context);
   return {
     replicate: core,
     rebalance: core,

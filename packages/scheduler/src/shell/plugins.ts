@@ -1,8 +1,9 @@
 // Plugins of Python's workers and nannies: the core remembers them, this room gives them to those
 // that are there. Plugins of the scheduler itself would be Python in here and are refused, but for
 // those by which a client uploads files or has packages installed.
+
 import type { RpcContext, RpcReply } from "@acme/comm";
-import { broadcast, pythonWorkers } from "./forward.js";
+import { broadcast, workersThatAnswer } from "./forward.js";
 import { NeedsPythonError, PythonNamedError } from "./python-replies.js";
 import { park, type Request, type ShellContext } from "./shell-context.js";
 
@@ -42,15 +43,9 @@ function tell(
   shell: ShellContext,
   message: { op: string; name: string; plugin?: Uint8Array },
   { signal }: RpcContext,
-  nannies = false,
+  nanny = false,
 ): Promise<RpcReply> {
-  const { workers } = shell.state;
-  const recipients = new Map<string, string>();
-  for (const address of pythonWorkers(shell)) {
-    const nanny = workers.get(address as never)?.nanny ?? null;
-    if (!nannies) recipients.set(address, address);
-    else if (nanny !== null) recipients.set(address, nanny);
-  }
+  const recipients = workersThatAnswer(shell, message.op, { nanny });
   return broadcast(message, recipients, { pool: shell.pool, signal, onError: "raise" });
 }
 

@@ -82,10 +82,10 @@ export function pythonName(error: unknown): PythonException {
 // is put into a form that Python reads.
 
 /** The answer with its `exception` as Python has it; an answer without one as it is. */
-export function forPython(
-  reply: RpcReply,
+export function forPython<Reply extends RpcReply>(
+  reply: Reply,
   exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined,
-): RpcReply {
+): Reply {
   if (typeof reply !== "object" || reply === null || !("exception" in reply)) return reply;
   const { exception } = reply;
   if (!(exception instanceof Serialized)) return reply;

@@ -1,31 +1,20 @@
 // What the shell has Python's values done with, by somebody who knows pickle: this package does not.
 // Only types; a scheduler without it serves our own peers alone and tells the others so.
+
 import type { RpcPool, RpcReply } from "@acme/comm";
-import type { PayloadHeader, Serialized, WireKey, WorkerAddress } from "@acme/protocol";
-import type { UpdateGraph } from "../core/events.js";
 import type {
-  PlannedShuffle,
-  PlanShuffle,
-  PythonGraph,
-  PythonSettings,
-  UnfoldFailure,
-} from "../core/index.js";
-import type { UploadedFile, Uploads } from "./newcomers.js";
-
-/** What dask's progress bars want to be told, read from the function that they send. */
-interface ProgressWish {
-  keys: readonly WireKey[];
-  /** All that the keys depend on counts too, done or not. */
-  complete: boolean;
-  /** One number for all, or one for each prefix of keys or span of the program. */
-  groups: "all" | "prefix" | "spans";
-}
-
-/** What a plugin of the scheduler is on the side of the workers, pickled. */
-interface SpreadPlugin {
-  to: "workers" | "nannies";
-  plugin: Uint8Array;
-}
+  PayloadHeader,
+  PlacedShuffle,
+  ProgressWish,
+  Serialized,
+  SpreadPlugin,
+  UnfoldedGraph,
+  UploadedFile,
+  WorkerAddress,
+} from "@acme/protocol";
+import type { UpdateGraph } from "../core/events.js";
+import type { PlanShuffle, PythonSettings, UnfoldFailure } from "../core/index.js";
+import type { Uploads } from "./newcomers.js";
 
 export interface PythonPickles {
   /** The pickle of a builtin exception with one argument. */
@@ -78,14 +67,14 @@ export interface PythonSide {
    * What can be read from the message at once; null: it takes Python, for which long texts in the
    * message become buffers of it.
    */
-  quick(message: UpdateGraph): PythonGraph | null;
+  quick(message: UpdateGraph): UnfoldedGraph | null;
   /** Of as many graphs as Python has come to; none: it needs the large buffers of the first. */
-  unfold(order: UnfoldOrder, signal: AbortSignal): Promise<(PythonGraph | UnfoldFailure)[]>;
+  unfold(order: UnfoldOrder, signal: AbortSignal): Promise<(UnfoldedGraph | UnfoldFailure)[]>;
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,
     signal: AbortSignal,
-  ): Promise<PlannedShuffle | { error: string }>;
+  ): Promise<PlacedShuffle | { error: string }>;
   /** Release of dask of the process beside the scheduler, which is started if need be. */
   helperDask(): Promise<string>;
   readonly functions: PythonFunctions;

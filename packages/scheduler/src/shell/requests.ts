@@ -6,7 +6,6 @@ import {
   type ExtensionRequest,
   extensionOps,
   type Pickled,
-  type SchedulerRequest,
   type Serialized,
   schedulerRequest,
   type TaskKey,
@@ -271,11 +270,9 @@ function terminate(shell: ShellContext, hasSuccessor: boolean): RpcReply {
 // How a connection becomes the stream of a worker or a client: the registration waits for the
 // core, its reply is the first thing on the link, then the connection is a stream.
 
-type Registration<O extends string> = Extract<SchedulerRequest, { op: O }>;
-
 function registerWorker(
   shell: ShellContext,
-  registration: Registration<"register-worker">,
+  registration: Request<"register-worker">,
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();
@@ -291,7 +288,7 @@ function registerWorker(
 
 function registerClient(
   shell: ShellContext,
-  { client, acme, versions, columns }: Registration<"register-client">,
+  { client, acme, versions, columns }: Request<"register-client">,
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();

@@ -1,13 +1,13 @@
 // Runs a scheduler in a thread of its own, so that a busy program does not stall it and its heap
 // may be larger than Node's default. When the thread dies, another one takes its place. All schedulers of
 // users begin here, so that dask's configuration holds for each. Knows nothing of what a scheduler does.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
 import { AcmeError } from "@acme/protocol";
-import { deferred, type LogRecord } from "@acme/runtime";
+import { deferred, type LogRecord, machineMemoryBytes } from "@acme/runtime";
 import { tsxIn } from "@acme/runtime/text";
 import { withSettings } from "../configured-settings.js";
-import { schedulerHeapMb } from "./heap-size.js";
 import { Restarts, tooOften } from "./restarts.js";
 import type { SchedulerEnd, SchedulerServer, SchedulerServerOptions } from "./scheduler-server.js";
 import type {
@@ -194,4 +194,18 @@ class Life {
       return { reason: (error as Error).message, error };
     }
   }
+}
+
+const heapShare = 0.5;
+const heapMbMin = 512;
+
+/**
+ * How large the heap of a scheduler's thread may grow: a share of what this process may use, since
+ * Node's default is meant for small programs.
+ *
+ * @param bytes - memory of the machine, or of the job
+ * @returns MiB
+ */
+export function schedulerHeapMb(bytes: number = machineMemoryBytes()): number {
+  return Math.max(heapMbMin, Math.floor((bytes * heapShare) / 2 ** 20));
 }

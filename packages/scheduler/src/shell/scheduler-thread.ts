@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { schedulerPickles } from "@acme/python";
 import type { LogRecord } from "@acme/runtime";
-import { pythonGraphs } from "../python/python-graphs.js";
+import { PythonGraphs } from "../python/python-graphs.js";
 import {
   type SchedulerServer,
   type SchedulerServerOptions,
@@ -28,7 +28,7 @@ const tell = (message: FromSchedulerThread): void => parentPort?.postMessage(mes
 async function main({ tellsLog, ...options }: SchedulerThreadData): Promise<void> {
   try {
     const server = await startScheduler(options, {
-      pythonSide: (parts) => pythonGraphs(parts, options.python),
+      pythonSide: (parts) => new PythonGraphs(parts, options.python),
       pickles: schedulerPickles,
       onLog: tellsLog ? (record) => tell({ type: "log", record }) : undefined,
     });

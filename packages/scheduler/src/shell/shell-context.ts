@@ -41,13 +41,12 @@ export interface ShellContext {
 }
 
 const require = createRequire(import.meta.url);
-const { version } = require("@acme/scheduler/package.json") as { version: string };
 
 /** Version of this package. */
-export const packageVersion = version;
+export const packageVersion: string = require("@acme/scheduler/package.json").version;
 
 /** What the versions of peers are compared with. */
-export const ownVersions = () => ({ node: process.versions.node, acme: version });
+export const ownVersions = () => ({ node: process.versions.node, acme: packageVersion });
 
 /**
  * dask's shape of the versions of one process, and its time; workers are asked by a broadcast.
@@ -56,7 +55,7 @@ export const ownVersions = () => ({ node: process.versions.node, acme: version }
  */
 export function schedulerVersions(python: ReadonlyMap<string, unknown> | null) {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
-  return { host, packages: python ?? { acme: version }, time: Date.now() / 1000 };
+  return { host, packages: python ?? { acme: packageVersion }, time: Date.now() / 1000 };
 }
 
 /** Durations as dask's requests carry them: seconds as a number, or text such as "30 s". */

@@ -1,6 +1,7 @@
 // Clients come, ask for things and go. One step works on so many keys of their messages and no more, so
 // that the release of a million tasks stalls nobody; what is beyond waits, first in first out per client,
 // for the steps that follow at once. Corresponds to dask's add_client and client stream handlers.
+
 import {
   acmeProtocol,
   type ClientId,
@@ -12,6 +13,7 @@ import {
   unknownKeyReason,
   type WireKey,
 } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { RequestId, SchedulerEvent } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { send } from "../outbox.js";
@@ -424,11 +426,7 @@ function continueSoon(turn: Turn, served: Iterable<ClientState>): void {
 /** Wants a key for somebody who has no connection. */
 export function keepFor(turn: Turn, name: string, task: Task): void {
   const id = clientId(name);
-  let client = turn.state.clients.get(id);
-  if (client === undefined) {
-    client = new ClientState(id);
-    turn.state.clients.set(id, client);
-  }
+  const client = getOrInsert(turn.state.clients, id, () => new ClientState(id));
   want(turn, client, task);
 }
 

@@ -1,7 +1,9 @@
 // New tasks: in the table, in a group, under a constraint. A group shares its duration (dask's TaskPrefix
 // and TaskGroup). Which tasks there are to be is decided where graphs are taken in; a new task is
 // released, and no transition is recommended here.
+
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import { coreLimits } from "../limits.js";
 import { openOf } from "../policy/open-workers.js";
 import {
@@ -27,12 +29,11 @@ export function internConstraint(state: EngineState, spec: Constraint["spec"]): 
     return internConstraint(state, rest);
   }
   const id = constraintId(spec);
-  let constraint = state.constraints.get(id);
-  if (constraint === undefined) {
-    constraint = new Constraint(id, spec, openOf(state, spec.lang ?? ""));
-    state.constraints.set(id, constraint);
-  }
-  return constraint;
+  return getOrInsert(
+    state.constraints,
+    id,
+    () => new Constraint(id, spec, openOf(state, spec.lang ?? "")),
+  );
 }
 
 export function createTask(
@@ -154,12 +155,7 @@ function prefixNamed(state: EngineState, name: string): TaskPrefix {
 
 /** The group of this name, made at first use. */
 function groupNamed(state: EngineState, name: string, prefix: string): TaskGroup {
-  let group = state.groups.get(name);
-  if (group === undefined) {
-    group = new TaskGroup(name, prefixNamed(state, prefix));
-    state.groups.set(name, group);
-  }
-  return group;
+  return getOrInsert(state.groups, name, () => new TaskGroup(name, prefixNamed(state, prefix)));
 }
 
 /** A new task, which is released, belongs to the group. */

@@ -1,11 +1,11 @@
 // Goal: results are used soon after they are made. Method: small graphs whose best order is known,
 // and random graphs that must come out in an order where inputs precede what needs them.
+import type { DependencyRows } from "@acme/protocol";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Rows } from "../events.js";
 import { staticOrder } from "./graph-order.js";
 
-function rowsOf(needs: readonly (readonly number[])[]): Rows {
+function rowsOf(needs: readonly (readonly number[])[]): DependencyRows {
   const offsets = [0];
   for (const row of needs) offsets.push((offsets.at(-1) as number) + row.length);
   return { offsets: Uint32Array.from(offsets), indices: Uint32Array.from(needs.flat()) };

@@ -1,8 +1,8 @@
 // Static order of a graph: a task runs soon after what it needs, so that results are used and
 // freed before new ones are made. Outputs are walked depth first, the heavier branch first (as for
 // registers in a compiler). Same aim as dask.order; O(n log n), and nothing for a map.
-import type { TaskKey } from "@acme/protocol";
-import type { Rows } from "../events.js";
+
+import type { DependencyRows, TaskKey } from "@acme/protocol";
 
 /**
  * Positions of tasks in the order to run them.
@@ -11,7 +11,7 @@ import type { Rows } from "../events.js";
  * @param rows - indices of `size` and above lie outside the graph and are ignored; null: no edges
  * @returns rank per task, or null if the graph has a cycle; for a graph without edges, its order
  */
-export function staticOrder(size: number, rows: Rows | null): Uint32Array | null {
+export function staticOrder(size: number, rows: DependencyRows | null): Uint32Array | null {
   const rank = new Uint32Array(size);
   if (rows === null || !hasInnerEdge(size, rows)) {
     for (let i = 0; i < size; i++) rank[i] = i;
@@ -21,18 +21,18 @@ export function staticOrder(size: number, rows: Rows | null): Uint32Array | null
   return inner === null ? null : walk(size, inner, rank);
 }
 
-function hasInnerEdge(size: number, rows: Rows): boolean {
+function hasInnerEdge(size: number, rows: DependencyRows): boolean {
   for (const index of rows.indices) if (index < size) return true;
   return false;
 }
 
-interface Inner extends Rows {
+interface Inner extends DependencyRows {
   /** Tasks that no other needs, those first that stand on what was given first. */
   outputs: Uint32Array;
 }
 
 /** Inner edges with each row sorted by need, largest first; null if there is a cycle. */
-function sortedInner(size: number, rows: Rows): Inner | null {
+function sortedInner(size: number, rows: DependencyRows): Inner | null {
   const { offsets, indices } = rows;
   const dependents = new Uint32Array(size + 1);
   const missing = new Uint32Array(size);
@@ -49,7 +49,7 @@ function sortedInner(size: number, rows: Rows): Inner | null {
 
 function sortRows(
   size: number,
-  { offsets, indices }: Rows,
+  { offsets, indices }: DependencyRows,
   counts: Uint32Array,
   missing: Uint32Array,
 ): Inner | null {
@@ -123,17 +123,19 @@ function sortByNeed(row: Uint32Array, need: Uint32Array): number {
   return most;
 }
 
-function transpose(size: number, rows: Rows, counts: Uint32Array): Rows {
-  const offsets = new Uint32Array(size + 1);
-  for (let i = 0; i < size; i++) {
+/** @param counts - at `i + 1`, how many of the `size` tasks need number `i`; others are left out */
+function transpose(size: number, rows: DependencyRows, counts: Uint32Array): DependencyRows {
+  const needed = counts.length - 1;
+  const offsets = new Uint32Array(needed + 1);
+  for (let i = 0; i < needed; i++) {
     offsets[i + 1] = (offsets[i] as number) + (counts[i + 1] as number);
   }
-  const indices = new Uint32Array(offsets[size] as number);
+  const indices = new Uint32Array(offsets[needed] as number);
   const next = offsets.slice();
   for (let i = 0; i < size; i++) {
     for (let at = rows.offsets[i] as number; at < (rows.offsets[i + 1] as number); at++) {
       const dependency = rows.indices[at] as number;
-      if (dependency >= size) continue;
+      if (dependency >= needed) continue;
       const place = next[dependency] as number;
       indices[place] = i;
       next[dependency] = place + 1;
@@ -173,7 +175,7 @@ function walk(size: number, inner: Inner, rank: Uint32Array): Uint32Array {
 interface Plan {
   readonly keys: readonly TaskKey[];
   readonly externals: readonly TaskKey[];
-  readonly rows: Rows | null;
+  readonly rows: DependencyRows | null;
 }
 
 /**
@@ -189,7 +191,9 @@ export function lostTasks(plan: Plan, isKnown: (key: TaskKey) => boolean): Uint8
     if (!isKnown(key)) missing.push(n + i);
   });
   if (missing.length === 0) return null;
-  const back = dependentsOf(n, externals.length, rows);
+  const counts = new Uint32Array(n + externals.length + 1);
+  for (const index of rows.indices) counts[index + 1] = (counts[index + 1] as number) + 1;
+  const back = transpose(n, rows, counts);
   const lost = new Uint8Array(n);
   for (let index = missing.pop(); index !== undefined; index = missing.pop()) {
     for (let at = back.offsets[index] as number; at < (back.offsets[index + 1] as number); at++) {
@@ -200,24 +204,4 @@ export function lostTasks(plan: Plan, isKnown: (key: TaskKey) => boolean): Uint8
     }
   }
   return lost;
-}
-
-/** For each key and external, the tasks that need it. */
-function dependentsOf(n: number, externals: number, rows: Rows): Rows {
-  const offsets = new Uint32Array(n + externals + 1);
-  for (const index of rows.indices) offsets[index + 1] = (offsets[index + 1] as number) + 1;
-  for (let i = 0; i < n + externals; i++) {
-    offsets[i + 1] = (offsets[i + 1] as number) + (offsets[i] as number);
-  }
-  const indices = new Uint32Array(rows.indices.length);
-  const next = offsets.slice();
-  for (let i = 0; i < n; i++) {
-    for (let at = rows.offsets[i] as number; at < (rows.offsets[i + 1] as number); at++) {
-      const index = rows.indices[at] as number;
-      const place = next[index] as number;
-      indices[place] = i;
-      next[index] = place + 1;
-    }
-  }
-  return { offsets, indices };
 }

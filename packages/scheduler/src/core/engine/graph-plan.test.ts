@@ -1,8 +1,7 @@
 // A graph that Python has unfolded comes to the same whether it is applied at once or in parts, which
 // change nothing but how long one step takes; and what it lost is told as dask tells it.
-import { clientId, Serialized, type TaskKey } from "@acme/protocol";
+import { clientId, Serialized, type TaskKey, type UnfoldedGraph } from "@acme/protocol";
 import { expect, it } from "vitest";
-import type { PythonGraph } from "../events.js";
 import { newState, type SchedulerState } from "../features/table.js";
 import { newOutbox, type Outbox } from "../outbox.js";
 import { each } from "./collections.js";
@@ -31,7 +30,7 @@ class World {
   }
 
   /** @returns how many steps it took until all was applied */
-  submit(graph: PythonGraph, keys: string[]): Outbox[] {
+  submit(graph: UnfoldedGraph, keys: string[]): Outbox[] {
     const expr_ser = new Serialized({ serializer: "pickle" });
     const messages = [{ op: "update-graph" as const, keys, expr_ser }];
     this.step({ type: "client-messages", link: 1, messages });
@@ -67,7 +66,7 @@ class World {
 }
 
 /** Keys in any order, ranks that respect what needs what, run specs in slabs of seven. */
-function randomGraph(seed: number, externals: TaskKey[] = []): PythonGraph {
+function randomGraph(seed: number, externals: TaskKey[] = []): UnfoldedGraph {
   const random = { random: seed } as SchedulerState;
   const below = (n: number) => randomBelow(random, n);
   const n = 40 + below(40);
@@ -88,7 +87,7 @@ function randomGraph(seed: number, externals: TaskKey[] = []): PythonGraph {
     indices.push(...needs);
     offsets[i + 1] = indices.length;
   }
-  const slabs: PythonGraph["slabs"][number][] = [];
+  const slabs: UnfoldedGraph["slabs"][number][] = [];
   for (let from = 0; from < n; from += 7) {
     const count = Math.min(7, n - from);
     const bytes = Uint8Array.from({ length: count }, (_, i) => from + i);

@@ -2,8 +2,13 @@
 // anything is changed. A large plan is cut into parts, in the order in which its tasks are to run: what
 // nothing desired needs is left out, what later parts need is held meanwhile and begun at once, so that the
 // last part has no more to set off than the first.
-import { type NativeGraph, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
-import type { Rows } from "../events.js";
+import {
+  type DependencyRows,
+  type NativeGraph,
+  type TaskKey,
+  taskKey,
+  type WireKey,
+} from "@acme/protocol";
 import type { GraphCut, GraphPlan } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
@@ -149,7 +154,7 @@ function owned(frame: Uint8Array): Uint8Array {
   return frame.byteLength === frame.buffer.byteLength ? frame : frame.slice();
 }
 
-function dependencyRows(graph: NativeGraph, limit: number): Rows | null {
+function dependencyRows(graph: NativeGraph, limit: number): DependencyRows | null {
   const own = graph.dependencies === null ? null : ownRows(graph, limit);
   const shared = graph.templates.some((one) => one.dependencies.length > 0);
   if (!shared) return own;
@@ -159,7 +164,7 @@ function dependencyRows(graph: NativeGraph, limit: number): Rows | null {
   return withShared(graph, own);
 }
 
-function ownRows(graph: NativeGraph, limit: number): Rows {
+function ownRows(graph: NativeGraph, limit: number): DependencyRows {
   const frames = graph.dependencies?.frames ?? [];
   check(frames.length === 2, "dependencies must have two frames");
   const offsets = words(frames[0] as Uint8Array);
@@ -170,7 +175,7 @@ function ownRows(graph: NativeGraph, limit: number): Rows {
 }
 
 /** Rows with the dependencies of each task's template added. */
-function withShared(graph: NativeGraph, own: Rows | null): Rows {
+function withShared(graph: NativeGraph, own: DependencyRows | null): DependencyRows {
   const n = graph.keys.length;
   const offsets = new Uint32Array(n + 1);
   const indices: number[] = [];

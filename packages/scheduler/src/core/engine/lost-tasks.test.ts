@@ -1,13 +1,13 @@
 // The same answer whatever order the tasks come in, and in time that grows with the edges alone.
-import type { TaskKey } from "@acme/protocol";
+
+import type { DependencyRows, TaskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
-import type { Rows } from "../events.js";
 import { lostTasks } from "./graph-order.js";
 
 const named = (count: number, mark = "k") =>
   Array.from({ length: count }, (_, i) => `${mark}${i}` as TaskKey);
 
-function rowsOf(lists: readonly (readonly number[])[]): Rows {
+function rowsOf(lists: readonly (readonly number[])[]): DependencyRows {
   const offsets = [0];
   for (const list of lists) offsets.push((offsets.at(-1) as number) + list.length);
   return { offsets: Uint32Array.from(offsets), indices: Uint32Array.from(lists.flat()) };

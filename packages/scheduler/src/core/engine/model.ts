@@ -5,6 +5,7 @@ import {
   type ClientId,
   type ClientToScheduler,
   type ConstraintSpec,
+  type DependencyRows,
   type Pickled,
   type RunId,
   type Serialized,
@@ -15,7 +16,7 @@ import {
   type WorkerStatus,
   wireKey,
 } from "@acme/protocol";
-import type { Link, Rows } from "../events.js";
+import type { Link } from "../events.js";
 import type { PeerVersions } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
@@ -283,7 +284,7 @@ export interface GraphPlan {
   readonly keys: readonly TaskKey[];
   readonly externals: readonly TaskKey[];
   /** Indices below `keys.length` are keys, the others externals. */
-  readonly rows: Rows | null;
+  readonly rows: DependencyRows | null;
   readonly desired: readonly number[] | "all";
   /** Place of each task when they run one by one; null: not known yet. */
   readonly ranks: ArrayLike<number> | null;

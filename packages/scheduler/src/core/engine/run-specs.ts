@@ -1,7 +1,12 @@
 // How tasks are run, as the scheduler keeps it: bytes that it never opens. Like tasks of our clients share a
 // template, and their arguments lie side by side in a slab; those of Python's have a pickle each.
-import { type PayloadHeader, Pickled, patchedBytes, Serialized } from "@acme/protocol";
-import type { SpecSlab } from "../events.js";
+import {
+  type PayloadHeader,
+  Pickled,
+  patchedBytes,
+  Serialized,
+  type SpecSlab,
+} from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 
 export class Template {

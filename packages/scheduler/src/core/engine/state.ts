@@ -134,18 +134,10 @@ class Counters {
   tasks: number[] = new Array<number>(stateNames.length).fill(0);
   /** How often each edge was taken: from × 8 + to, in the order of `stateNames`. */
   edges: number[] = new Array<number>(64).fill(0);
-  steps = 0;
-  events = 0;
   transitions = 0;
   finished = 0;
   erred = 0;
-  retried = 0;
-  stealsAsked = 0;
-  stealsWon = 0;
   workersLost = 0;
-  inlineForwarded = 0;
-  lateMessages = 0;
-  bytesScattered = 0;
 
   /** Live tasks by the name of their state. */
   get states(): Readonly<Record<TaskStateName, number>> {

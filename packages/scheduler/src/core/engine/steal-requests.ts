@@ -19,7 +19,6 @@ export function requestSteal(turn: Turn, task: Task, thief: WorkerState): void {
   const stimulusId = stimulate(turn, "steal");
   processing.steal = { stimulusId, thief };
   thief.stealsComing += 1;
-  turn.state.counters.stealsAsked += 1;
   toWorker(turn, processing.worker, {
     op: "steal-request",
     key: task.wire,
@@ -67,6 +66,5 @@ function move(turn: Turn, task: Task, thief: WorkerState): void {
   recallAfter(turn, task);
   flushFreed(turn);
   sendCompute(turn, task, thief);
-  turn.state.counters.stealsWon += 1;
   touch(turn, task);
 }

@@ -47,8 +47,6 @@ export function step(
   if (nowMs > state.nowMs) state.nowMs = nowMs;
   const turn = new Turn(state, out, state.nowMs);
   if (state.settings.validate) turn.touched = [];
-  state.counters.steps += 1;
-  state.counters.events += events.length;
   workOffBacklog(turn);
   for (const event of events) handle(turn, event);
   passTime(turn);
@@ -68,10 +66,7 @@ function handle(turn: Turn, event: SchedulerEvent): void {
   switch (event.type) {
     case "worker-messages": {
       const worker = state.workerOfLink.get(event.link);
-      if (worker === undefined) {
-        state.counters.lateMessages += event.messages.length;
-        return;
-      }
+      if (worker === undefined) return;
       worker.lastSeenMs = turn.nowMs;
       for (const message of event.messages) workerMessage(turn, worker, message);
       return;
@@ -80,8 +75,7 @@ function handle(turn: Turn, event: SchedulerEvent): void {
       for (const message of event.messages) {
         const client = state.clientOfLink.get(event.link);
         if (client !== undefined) clientMessage(turn, client, message);
-        else if (message.op !== "register-client") state.counters.lateMessages += 1;
-        else
+        else if (message.op === "register-client")
           registerClient(turn, { ...message, link: event.link, client: clientId(message.client) });
       }
       return;

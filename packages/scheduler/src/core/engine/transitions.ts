@@ -197,7 +197,6 @@ function takesInline(turn: Turn, client: ClientState, bytes: number): boolean {
   const given = turn.inlined.get(client) ?? 0;
   if (client.backlogBytes + given > coreLimits.inlineBacklogBytes) return false;
   turn.inlined.set(client, given + bytes);
-  turn.state.counters.inlineForwarded += 1;
   return true;
 }
 

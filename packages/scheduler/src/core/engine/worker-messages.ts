@@ -132,7 +132,6 @@ function raised(turn: Turn, worker: WorkerState, task: Task, message: Message<"t
   for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, isLast);
   if (!isLast) {
     task.retries -= 1;
-    turn.state.counters.retried += 1;
     transition(turn, task, "waiting");
     return;
   }

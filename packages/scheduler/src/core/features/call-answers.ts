@@ -1,14 +1,16 @@
 // Hands the answer to a call that the scheduler made to the parked request that waits for it.
 // What the answer means is the business of that request's feature.
+
+import type { TurnWith } from "../engine/turn.js";
 import type { CallAnswer } from "../outbox.js";
 import { copyAnswered } from "./data/copies.js";
+import type { Parking } from "./parked.js";
+import type { Questions } from "./python/python-work.js";
+import type { Shuffles } from "./python/shuffle-layout.js";
 import { inputsDone } from "./python/shuffle-runs.js";
 import { nannyAnswered } from "./workers/restart.js";
 
-/** A turn with what each of the three features needs. */
-type Turn = Parameters<typeof nannyAnswered>[0] &
-  Parameters<typeof inputsDone>[0] &
-  Parameters<typeof copyAnswered>[0];
+type Turn = TurnWith<Parking & { questions: Questions; shuffles: Shuffles }>;
 
 /** A peer answered a call that was made for a parked request, or could not be reached. */
 export function callAnswered(turn: Turn, callId: number, answer: CallAnswer): void {

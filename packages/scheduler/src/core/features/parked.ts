@@ -8,20 +8,21 @@ import { coreLimits } from "../limits.js";
 import type { Call } from "../outbox.js";
 import type { Renewal } from "./python/overtaking.js";
 
-export interface ParkedRetire {
-  kind: "retire";
+interface ParkedRequest {
   requestId: RequestId;
   deadlineMs: number;
+}
+
+export interface ParkedRetire extends ParkedRequest {
+  kind: "retire";
   /** Workers still busy leaving. */
   leaving: Set<WorkerState>;
   /** Replies so far: identity of each retired worker. */
   retired: Map<string, unknown>;
 }
 
-export interface ParkedRestart {
+export interface ParkedRestart extends ParkedRequest {
   kind: "restart";
-  requestId: RequestId;
-  deadlineMs: number;
   /** Calls to nannies that are not answered, and the worker each is about. */
   calls: Map<number, string>;
   /** Workers that must be gone first. */
@@ -38,10 +39,8 @@ export interface ParkedRestart {
   timeoutMs: number;
 }
 
-export interface ParkedScatter {
+export interface ParkedScatter extends ParkedRequest {
   kind: "scatter";
-  requestId: RequestId;
-  deadlineMs: number;
   client: ClientId;
   renewal: Renewal | undefined;
   /** No value is sent off before; 0 once that is over. */
@@ -99,10 +98,8 @@ export function callFor(
 }
 
 /** Values that are copied between workers, and dropped where they are too many. */
-export interface ParkedCopies {
+export interface ParkedCopies extends ParkedRequest {
   kind: "copies";
-  requestId: RequestId;
-  deadlineMs: number;
   /** Calls to workers that are not answered. */
   calls: Map<number, CopyCall>;
   job: ReplicateJob | RebalanceJob;

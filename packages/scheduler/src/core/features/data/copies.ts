@@ -128,21 +128,18 @@ function fieldOf(reply: unknown, name: string): unknown {
     : undefined;
 }
 
-interface HeldTasks {
-  tasks: Task[];
-  /** Keys that nobody holds. */
-  missing: WireKey[];
-}
-
-function heldTasks(state: EngineState, keys: readonly WireKey[]): HeldTasks {
+/** The tasks of these keys; null if nobody holds some of them, which the request is told. */
+function heldTasks(turn: Turn, requestId: RequestId, keys: readonly WireKey[]): Task[] | null {
   const tasks = new Set<Task>();
   const missing: WireKey[] = [];
   for (const key of keys) {
-    const task = state.tasks.get(taskKey(key));
+    const task = turn.state.tasks.get(taskKey(key));
     if (task === undefined || task.whoHas === null) missing.push(key);
     else tasks.add(task);
   }
-  return { tasks: [...tasks], missing };
+  if (missing.length === 0) return [...tasks];
+  reply(turn, requestId, { status: "partial-fail", keys: missing });
+  return null;
 }
 
 type Replicate = Extract<CoreRequest, { op: "replicate" }>;
@@ -160,11 +157,8 @@ export function replicate(turn: Turn, requestId: RequestId, request: Replicate):
     refuse(turn, requestId, wrong, "ValueError");
     return;
   }
-  const { tasks, missing } = heldTasks(state, request.keys);
-  if (missing.length > 0) {
-    reply(turn, requestId, { status: "partial-fail", keys: missing });
-    return;
-  }
+  const tasks = heldTasks(turn, requestId, request.keys);
+  if (tasks === null) return;
   const job: ReplicateJob = {
     type: "replicate",
     keys: new Set(tasks.map(({ key }) => key)),
@@ -305,11 +299,8 @@ export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance):
   stimulate(turn, "rebalance");
   let only: Set<Task> | null = null;
   if (request.keys !== undefined) {
-    const { tasks, missing } = heldTasks(state, request.keys);
-    if (missing.length > 0) {
-      reply(turn, requestId, { status: "partial-fail", keys: missing });
-      return;
-    }
+    const tasks = heldTasks(turn, requestId, request.keys);
+    if (tasks === null) return;
     only = new Set(tasks);
   }
   const moves = only?.size === 0 ? [] : planned(state, request.workers, only);

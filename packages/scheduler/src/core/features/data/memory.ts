@@ -1,7 +1,9 @@
 // How much memory workers hold, as dask reckons it: what they manage, and of the rest the least of the last
 // half minute; samples of it for clients; and copies that nobody needs any more, which are dropped on a
 // clock. Corresponds to MemoryState, MemorySamplerExtension and the policy ReduceReplicas of dask.
+
 import { type ClientId, clientId } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import { addTo, each, sizeOf } from "../../engine/collections.js";
 import {
   flag,
@@ -269,18 +271,10 @@ function isBetter(
   memory: Map<WorkerState, number>,
 ): boolean {
   if (isOriginal(task, one) !== isOriginal(task, other)) return isOriginal(task, other);
-  return isFuller(one, other, memory);
-}
-
-function isFuller(one: WorkerState, other: WorkerState, memory: Map<WorkerState, number>): boolean {
   if (isRunning(one) !== isRunning(other)) return isRunning(other);
   return memoryOf(memory, one) > memoryOf(memory, other);
 }
 
 function memoryOf(memory: Map<WorkerState, number>, worker: WorkerState): number {
-  const known = memory.get(worker);
-  if (known !== undefined) return known;
-  const bytes = lastingBytes(worker);
-  memory.set(worker, bytes);
-  return bytes;
+  return getOrInsert(memory, worker, () => lastingBytes(worker));
 }

@@ -161,7 +161,6 @@ function finish(turn: Turn, parked: ParkedScatter): void {
       return;
     }
     keepData(turn, client, key, { holders: alive, bytes });
-    state.counters.bytesScattered += bytes;
   }
   const count = parked.sizes.size;
   announce(turn, ["all", client.id], "scatter", { client: client.id, count });

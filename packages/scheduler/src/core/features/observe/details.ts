@@ -1,5 +1,6 @@
 // One task or one worker in full, for people who ask about it: what became of it, why it is as it is, and
 // what it has to do with others. Reads only; whatever may be long is cut, or made in steps by who asks.
+
 import { keySplit, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
 import type {
   Failure,
@@ -17,7 +18,7 @@ import { coreLimits } from "../../limits.js";
 import { hasRoom } from "../../policy/window.js";
 import { shown } from "../waiting.js";
 import { numberIn } from "./activities.js";
-import { explain } from "./explain.js";
+import { addressesOf, explain } from "./explain.js";
 import type { FailureRecord } from "./failures.js";
 import type { Histories } from "./history.js";
 import { workerStatus } from "./status.js";
@@ -73,7 +74,7 @@ function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
 function placesOf(task: Task): string[] {
   if (task.processing !== null) return [task.processing.worker.address];
   if (task.state === "erred") return task.rare?.erredOn ?? [];
-  return Array.from(each(task.whoHas), ({ address }) => address).slice(0, coreLimits.detailLines);
+  return addressesOf(task).slice(0, coreLimits.detailLines);
 }
 
 function related(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {

@@ -32,7 +32,7 @@ export function explain(state: EngineState, key: TaskKey): string {
     case "processing":
       return explainProcessing(state, task);
     case "memory":
-      return `It is done; its result is on ${addresses(task)}.`;
+      return `It is done; its result is on ${addressesOf(task).join(", ")}.`;
     case "erred":
       return explainErred(task);
     case "forgotten":
@@ -40,8 +40,8 @@ export function explain(state: EngineState, key: TaskKey): string {
   }
 }
 
-const addresses = (task: Task): string =>
-  Array.from(each(task.whoHas), (worker) => worker.address).join(", ");
+export const addressesOf = (task: Task): string[] =>
+  Array.from(each(task.whoHas), (one) => one.address);
 
 function explainReleased(task: Task): string {
   const dependents = sizeOf(task.dependents);
@@ -210,7 +210,7 @@ function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unkno
     priority: [-task.userPriority, task.order],
     dependencies: keysOf(task.dependencies),
     dependents: keysOf(task.dependents),
-    who_has: Array.from(each(task.whoHas), (one) => one.address),
+    who_has: addressesOf(task),
     who_wants: Array.from(each(task.whoWants), (one) => one.id),
     processing_on: processing?.worker.address ?? null,
     nbytes: task.nbytes,

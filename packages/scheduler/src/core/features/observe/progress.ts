@@ -1,7 +1,7 @@
 // How far a computation is, for progress bars: the tasks that some keys need, and which of them are done.
 // Looked for now and then, and only at what was not done. Corresponds to Progress and MultiProgress of
 // dask's diagnostics.
-import { keySplit, Pickled, Serialized, type TaskKey, type WireKey } from "@acme/protocol";
+import { keySplit, type TaskKey, type WireKey } from "@acme/protocol";
 import { each } from "../../engine/collections.js";
 import type { Task } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
@@ -65,17 +65,7 @@ function look(turn: Turn, watchId: number, one: Watch): void {
 }
 
 function reportOf(progress: Progress, groups: WatchWish["groups"]): object {
-  const { status, error } = progress;
-  const counts = countsOf(progress, groups);
-  if (error === null) return { ...counts, status };
-  const { exception } = error;
-  const isPayload = exception instanceof Serialized || exception instanceof Pickled;
-  return {
-    ...counts,
-    status,
-    key: error.key,
-    exception: isPayload ? exception : (exception ?? true),
-  };
+  return { ...countsOf(progress, groups), status: progress.status, ...progress.error };
 }
 
 function countsOf(progress: Progress, groups: WatchWish["groups"]): object {

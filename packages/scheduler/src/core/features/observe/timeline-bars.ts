@@ -102,7 +102,7 @@ export class Bars {
       join(last, bar);
       return;
     }
-    if (last !== undefined) this.#keep(last);
+    if (last !== undefined) openPart(this.parts).add(last);
     // A key may be a slice of all the text that came with it, and would keep that.
     if (bar.key !== "") bar.key = ownKey(bar.key);
     this.growing[bar.lane] = bar;
@@ -119,15 +119,13 @@ export class Bars {
     if (last.busyMs >= resolutionMs * last.count) return false;
     return isAlike(last, next) || next.stopMs - last.startMs < resolutionMs;
   }
+}
 
-  #keep(bar: Bar): void {
-    let part = this.parts.at(-1);
-    if (part === undefined || part.length === BarColumns.capacity) {
-      part = new BarPart();
-      this.parts.push(part);
-    }
-    part.add(bar);
-  }
+/** The last of the parts, or a new one behind it if that is full. */
+export function openPart(parts: BarPart[]): BarPart {
+  const last = parts.at(-1);
+  if (last === undefined || last.length === BarColumns.capacity) parts.push(new BarPart());
+  return parts.at(-1) as BarPart;
 }
 
 /** Failed runs stand in one row with others: their number tells of them. */

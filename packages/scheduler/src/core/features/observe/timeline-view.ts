@@ -4,7 +4,6 @@
 import type { TaskKey } from "@acme/protocol";
 import {
   type Timeline as Answer,
-  BarColumns,
   type BarKind,
   barKinds,
   type TimeSpent,
@@ -12,7 +11,7 @@ import {
 } from "@acme/protocol/dashboard";
 import type { EngineState } from "../../engine/state.js";
 import { placeOf, type Timeline } from "./timeline.js";
-import { type Bar, BarPart, kindOf } from "./timeline-bars.js";
+import { type Bar, type BarPart, kindOf, openPart } from "./timeline-bars.js";
 
 type State = EngineState & { readonly timeline: Timeline };
 
@@ -67,7 +66,7 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   };
   const parts: BarPart[] = [];
   for (const part of [...bars.parts]) {
-    for (const bar of part.bars()) if (isMeant(bar)) show(parts, bar);
+    for (const bar of part.bars()) if (isMeant(bar)) openPart(parts).show(bar);
     yield;
   }
   const growing = packed(bars.growing.filter(isMeant));
@@ -99,17 +98,8 @@ const partView = ({ length, columns }: BarPart, index: number): Parts[number] =>
 
 function packed(bars: Iterable<Bar | undefined>): Parts {
   const parts: BarPart[] = [];
-  for (const bar of bars) if (bar !== undefined) show(parts, bar);
+  for (const bar of bars) if (bar !== undefined) openPart(parts).show(bar);
   return parts.map(partView);
-}
-
-function show(parts: BarPart[], bar: Bar): void {
-  let last = parts.at(-1);
-  if (last === undefined || last.length === BarColumns.capacity) {
-    last = new BarPart();
-    parts.push(last);
-  }
-  last.show(bar);
 }
 
 /** Those that have ended since their worker spoke of them are left out. */

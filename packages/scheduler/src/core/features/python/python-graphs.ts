@@ -8,6 +8,7 @@ import {
   plainNumbers,
   type TaskKey,
   taskKey,
+  type UnfoldedGraph,
   type WireKey,
   workerNameOf,
 } from "@acme/protocol";
@@ -20,13 +21,7 @@ import { PickledSpecs } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../../engine/turn.js";
-import type {
-  Annotations,
-  PythonGraph,
-  Unfolded,
-  UnfoldFailure,
-  UpdateGraph,
-} from "../../events.js";
+import type { Annotations, Unfolded, UnfoldFailure, UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { QuestionTask } from "../../outbox.js";
 import { graphBytes } from "./python-candidates.js";
@@ -123,7 +118,7 @@ function applyPythonGraph(
 
 /** A task that is to be an actor where there are none. */
 function jsActorOf(
-  { keys, javascript }: PythonGraph,
+  { keys, javascript }: UnfoldedGraph,
   { actors }: UpdateGraph,
   wanted: ReadonlySet<TaskKey>,
 ): TaskKey | undefined {
@@ -138,7 +133,7 @@ function jsActorOf(
  */
 function askedFor(
   { tasks }: EngineState,
-  graph: PythonGraph,
+  graph: UnfoldedGraph,
   wanted: ReadonlySet<TaskKey>,
 ): Uint8Array | null {
   const { keys } = graph;
@@ -212,7 +207,7 @@ const none: Demands = {
 
 /** The plan of a graph that Python has unfolded. */
 export function planPythonGraph(
-  graph: PythonGraph,
+  graph: UnfoldedGraph,
   isDesired: Uint8Array,
   { actors, submitting_task, user_priority }: Wishes,
 ): GraphPlan {
@@ -257,7 +252,7 @@ export function planPythonGraph(
 
 /** Gives tasks their run specs. */
 function specsOf(
-  { slabs }: PythonGraph,
+  { slabs }: UnfoldedGraph,
   specs: readonly PickledSpecs[],
 ): (task: Task, index: number) => void {
   const starts: number[] = [];

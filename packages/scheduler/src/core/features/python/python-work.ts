@@ -39,19 +39,24 @@ interface Question extends Asked {
 }
 
 /** What is known of the process beside the scheduler. */
-interface Helper {
+class Helper {
   /** Its executable. */
   name: string;
   /** It is preferred to workers. */
   isFirst: boolean;
   /** Release of its dask; null: not known. */
-  dask: string | null;
+  dask: string | null = null;
   /** It has been asked which dask it has. */
-  isAsked: boolean;
+  isAsked = false;
   /** Why it could not say. */
-  problem: string | null;
+  problem: string | null = null;
   /** Not to be asked again before. */
-  askAtMs: number;
+  askAtMs = 0;
+
+  constructor(name: string, isFirst: boolean) {
+    this.name = name;
+    this.isFirst = isFirst;
+  }
 }
 
 export class Questions {
@@ -70,16 +75,7 @@ export class Questions {
 
   constructor(settings: PythonSettings | null) {
     this.helper =
-      settings?.helper == null
-        ? null
-        : {
-            name: settings.helper,
-            isFirst: settings.isHelperFirst,
-            dask: null,
-            isAsked: false,
-            problem: null,
-            askAtMs: 0,
-          };
+      settings?.helper == null ? null : new Helper(settings.helper, settings.isHelperFirst);
   }
 }
 

@@ -3,6 +3,7 @@
 // get_or_create and _calculate_worker_for of dask's shuffle plugin.
 import {
   type Pickled,
+  type PlacedShuffle,
   plainErrorOf,
   type TaskKey,
   taskKey,
@@ -14,7 +15,7 @@ import { Slab } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { type Turn as AnyTurn, log, reply, type TurnWith } from "../../engine/turn.js";
 import { validWorkers } from "../../engine/valid-workers.js";
-import type { CoreRequest, PlannedShuffle, RequestId } from "../../events.js";
+import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { beginQuestion, type Questions } from "./python-work.js";
 
@@ -194,7 +195,7 @@ function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
 export function shufflePlanned(
   turn: Turn,
   planId: number,
-  outcome: PlannedShuffle | { error: string },
+  outcome: PlacedShuffle | { error: string },
 ): void {
   const { state } = turn;
   const plan = [...state.shuffles.plans.values()].find((one) => one.planId === planId);
@@ -212,7 +213,7 @@ export function shufflePlanned(
 }
 
 /** A worker left while it was given partitions. */
-const isStale = ({ state }: Turn, outcome: PlannedShuffle | { error: string }): boolean =>
+const isStale = ({ state }: Turn, outcome: PlacedShuffle | { error: string }): boolean =>
   "participants" in outcome &&
   outcome.participants.some((one) => !state.workers.has(one as WorkerAddress));
 
@@ -226,7 +227,7 @@ function giveUp(turn: Turn, plan: ShufflePlan, why: string): void {
   for (const { requestId } of plan.askers) turnDown(turn, requestId, why);
 }
 
-function activate(turn: Turn, plan: ShufflePlan, planned: PlannedShuffle): void {
+function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {
   const { shuffles, workers } = turn.state;
   const { id, barrier, planId } = plan;
   const shuffle: Shuffle = {
