@@ -1,7 +1,6 @@
 // A cluster behind a login node, made to look like one of this machine: one ssh connection, a
 // forwarded port for the scheduler and one for HTTP, and a copy of the directory.
 import { isLoopback, parseAddress } from "@acme/comm";
-import type { ClusterDirectory } from "@acme/credentials";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
 import { TunnelError } from "./errors.js";
 import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
@@ -17,7 +16,6 @@ interface TunnelOptions extends SshOptions {
 
 /** An open tunnel. */
 interface Tunnel {
-  readonly directory: ClusterDirectory;
   readonly address: string;
   /** null: the page cannot be reached from the machine that was asked. */
   readonly httpPort: number | null;
@@ -39,7 +37,7 @@ export async function openTunnel(options: TunnelOptions): Promise<Tunnel> {
       removeLocalCopy(directory);
       await session.close();
     };
-    return { directory, address, httpPort, ended: session.ended, close };
+    return { address, httpPort, ended: session.ended, close };
   } catch (error) {
     await session.close();
     throw error;

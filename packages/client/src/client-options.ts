@@ -1,50 +1,11 @@
 // Options of a client and of its methods, as users write them, and the names that each may have. They
 // take effect in client.ts and what it calls.
-import type { Security } from "@acme/comm";
+
 import { checkOptions, wrongArgument } from "@acme/protocol";
-import type { ClientLogEntry } from "./core/index.js";
 import type { Futures } from "./delayed.js";
 import type { All } from "./known-options.js";
+import type { ConnectOptions } from "./target.js";
 import { type CallLimits, ofLimits, ofTasks, type TaskOptions } from "./task-options.js";
-
-export interface ConnectOptions {
-  /** Certificates (PEM texts) to use instead of those that are found with the target. */
-  readonly security?: Security | undefined;
-  /**
-   * true (default): large values go straight between this process and the workers; where a worker
-   * cannot be reached, through the scheduler. false: always through the scheduler.
-   */
-  readonly directToWorkers?: boolean | undefined;
-  /**
-   * Milliseconds for finding the scheduler, connecting and registering; default 30 s. Where it is
-   * given, a cluster that has no scheduler yet is waited for as long.
-   */
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-  /** true: a cluster object that is connected to ends when this client is closed. */
-  readonly closesCluster?: boolean | undefined;
-  /**
-   * Gets what is worth knowing, such as the events `"connection-lost"`, `"reconnected"` and
-   * `"closed"` (the scheduler is gone for good). Default: warnings go to standard error.
-   */
-  readonly onLog?: ((entry: ClientLogEntry) => void) | undefined;
-  /**
-   * Milliseconds for which a scheduler that was lost is looked for, before the client closes and
-   * what is pending is cancelled; default 5 minutes. `Infinity`: for ever.
-   */
-  readonly reconnectMs?: number | undefined;
-  /**
-   * Refuses calls with a TooManyPendingError while more than that many of this client are
-   * unfinished; default: never.
-   */
-  readonly maxPending?: number | undefined;
-  /**
-   * true: collects garbage now and then to find futures that the program has dropped, which pauses it
-   * briefly. false: their values stay until they are released, or V8 collects by itself. Default: the
-   * setting `client.collect-garbage` (`ACME_CLIENT__COLLECT_GARBAGE`), else true.
-   */
-  readonly collectGarbage?: boolean | undefined;
-}
 
 export interface SubmitOptions extends TaskOptions, CallLimits {
   /** Key of the task. The same key names the same task, whatever it would compute. */

@@ -5,7 +5,6 @@ import { checkOptions, expectKind, type TaskKey, taskKey } from "@acme/protocol"
 import { standardError } from "@acme/runtime";
 import {
   type ComputeOptions,
-  type ConnectOptions,
   checkConnectOptions,
   type MapOptions,
   mapNames,
@@ -46,6 +45,7 @@ import { type ScatterOptions, scatter } from "./scatter.js";
 import type { WaitOptions } from "./shell/limited.js";
 import { Session } from "./shell/session.js";
 import { submitCalls } from "./shell/submit.js";
+import type { ConnectOptions } from "./target.js";
 import {
   type ClusterHandle,
   type ConnectTarget,

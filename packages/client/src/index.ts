@@ -27,12 +27,7 @@ export {
 } from "@acme/serialize";
 export { askUser, hasTerminal, type Question } from "./ask-user.js";
 export { Client } from "./client.js";
-export type {
-  ComputeOptions,
-  ConnectOptions,
-  MapOptions,
-  SubmitOptions,
-} from "./client-options.js";
+export type { ComputeOptions, MapOptions, SubmitOptions } from "./client-options.js";
 export {
   type ClusterProvider,
   clusterOfStarter,
@@ -99,7 +94,7 @@ export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
 export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
 export { TableError } from "./table/table-file.js";
-export type { ClusterHandle, ConnectTarget } from "./target.js";
+export type { ClusterHandle, ConnectOptions, ConnectTarget } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 
 export {

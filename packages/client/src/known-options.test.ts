@@ -1,13 +1,14 @@
 // What a client says of options that its methods have not, before anything is sent or started.
 import { expect, test } from "vitest";
 import { Client } from "./client.js";
-import type { ConnectOptions, SubmitOptions } from "./client-options.js";
+import type { SubmitOptions } from "./client-options.js";
 import { command } from "./command/index.js";
 import { compute, localClusterSetup } from "./current-client.js";
 import { delayed } from "./delayed.js";
 import { ParallelMap } from "./parallel-map/index.js";
 import { Event, Queue, Semaphore } from "./shared/index.js";
 import { SmallScheduler } from "./shell/fixtures/small-scheduler.js";
+import type { ConnectOptions } from "./target.js";
 import { asCompleted, wait } from "./wait.js";
 
 const double = (x: number): number => 2 * x;

@@ -1,5 +1,6 @@
 // Puts values on workers without a task, and gives futures for them: straight to the workers where
 // they can be reached, else through the scheduler, which then decides who gets what.
+
 import { randomUUID } from "node:crypto";
 import {
   checkOptions,
@@ -11,7 +12,7 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { writePython } from "@acme/python";
-import { isPlainObject } from "@acme/runtime/values";
+import { getOrInsert, isPlainObject } from "@acme/runtime/values";
 import { encodeValues } from "@acme/serialize";
 import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
@@ -242,8 +243,7 @@ async function scatterDirect(
   for (const [wire, addresses] of holders) {
     const key = taskKey(wire);
     for (const address of addresses) {
-      const parcel = parcels.get(address) ?? new Map<TaskKey, Serialized>();
-      parcels.set(address, parcel);
+      const parcel = getOrInsert(parcels, address, () => new Map());
       parcel.set(key, values.get(key) as Serialized);
     }
   }

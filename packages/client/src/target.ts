@@ -1,5 +1,6 @@
 // What a client can connect to, and how each is turned into an address with its security. It
 // connects to nobody.
+
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { plaintextWarning, readSecurity, type Security } from "@acme/comm";
@@ -7,6 +8,7 @@ import { loadConfig } from "@acme/config";
 import type { Access, ClusterDirectory } from "@acme/credentials";
 import { type Dashboard, dashboardOf } from "@acme/credentials/dashboard-link";
 import { isAcmeError, wrongArgument } from "@acme/protocol";
+import type { ClientLogEntry } from "./core/index.js";
 import { clusterOfTask, type TaskCluster } from "./in-task.js";
 import { clientLimits } from "./limits.js";
 
@@ -27,6 +29,45 @@ export interface ClusterHandle {
  */
 export type ConnectTarget =
   string | { readonly schedulerFile: string } | { readonly name: string } | ClusterHandle;
+
+export interface ConnectOptions {
+  /** Certificates (PEM texts) to use instead of those that are found with the target. */
+  readonly security?: Security | undefined;
+  /**
+   * true (default): large values go straight between this process and the workers; where a worker
+   * cannot be reached, through the scheduler. false: always through the scheduler.
+   */
+  readonly directToWorkers?: boolean | undefined;
+  /**
+   * Milliseconds for finding the scheduler, connecting and registering; default 30 s. Where it is
+   * given, a cluster that has no scheduler yet is waited for as long.
+   */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** true: a cluster object that is connected to ends when this client is closed. */
+  readonly closesCluster?: boolean | undefined;
+  /**
+   * Gets what is worth knowing, such as the events `"connection-lost"`, `"reconnected"` and
+   * `"closed"` (the scheduler is gone for good). Default: warnings go to standard error.
+   */
+  readonly onLog?: ((entry: ClientLogEntry) => void) | undefined;
+  /**
+   * Milliseconds for which a scheduler that was lost is looked for, before the client closes and
+   * what is pending is cancelled; default 5 minutes. `Infinity`: for ever.
+   */
+  readonly reconnectMs?: number | undefined;
+  /**
+   * Refuses calls with a TooManyPendingError while more than that many of this client are
+   * unfinished; default: never.
+   */
+  readonly maxPending?: number | undefined;
+  /**
+   * true: collects garbage now and then to find futures that the program has dropped, which pauses it
+   * briefly. false: their values stay until they are released, or V8 collects by itself. Default: the
+   * setting `client.collect-garbage` (`ACME_CLIENT__COLLECT_GARBAGE`), else true.
+   */
+  readonly collectGarbage?: boolean | undefined;
+}
 
 export interface Contact {
   readonly address: string;

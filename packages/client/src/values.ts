@@ -1,12 +1,20 @@
 // Fetches the values of records, one or many at a time, tells why a record has none, and opens
 // what came, without a copy where nobody else has the bytes.
-import { deaths, isAcmeError, plainErrorFields, Serialized } from "@acme/protocol";
+
+import { inflateSync } from "node:zlib";
+import {
+  deaths,
+  type Inflate,
+  isAcmeError,
+  plainErrorFields,
+  Serialized,
+  WireFormatError,
+} from "@acme/protocol";
 import { readPython, readPythonException } from "@acme/python";
 import { decodeError, decodeValue, isPromise } from "@acme/serialize";
 import type { RemoteBytes } from "./core/index.js";
 import { CancelledError, KilledWorker, LostDataError, TaskError } from "./errors.js";
 import { clientLimits } from "./limits.js";
-import { inflate } from "./python/inflate.js";
 import type { DeliveredValue, FutureRecord, ValueWaiter } from "./shell/future-record.js";
 import type { IfGivenUp } from "./shell/limited.js";
 
@@ -202,3 +210,15 @@ function plainError(key: string, fields: ReadonlyMap<unknown, unknown>): Error {
   if (typeof stack === "string" && stack !== "") error.stack = stack;
   return error;
 }
+
+/**
+ * Undoes the compression that Python peers may have been told to use. We ask for none, so that only
+ * values that were compressed on the way to somebody else come so.
+ */
+const inflate: Inflate = (compression, bytes, maxOutputLength) => {
+  if (compression === "zlib") return inflateSync(bytes, { maxOutputLength });
+  throw new WireFormatError(
+    `a value is compressed with ${compression}, which is not read here: set ` +
+      "distributed.comm.compression to zlib or null in Python",
+  );
+};

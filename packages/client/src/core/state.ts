@@ -65,67 +65,49 @@ export interface SentGraph {
   isAgain: boolean;
 }
 
-export interface ClientState {
+export class ClientState {
   readonly client: ClientId;
   /** The task that this client is part of, if its cluster runs it. */
   readonly submittingTask: WireKey | null;
   /** The connection in use; null while there is none. */
-  link: Link | null;
-  closed: boolean;
-  futures: Map<TaskKey, FutureEntry>;
+  link: Link | null = null;
+  closed = false;
+  futures = new Map<TaskKey, FutureEntry>();
   /** Graph updates that the scheduler has not acknowledged, by sequence, ascending. */
-  unacknowledged: Map<number, SentGraph>;
+  unacknowledged = new Map<number, SentGraph>();
   /** Acknowledged ones that a new scheduler would have to know, by sequence, ascending. */
-  recipes: Map<number, SentGraph>;
-  recipeBytes: number;
+  recipes = new Map<number, SentGraph>();
+  recipeBytes = 0;
   /** The large templates in all these graphs, by id. */
-  readonly templates: Map<string, KeptTemplate>;
+  readonly templates = new Map<string, KeptTemplate>();
   /** Some were dropped because they took too much, and that was said. */
-  hasDroppedRecipes: boolean;
+  hasDroppedRecipes = false;
   /** Graph updates count from 0. */
-  lastSequence: number;
+  lastSequence = -1;
   /** Highest acknowledged sequence; acknowledgements come in order. */
-  receivedSequence: number;
-  gathers: Map<number, TaskKey[]>;
-  lastGatherId: number;
+  receivedSequence = -1;
+  gathers = new Map<number, TaskKey[]>();
+  lastGatherId = 0;
   /** Keys that wait for a gather request, and since or until when. */
-  gatherAtMs: Map<TaskKey, number>;
+  gatherAtMs = new Map<TaskKey, number>();
   /** Forced cancels made without a connection. */
-  owedCancels: TaskKey[];
+  owedCancels: TaskKey[] = [];
   /** What was to be said while there was no connection. */
-  owedMessages: ClientToScheduler[];
+  owedMessages: ClientToScheduler[] = [];
   /** Keys released without a connection, which the scheduler may still hold for this client. */
-  owedReleases: TaskKey[];
-  heartbeatIntervalMs: number;
-  nextHeartbeatMs: number;
+  owedReleases: TaskKey[] = [];
+  heartbeatIntervalMs: number = clientLimits.heartbeatMs;
+  nextHeartbeatMs = Number.POSITIVE_INFINITY;
+
+  constructor(options: ClientIdentity) {
+    this.client = options.client;
+    this.submittingTask = options.submittingTask ?? null;
+  }
 }
 
-export function newState(
-  options: Pick<ClientState, "client"> & Partial<Pick<ClientState, "submittingTask">>,
-): ClientState {
-  return {
-    client: options.client,
-    submittingTask: options.submittingTask ?? null,
-    link: null,
-    closed: false,
-    futures: new Map(),
-    unacknowledged: new Map(),
-    recipes: new Map(),
-    recipeBytes: 0,
-    templates: new Map(),
-    hasDroppedRecipes: false,
-    lastSequence: -1,
-    receivedSequence: -1,
-    gathers: new Map(),
-    lastGatherId: 0,
-    gatherAtMs: new Map(),
-    owedCancels: [],
-    owedMessages: [],
-    owedReleases: [],
-    heartbeatIntervalMs: clientLimits.heartbeatMs,
-    nextHeartbeatMs: Number.POSITIVE_INFINITY,
-  };
-}
+type ClientIdentity = Pick<ClientState, "client"> & Partial<Pick<ClientState, "submittingTask">>;
+
+export const newState = (options: ClientIdentity): ClientState => new ClientState(options);
 
 export function newEntry(key: TaskKey): FutureEntry {
   return {
@@ -233,25 +215,18 @@ export interface ClientLogEntry {
   readonly message: string;
 }
 
-export interface ClientOutbox {
+export class ClientOutbox {
   /** For the connection of the last `connected`, in the order of facts. Empty without one. */
-  toScheduler: ClientToScheduler[];
-  gather: GatherRequest[];
-  settled: Settled[];
-  values: Delivered[];
-  log: ClientLogEntry[];
+  toScheduler: ClientToScheduler[] = [];
+  gather: GatherRequest[] = [];
+  settled: Settled[] = [];
+  values: Delivered[] = [];
+  log: ClientLogEntry[] = [];
   /** Call `step` again no later than this; Infinity: never. */
-  wakeAtMs: number;
+  wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
-export const newOutbox = (): ClientOutbox => ({
-  toScheduler: [],
-  gather: [],
-  settled: [],
-  values: [],
-  log: [],
-  wakeAtMs: Number.POSITIVE_INFINITY,
-});
+export const newOutbox = (): ClientOutbox => new ClientOutbox();
 
 /**
  * Checks what must hold between the parts of a client's state, both ways. Tests run it after every step.

@@ -16,7 +16,6 @@ interface Owner {
   readonly isOpen: boolean;
   /** Calls that have not ended, those that are being packed too. */
   readonly pending: number;
-  isLive(key: TaskKey): boolean;
   release(record: FutureRecord): void;
 }
 

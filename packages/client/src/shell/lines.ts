@@ -4,6 +4,7 @@
 
 import { commLimits } from "@acme/comm";
 import { LimitError } from "@acme/protocol";
+import { deferred } from "@acme/runtime";
 import { clientLimits } from "../limits.js";
 import { limited, type WaitOptions } from "./limited.js";
 
@@ -38,10 +39,8 @@ export class Lines {
     const { size } = line.waiting;
     const { poolWaiting } = commLimits;
     if (size >= poolWaiting) throw new LimitError("poolWaiting", size + 1, poolWaiting);
-    let goOn = (): void => {};
-    const turn = new Promise<boolean>((resolve) => {
-      goOn = () => resolve(true);
-    });
+    const { promise: turn, resolve } = deferred<boolean>();
+    const goOn = () => resolve(true);
     line.waiting.set(goOn, weight);
     return limited(turn, () => kind, options).catch(() => {
       // Its turn may have come in the same moment.

@@ -1,15 +1,10 @@
 // The life of one client: its core, its records, its connection to the scheduler and the way back
 // after that was lost. Public classes stand on this; it knows no user values.
+
 import { randomUUID } from "node:crypto";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
-import {
-  parseAddress,
-  plaintextWarning,
-  RpcPool,
-  type RpcRequest,
-  type Security,
-} from "@acme/comm";
+import { parseAddress, plaintextWarning, RpcPool, type RpcRequest } from "@acme/comm";
 import { loadConfig } from "@acme/config";
 import { type Dashboard, dashboardLink } from "@acme/credentials/dashboard-link";
 import {
@@ -27,35 +22,20 @@ import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/session-sources.js";
+import type { ConnectOptions, Contact } from "../target.js";
 import { collectSoon, droppedFutures } from "./dropped-futures.js";
 import { FiredTasks } from "./fired-tasks.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
 import { GraphQueue } from "./graph-queue.js";
+import type { WaitOptions } from "./limited.js";
 import { Lines } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import { StepLoop } from "./step-loop.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
 
-interface SessionOptions {
-  readonly address: string;
-  readonly security?: Security | undefined;
-  /** Whether values go straight to and from workers; default true. */
-  readonly directToWorkers?: boolean | undefined;
+interface SessionOptions extends Omit<ConnectOptions, keyof Contact>, Contact {
   /** Key of the task that opens it, if it is one of the same cluster. */
   readonly ownTask?: string | undefined;
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-  readonly onLog?: ((entry: ClientLogEntry) => void) | undefined;
-  /** Unfinished calls above which new ones are refused; default: any number. */
-  readonly maxPending?: number | undefined;
-  /** Whether it may collect garbage to find dropped futures; default: the configuration says. */
-  readonly collectGarbage?: boolean | undefined;
-  /** How long a lost scheduler is sought; default `clientLimits.reconnectMs`. */
-  readonly reconnectMs?: number | undefined;
-  /** Its dashboard, where that is known before it is asked. */
-  readonly dashboard: () => Dashboard | null;
-  /** Where the scheduler is now: it may have been started anew at another address. */
-  readonly locate?: (() => Promise<string>) | undefined;
 }
 
 /** A request with any fields; those that are undefined are left out. */
@@ -64,10 +44,7 @@ export interface SchedulerCall {
   readonly [field: string]: unknown;
 }
 
-export interface CallOptions {
-  readonly timeoutMs?: number | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
+export type CallOptions = WaitOptions;
 
 export class Session {
   readonly id: ClientId = clientId(`Client-${randomUUID()}`);

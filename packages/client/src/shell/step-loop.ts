@@ -13,13 +13,11 @@ import {
 
 type KeysEvent = Extract<ClientEvent, { type: "desired" | "released" | "wanted" }>["type"];
 
-export class StepLoop {
-  readonly #loop: TurnLoop<ClientEvent, ClientOutbox>;
-
+export class StepLoop extends TurnLoop<ClientEvent, ClientOutbox> {
   constructor(who: Parameters<typeof newState>[0], carryOut: (out: ClientOutbox) => void) {
     const state = newState(who);
     const validates = process.env.ACME_VALIDATE === "1";
-    this.#loop = new TurnLoop({
+    super({
       step: (events, nowMs) => {
         const out = newOutbox();
         step(state, events, nowMs, out);
@@ -27,37 +25,15 @@ export class StepLoop {
         return out;
       },
       act: carryOut,
-      onCrash: (error) => {
-        throw error;
-      },
       // The connection keeps the process alive as long as something can come of it.
       keepsAlive: false,
     });
   }
 
-  /** Takes part in the step at the end of this turn. */
-  post(event: ClientEvent): void {
-    this.#loop.post(event);
-  }
-
   /** Like {@link post}; keys of one kind in a row become one event. */
   postKeys(type: KeysEvent, keys: readonly TaskKey[]): void {
-    const { last } = this.#loop;
+    const { last } = this;
     if (last?.type === type) for (const key of keys) (last.keys as TaskKey[]).push(key);
     else this.post({ type, keys: [...keys] });
-  }
-
-  /** Lets what was put off until the end of this turn before go first; it may call {@link now}. */
-  yield(): void {
-    this.#loop.yield();
-  }
-
-  /** Steps at once, with everything posted so far before these events. */
-  now(...events: ClientEvent[]): void {
-    this.#loop.now(...events);
-  }
-
-  stop(): void {
-    this.#loop.stop();
   }
 }

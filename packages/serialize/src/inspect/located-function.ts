@@ -1,7 +1,9 @@
 // Everything about one function of this process put together: its script, its text, where the
 // text begins, the syntax around it. Read once per question, never kept beyond it. Places are for
 // messages and for finding text: nothing that travels may depend on a source map.
+
 import { SourceMap } from "node:module";
+import { getOrInsert } from "@acme/runtime/values";
 import { firstLineOf } from "../modules/native-import.js";
 import { filePath, scriptUrl } from "../modules/specifiers.js";
 import { FunctionShipError, type ShipErrorCode } from "../ship-error.js";
@@ -173,14 +175,11 @@ const known = new WeakMap<object, ClassFacts>();
 
 /** Facts about a class or constructor function, kept per class. */
 export function classFacts(kind: object): ClassFacts {
-  let facts = known.get(kind);
-  if (facts === undefined) {
+  return getOrInsert(known, kind, () => {
     const text = Function.prototype.toString.call(kind);
     const builtin = isNativeText(text) || isInsideNode(kind);
-    facts = { builtin, privateMember: builtin ? undefined : privateMember(text) };
-    known.set(kind, facts);
-  }
-  return facts;
+    return { builtin, privateMember: builtin ? undefined : privateMember(text) };
+  });
 }
 
 function isInsideNode(kind: object): boolean {

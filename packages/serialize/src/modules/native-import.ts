@@ -1,24 +1,14 @@
 // Imports modules through node's own loader, whatever tool transformed this file: a plain
 // `import()` would go through a test runner's module graph and load second copies.
+
 import { fileURLToPath } from "node:url";
 import vm from "node:vm";
+import { getOrInsert } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
 
 type Importer = (specifier: string) => Promise<Record<string, unknown>>;
-
-interface LoaderConstants {
-  readonly USE_MAIN_CONTEXT_DEFAULT_LOADER: symbol;
-}
-
-const { USE_MAIN_CONTEXT_DEFAULT_LOADER } = vm.constants as unknown as LoaderConstants;
-
-interface DynamicOptions {
-  readonly filename: string;
-  readonly lineOffset?: number;
-  readonly importModuleDynamically: symbol;
-}
 
 /** Compiles text whose import() resolves from `filename` by node's own loader. */
 export function compileWithImports(
@@ -28,16 +18,9 @@ export function compileWithImports(
 ): (...args: unknown[]) => unknown {
   silenceLoaderWarning();
   if (options.lineOffset) lineOffsets.set(text, options.lineOffset);
-  const dynamic: DynamicOptions = {
-    ...options,
-    importModuleDynamically: USE_MAIN_CONTEXT_DEFAULT_LOADER,
-  };
-  const compile = vm.compileFunction as unknown as (
-    code: string,
-    names: readonly string[],
-    options: DynamicOptions,
-  ) => (...args: unknown[]) => unknown;
-  return compile(text, parameters, dynamic);
+  const importModuleDynamically = vm.constants.USE_MAIN_CONTEXT_DEFAULT_LOADER;
+  const compiled = vm.compileFunction(text, parameters, { ...options, importModuleDynamically });
+  return compiled as (...args: unknown[]) => unknown;
 }
 
 /** V8 counts lines of these texts from another one than the first. */
@@ -54,13 +37,9 @@ export async function importFrom(
   specifier: string,
 ): Promise<Record<string, unknown>> {
   const filename = parentUrl.startsWith("file:") ? fileURLToPath(stripQuery(parentUrl)) : here();
-  let importer = importers.get(filename);
-  if (importer === undefined) {
-    importer = compileWithImports("return import(specifier);", ["specifier"], {
-      filename,
-    }) as Importer;
-    importers.set(filename, importer);
-  }
+  const compile = () =>
+    compileWithImports("return import(specifier);", ["specifier"], { filename });
+  const importer = getOrInsert(importers, filename, () => compile() as Importer);
   const namespace = await importer(specifier);
   const exported = namespace.default as { readonly __esModule?: unknown } | null | undefined;
   const hasNames = Object.keys(namespace).some(
@@ -112,16 +91,12 @@ function silenceLoaderWarning(): void {
   }) as typeof process.emitWarning;
 }
 
-interface Loader {
-  getBuiltinModule(id: string): unknown;
-}
-
 /**
  * A module of node itself, whatever module system asks; an error when this version of node does not
  * have it.
  */
 export function builtinModule(name: string): unknown {
-  const module = (process as unknown as Loader).getBuiltinModule(name);
+  const module = process.getBuiltinModule(name);
   if (module !== undefined) return module;
   throw new FunctionShipError("MODULE_NOT_FOUND", {
     what: `this version of node, ${process.version}, has no module ${name}`,
