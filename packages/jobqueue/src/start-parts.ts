@@ -88,7 +88,7 @@ async function inProcess({ options, driver, commands, directory }: Making): Prom
 async function inJob(system: BatchSystem, making: Making, place: SchedulerInJob) {
   const { options, driver, commands, directory, tag } = making;
   const asked = schedulerJobOptions(jobOptionsOf(options), place);
-  const job = forScheduler(jobFrom(system, asked, directory.name).job, place);
+  const job = forScheduler(jobOf(system, asked, directory.name).job, place);
   const towards = await schedulerHost(options, driver, commands);
   const entry = require.resolve("@acme/scheduler/cli");
   const where = { entry, clusterFolder: directory.folder, towards, driver };
@@ -145,14 +145,10 @@ function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
 }
 
 export function jobOf(system: BatchSystem, options: JobQueueOptions, name: string) {
-  return jobFrom(system, jobOptionsOf(options), name);
-}
-
-function jobFrom(system: BatchSystem, options: JobOptions, name: string) {
   const allLogs = join(clustersFolder(), "..", "logs");
   removeOldLogs(allLogs, clustersFolder(), Date.now() - shellLimits.logsKeptMs);
   const defaultLogs = join(allLogs, name);
-  const job = resolveJob(options, {
+  const job = resolveJob(jobOptionsOf(options), {
     system,
     config: loadConfig(),
     nodePath: process.execPath,

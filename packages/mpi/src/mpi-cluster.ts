@@ -1,13 +1,14 @@
 // A cluster whose workers are teams of MPI processes: a scheduler in this process, and one launcher for
 // each team, so that a crash costs one team and no more. What teams do is theirs.
 
+import { execFile } from "node:child_process";
 import { EventEmitter } from "node:events";
+import { promisify } from "node:util";
 import { type Cluster, displayAs, warnInTask } from "@acme/cluster";
-import { formatAddress, type Security } from "@acme/comm";
+import { formatAddress, outwardAddress, type Security } from "@acme/comm";
 import type { PassingCluster } from "@acme/credentials";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
 import type { HostedScheduler } from "@acme/scheduler/host";
-import { ownAddress } from "./cluster-host.js";
 import {
   checkClusterOptions,
   checkTeams,
@@ -270,3 +271,17 @@ displayAs(MPICluster, ({ schedulerAddress, nWorkers, ranks, dashboardLink: link 
   summary: `${schedulerAddress}, ${nWorkers} teams of ${ranks}`,
   link,
 }));
+
+// Under which address the machines of teams reach this one: in a job they may be its other machines.
+// Loopback outside of jobs, where nobody else needs to see it.
+async function ownAddress(): Promise<string> {
+  const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
+  if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";
+  return outwardAddress(nodes === undefined ? [] : await addressesOf(nodes));
+}
+
+async function addressesOf(nodes: string): Promise<string[]> {
+  const args = ["--noheader", "--Node", `--nodes=${nodes}`, "--format=%o"];
+  const { stdout } = await promisify(execFile)("sinfo", args).catch(() => ({ stdout: "" }));
+  return [...new Set(stdout.split("\n").map((line) => line.trim()))].filter((line) => line !== "");
+}

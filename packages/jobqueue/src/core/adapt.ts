@@ -1,6 +1,7 @@
 // A cluster that follows its work: how many jobs there are to be, from what the scheduler wishes,
 // the bounds, and how the queue behaves. Grows at once and shrinks late. What may go is named by
 // the scheduler; a job goes as a whole, after its workers have handed over what they hold.
+
 import { cancel, drain, giveUp } from "./job-ends.js";
 import type { AdaptRules } from "./limits.js";
 import {
@@ -10,6 +11,7 @@ import {
   type Slot,
   slotName,
   type Turn,
+  want,
 } from "./state.js";
 
 export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
@@ -62,7 +64,7 @@ function growTo(turn: Turn, adapting: Adapting, wish: number): void {
   // More jobs in a long queue would only stand behind those that wait there already.
   if (counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs) return;
   adapting.grewMs = nowMs;
-  want(turn, wish);
+  want(turn, wish, "adapt");
 }
 
 function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
@@ -88,7 +90,7 @@ function giveUpWaiting(turn: Turn, most: number): void {
   );
   const leaving = waiting.reverse().slice(0, Math.max(0, most));
   for (const slot of leaving) cancel(turn, slot, "unwanted");
-  want(turn, turn.state.wantedJobs - leaving.length);
+  want(turn, turn.state.wantedJobs - leaving.length, "adapt");
 }
 
 /** @param workers - addresses of those that may go; whom one would miss least comes first */
@@ -107,7 +109,7 @@ export function whoGoes(turn: Turn, workers: readonly string[]): void {
   const first = ({ workers: [one] }: Slot): number => order.get(one?.address ?? "") ?? 0;
   const leaving = free.sort((a, b) => first(a) - first(b)).slice(0, Math.max(0, excess));
   for (const slot of leaving) drain(turn, slot, "idle");
-  want(turn, state.wantedJobs - leaving.length);
+  want(turn, state.wantedJobs - leaving.length, "adapt");
 }
 
 /** Nothing is begun any more, unless it changes its mind. */
@@ -123,17 +125,10 @@ export function hopeless(turn: Turn, slot: Slot): void {
   const name = slotName(slot.ref);
   const text = `job ${name} can never run: the queue says ${slot.status?.reason}`;
   cancel(turn, slot, "failed");
-  want(turn, state.wantedJobs - 1);
+  want(turn, state.wantedJobs - 1, "adapt");
   if (state.isBroken) return;
   state.failures.push({ atMs: nowMs, slot: null, text });
   giveUp(turn, "NEVER_RUNS", text);
-}
-
-function want({ state, out }: Turn, jobs: number): void {
-  const before = state.wantedJobs;
-  if (jobs === before) return;
-  state.wantedJobs = jobs;
-  out.notifications.push({ type: "scale", cause: "adapt", jobs, before });
 }
 
 interface Counts {

@@ -3,7 +3,7 @@
 import type { JobRef } from "../drivers/driver.js";
 import { cancel, drain, fail } from "./job-ends.js";
 import type { Phase, ReconcileEvent } from "./outbox.js";
-import { countSlots, enter, hasPlace, isLive, newSlot, type Slot, type Turn } from "./state.js";
+import { countSlots, enter, hasPlace, isLive, Slot, type Turn } from "./state.js";
 
 /** Asks for what is missing, and lets scale requests wait for it. */
 export function grow(turn: Turn): void {
@@ -44,7 +44,7 @@ function submit(turn: Turn, count: number): void {
   const submission = state.nextSubmission;
   state.nextSubmission += 1;
   for (let i = 0; i < count; i++) {
-    const slot = newSlot(state.nextSlot, submission, nowMs);
+    const slot = new Slot(state.nextSlot, submission, nowMs);
     state.nextSlot += 1;
     state.slots.set(slot.id, slot);
     turn.touched.add(slot.id);

@@ -1,78 +1,54 @@
 // Every number that bounds what this core waits for, asks for or tries again.
 // What bounds single commands belongs to the shell.
 
-export interface ReconcileLimits {
+export const reconcileLimits = {
   /** Between two polls while a job waits or starts. */
-  pollWaitingMs: number;
-  /** Between two polls when all is as it should be. */
-  pollSteadyMs: number;
-  /** Before a poll that follows something we did. */
-  pollSoonMs: number;
-  /** Between polls while the batch system does not answer, at most. */
-  pollBackoffMs: number;
-  /** A job that runs must have all its workers registered within this time. */
-  startMs: number;
-  /** Workers may be away for so long before their job is given up. */
-  silentMs: number;
-  /** For tasks to end and results to move before a job is cancelled. */
-  drainMs: number;
-  /** For the job to end by itself after its workers have left. */
-  exitMs: number;
-  /** A cancelled job is cancelled again after this time. */
-  cancelMs: number;
-  /** A submitted job may be unknown to the batch system for so long. */
-  unknownMs: number;
-  /** A replacement is asked for so long before a job's time is up. */
-  replaceLeadMs: number;
-  /** Workers of a job whose time is up are told to leave so long before. */
-  drainLeadMs: number;
-  /** A worker that has come is left alone for so long, however little time its job has. */
-  settleMs: number;
-  /** Failures within `failureWindowMs` after which nothing is submitted any more. */
-  failures: number;
-  failureWindowMs: number;
-  /** After the first failure; doubled with each further one. */
-  respawnBackoffMs: number;
-  respawnBackoffMaxMs: number;
-  /** After a submission failed for a reason that may pass. */
-  submitBackoffMs: number;
-  /** A controller that answers again takes so long for what it was sent before. */
-  catchUpMs: number;
-  /** Jobs of such a submission may turn up in the queue for so long. */
-  strayMs: number;
-  /** Until another job is tried where the batch system takes no more of this user. */
-  fullBackoffMs: number;
-  /** Elements of one array. */
-  arraySize: number;
-  /** Jobs of ours that may be in the queue at once. */
-  queuedJobs: number;
-}
-
-export const reconcileLimits: ReconcileLimits = {
   pollWaitingMs: 5_000,
+  /** Between two polls when all is as it should be. */
   pollSteadyMs: 30_000,
+  /** Before a poll that follows something we did. */
   pollSoonMs: 1_000,
+  /** Between polls while the batch system does not answer, at most. */
   pollBackoffMs: 60_000,
+  /** A job that runs must have all its workers registered within this time. */
   startMs: 120_000,
+  /** Workers may be away for so long before their job is given up. */
   silentMs: 10_000,
+  /** For tasks to end and results to move before a job is cancelled. */
   drainMs: 600_000,
+  /** For the job to end by itself after its workers have left. */
   exitMs: 10_000,
+  /** A cancelled job is cancelled again after this time. */
   cancelMs: 15_000,
+  /** A submitted job may be unknown to the batch system for so long. */
   unknownMs: 20_000,
+  /** A replacement is asked for so long before a job's time is up. */
   replaceLeadMs: 120_000,
+  /** Workers of a job whose time is up are told to leave so long before. */
   drainLeadMs: 50_000,
+  /** A worker that has come is left alone for so long, however little time its job has. */
   settleMs: 5_000,
+  /** Failures within `failureWindowMs` after which nothing is submitted any more. */
   failures: 4,
   failureWindowMs: 300_000,
+  /** After the first failure; doubled with each further one. */
   respawnBackoffMs: 2_000,
   respawnBackoffMaxMs: 120_000,
+  /** After a submission failed for a reason that may pass. */
   submitBackoffMs: 5_000,
+  /** A controller that answers again takes so long for what it was sent before. */
   catchUpMs: 3_000,
+  /** Jobs of such a submission may turn up in the queue for so long. */
   strayMs: 600_000,
+  /** Until another job is tried where the batch system takes no more of this user. */
   fullBackoffMs: 30_000,
+  /** Elements of one array. */
   arraySize: 1_000,
+  /** Jobs of ours that may be in the queue at once. */
   queuedJobs: 10_000,
 };
+
+export type ReconcileLimits = typeof reconcileLimits;
 
 // Within which bounds a cluster follows its work, and how eagerly. Every number that a user may give
 // to `adapt` is one of these.

@@ -87,45 +87,30 @@ export interface Forecast {
   readonly never: boolean;
 }
 
-export interface ReconcileOutbox {
-  submit: { submission: number; count: number }[];
-  cancel: JobRef[];
-  retire: Retire[];
+export class ReconcileOutbox {
+  submit: { submission: number; count: number }[] = [];
+  cancel: JobRef[] = [];
+  retire: Retire[] = [];
   /** Asks for the end of a job's own output, for the error. */
-  tail: { slot: number; ref: JobRef }[];
-  poll: boolean;
+  tail: { slot: number; ref: JobRef }[] = [];
+  poll = false;
   /** Asks the scheduler how many workers get the work done in so many milliseconds. */
-  wish: number | null;
+  wish: number | null = null;
   /** Asks the scheduler which workers go if so many have to, whole jobs of them. */
-  whoGoes: number | null;
+  whoGoes: number | null = null;
   /** Null: nothing new. */
-  forecast: Forecast | null;
-  replies: Reply[];
+  forecast: Forecast | null = null;
+  replies: Reply[] = [];
   /** Jobs whose story has gone on, for who listens. */
-  changed: JobReport[];
-  notifications: Notification[];
-  log: { level: "info" | "warn" | "error"; text: string }[];
-  wakeAtMs: number | null;
+  changed: JobReport[] = [];
+  notifications: Notification[] = [];
+  log: { level: "info" | "warn" | "error"; text: string }[] = [];
+  wakeAtMs: number | null = null;
   /** Everything is over: nothing of ours is left in the queue. */
-  finished: boolean;
+  finished = false;
 }
 
-export const newOutbox = (): ReconcileOutbox => ({
-  submit: [],
-  cancel: [],
-  retire: [],
-  tail: [],
-  poll: false,
-  wish: null,
-  whoGoes: null,
-  forecast: null,
-  replies: [],
-  changed: [],
-  notifications: [],
-  log: [],
-  wakeAtMs: null,
-  finished: false,
-});
+export const newOutbox = (): ReconcileOutbox => new ReconcileOutbox();
 
 /** A worker as the scheduler knows it. */
 export interface WorkerSight {

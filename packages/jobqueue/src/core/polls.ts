@@ -3,7 +3,7 @@
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { cancel } from "./job-ends.js";
 import type { ReconcileEvent } from "./outbox.js";
-import { enter, isFinishing, newSlot, type Slot, slotName, someSlot, type Turn } from "./state.js";
+import { enter, isFinishing, Slot, slotName, someSlot, type Turn } from "./state.js";
 import { statusChanged, vanished } from "./watch.js";
 
 type Polled = Extract<ReconcileEvent, { type: "polled" }>;
@@ -104,7 +104,7 @@ function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
 }
 
 export function take({ state, nowMs, touched }: Turn, ref: JobRef): Slot {
-  const slot = newSlot(state.nextSlot, state.nextSubmission, nowMs);
+  const slot = new Slot(state.nextSlot, state.nextSubmission, nowMs);
   state.nextSlot += 1;
   slot.ref = ref;
   slot.wasNamed = true;

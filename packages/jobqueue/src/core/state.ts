@@ -24,7 +24,7 @@ export interface Waiter {
   readonly deadlineMs: number;
 }
 
-export interface ReconcileState {
+export class ReconcileState {
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
   readonly processes: number;
@@ -38,50 +38,63 @@ export interface ReconcileState {
   others: readonly string[];
   /** After this a job ends, as far as was asked for; null: the queue alone knows. */
   readonly walltimeMs: number | null;
-  wantedJobs: number;
+  wantedJobs = 0;
   /** How long the shortest of the waiting tasks takes at least. */
-  nextTaskMs: number;
-  hasWarnedOfLength: boolean;
-  slots: Map<number, Slot>;
-  nextSlot: number;
-  nextSubmission: number;
+  nextTaskMs = 0;
+  hasWarnedOfLength = false;
+  slots = new Map<number, Slot>();
+  nextSlot = 0;
+  nextSubmission = 0;
   /** Nothing is submitted before. */
-  submitAfterMs: number;
+  submitAfterMs = 0;
   /** Jobs that one submission may ask for, as far as is known. */
   jobsAtOnce: number;
   /** The batch system takes no more jobs of this user, though more are wanted. */
-  isFull: boolean;
+  isFull = false;
   /**
    * A submission failed that may have worked all the same: what the queue says after this time tells. Null:
    * there is none.
    */
-  doubtMs: number | null;
+  doubtMs: number | null = null;
   /** Jobs of such a submission may turn up until then. */
-  straysUntilMs: number;
+  straysUntilMs = Number.NEGATIVE_INFINITY;
   /** Recent ones, the newest last. */
-  failures: Failure[];
+  failures: Failure[] = [];
   /** Slots whose output has been asked for. */
-  tails: Set<number>;
+  tails = new Set<number>();
   /** Too many failures: nothing is submitted until the next scale. */
-  isBroken: boolean;
-  pollAtMs: number;
-  pollUnderWay: boolean;
-  pollFailures: number;
+  isBroken = false;
+  pollAtMs = Number.POSITIVE_INFINITY;
+  pollUnderWay = false;
+  pollFailures = 0;
   /** Scale requests, each with the submissions that it waits for. */
-  scaling: Map<RequestId, Set<number>>;
-  waiters: Waiter[];
+  scaling = new Map<RequestId, Set<number>>();
+  waiters: Waiter[] = [];
   /** What the scheduler was told last; null: nothing by us, but perhaps by who had the jobs before. */
-  forecast: Forecast | null;
+  forecast: Forecast | null = null;
   /** It follows the work; null: it has the size that it was given. */
-  adapting: Adapting | null;
-  closing: RequestId | null;
+  adapting: Adapting | null = null;
+  closing: RequestId | null = null;
   /** Another process is to take over: nothing new is begun. */
-  detaching: RequestId | null;
+  detaching: RequestId | null = null;
   /** All that was under way then has ended. */
-  hasDetached: boolean;
+  hasDetached = false;
   /** The last jobs that are over. */
-  past: JobReport[];
+  past: JobReport[] = [];
+
+  constructor(options: ReconcileOptions) {
+    this.limits = { ...reconcileLimits, ...options.limits };
+    this.processes = options.processes;
+    this.pythonProcesses = options.pythonProcesses ?? 0;
+    this.requeues = options.requeues ?? false;
+    this.tag = options.tag ?? null;
+    this.others = options.others ?? [];
+    this.walltimeMs = options.walltimeMs ?? null;
+    this.jobsAtOnce = this.limits.arraySize;
+  }
 }
+
+export const newState = (options: ReconcileOptions): ReconcileState => new ReconcileState(options);
 
 export interface ReconcileOptions {
   processes: number;
@@ -95,44 +108,6 @@ export interface ReconcileOptions {
 
 export const pastJobs = 200;
 
-export function newState(options: ReconcileOptions): ReconcileState {
-  const limits = { ...reconcileLimits, ...options.limits };
-  return {
-    limits,
-    processes: options.processes,
-    pythonProcesses: options.pythonProcesses ?? 0,
-    requeues: options.requeues ?? false,
-    tag: options.tag ?? null,
-    others: options.others ?? [],
-    walltimeMs: options.walltimeMs ?? null,
-    wantedJobs: 0,
-    nextTaskMs: 0,
-    hasWarnedOfLength: false,
-    slots: new Map(),
-    nextSlot: 0,
-    nextSubmission: 0,
-    submitAfterMs: 0,
-    jobsAtOnce: limits.arraySize,
-    isFull: false,
-    doubtMs: null,
-    straysUntilMs: Number.NEGATIVE_INFINITY,
-    failures: [],
-    tails: new Set(),
-    isBroken: false,
-    pollAtMs: Number.POSITIVE_INFINITY,
-    pollUnderWay: false,
-    pollFailures: 0,
-    scaling: new Map(),
-    waiters: [],
-    forecast: null,
-    adapting: null,
-    closing: null,
-    detaching: null,
-    hasDetached: false,
-    past: [],
-  };
-}
-
 export interface Turn {
   readonly state: ReconcileState;
   readonly out: ReconcileOutbox;
@@ -143,58 +118,44 @@ export interface Turn {
   readonly endings: Map<string, Ending>;
 }
 
-export interface Slot {
+export class Slot {
   readonly id: number;
   readonly submission: number;
   /** Null until the command has answered. */
-  ref: JobRef | null;
-  phase: Phase;
+  ref: JobRef | null = null;
+  phase: Phase = "submitting";
   sinceMs: number;
-  status: JobStatus | null;
+  status: JobStatus | null = null;
   /** When the batch system last named it. */
   namedMs: number;
   /** It was named at least once, so that silence means something. */
-  wasNamed: boolean;
-  workers: readonly WorkerSight[];
+  wasNamed = false;
+  workers: readonly WorkerSight[] = [];
   /** Those and its workers of Python: all that would end with it. */
-  members: readonly WorkerSight[];
+  members: readonly WorkerSight[] = [];
   /** Why it is to go; it is not replaced unless it failed. */
-  leaving: LeaveReason | null;
+  leaving: LeaveReason | null = null;
   /** A replacement for it was asked for, because its time is nearly up. */
-  expiring: boolean;
+  expiring = false;
   /** Its workers have ended all they had begun, and wait for others to take over what they hold. */
-  isDone: boolean;
+  isDone = false;
   /** Its workers had tasks when they were last seen, and have not retired in good order since. */
-  hasWork: boolean;
+  hasWork = false;
   /** The batch system takes its place away, and will start it again. */
-  isPreempted: boolean;
+  isPreempted = false;
   /** When what it is doing has to be over. */
-  deadlineMs: number;
+  deadlineMs = Number.POSITIVE_INFINITY;
+
+  constructor(id: number, submission: number, nowMs: number) {
+    this.id = id;
+    this.submission = submission;
+    this.sinceMs = nowMs;
+    this.namedMs = nowMs;
+  }
 }
 
 /** `idle`: nobody asked for it, so that nothing may be lost by it. */
 export type LeaveReason = "unwanted" | "idle" | "expired" | "failed";
-
-export function newSlot(id: number, submission: number, nowMs: number): Slot {
-  return {
-    id,
-    submission,
-    ref: null,
-    phase: "submitting",
-    sinceMs: nowMs,
-    status: null,
-    namedMs: nowMs,
-    wasNamed: false,
-    workers: [],
-    members: [],
-    leaving: null,
-    expiring: false,
-    isDone: false,
-    hasWork: false,
-    isPreempted: false,
-    deadlineMs: Number.POSITIVE_INFINITY,
-  };
-}
 
 export function enter(slot: Slot, phase: Phase, nowMs: number): void {
   if (slot.phase === phase) return;
@@ -302,4 +263,12 @@ export function registered(state: ReconcileState): number {
   let count = 0;
   for (const slot of state.slots.values()) count += slot.workers.length;
   return count;
+}
+
+/** Sets how many jobs there are to be, and tells of a change. */
+export function want({ state, out }: Turn, jobs: number, cause: "scale" | "adapt"): void {
+  const before = state.wantedJobs;
+  if (jobs === before) return;
+  state.wantedJobs = jobs;
+  out.notifications.push({ type: "scale", cause, jobs, before });
 }

@@ -1,5 +1,6 @@
 // The reconcile loop's one function: notes what happened, then compares what is wanted with what
 // there is, once per batch of events. It decides; commands and rpcs are the shell's.
+
 import { assertNever } from "@acme/protocol";
 import type { JobRef } from "../drivers/driver.js";
 import { askWish, beginAdapting, whoGoes, wished } from "./adapt.js";
@@ -7,7 +8,7 @@ import { grow, shrink, submitFailed, submitted } from "./grow.js";
 import { cancel, drain, sayEnds, tailed } from "./job-ends.js";
 import type { Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
 import { planPoll, polled, pollFailed, take } from "./polls.js";
-import { type ReconcileState, reportOf, type Turn } from "./state.js";
+import { type ReconcileState, reportOf, type Turn, want } from "./state.js";
 import { answerWaiters, forgetRequest, tellForecast } from "./waiters.js";
 import { replaceExpiring, retired, sawWorkers, watchSlots } from "./watch.js";
 
@@ -47,7 +48,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
   switch (event.type) {
     case "scale":
       turn.state.adapting = null;
-      scaled(turn, event.jobs);
+      want(turn, event.jobs, "scale");
       turn.state.isBroken = false;
       turn.state.failures = [];
       turn.state.submitAfterMs = 0;
@@ -111,12 +112,6 @@ function handle(turn: Turn, event: ReconcileEvent): void {
     default:
       assertNever(event);
   }
-}
-
-function scaled({ state, out }: Turn, jobs: number): void {
-  const before = state.wantedJobs;
-  state.wantedJobs = jobs;
-  if (jobs !== before) out.notifications.push({ type: "scale", cause: "scale", jobs, before });
 }
 
 function nextWakeMs(state: ReconcileState, nowMs: number): number | null {

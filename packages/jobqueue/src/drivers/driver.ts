@@ -174,3 +174,9 @@ export interface BatchDriver extends Poll {
   /** In the script: how often the system has started this job again, as shell text. */
   readonly restartsExpression: string;
 }
+
+/** What a batch system's own word for the state of a job means to us. */
+export type Meaning = Pick<JobStatus, "state" | "outcome">;
+
+export const ended = (outcome: BatchOutcome): Meaning => ({ state: "ended", outcome });
+export const now = (state: BatchState): Meaning => ({ state, outcome: null });

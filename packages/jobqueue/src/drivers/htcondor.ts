@@ -1,18 +1,19 @@
 // HTCondor: the script is a submit description, of which `Jobs=4` makes four; states from `condor_q
 // -json`. Whether a job that waits can run at all only the analysis of its requirements tells. Jobs that
 // are over vanish, and those that failed after a minute.
+
 import { BatchOutputError, JobOptionError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type {
   BatchDriver,
   BatchOutcome,
-  BatchState,
   Command,
   JobRef,
   JobStatus,
   ScriptContext,
   SiteArguments,
 } from "./driver.js";
+import { ended, type Meaning, now } from "./driver.js";
 import { arrayRefs } from "./index-ranges.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
 import { isSkipped, shellLines } from "./script-text.js";
@@ -234,25 +235,15 @@ function statusOf(job: Fields): JobStatus {
   };
 }
 
-interface Meaning {
-  readonly state: BatchState;
-  readonly outcome: BatchOutcome | null;
-}
-
 /** Jobs that have run and are held, or wait and may not run again, are about to be removed. */
 function meaningOf(job: Fields, code: number, starts: number): Meaning {
   const hasRun = starts > 0;
-  if (code === idle) {
-    if (hasRun && job.AcmeRequeue !== true) return { state: "ended", outcome: "preempted" };
-    return { state: "pending", outcome: null };
-  }
-  if (code === held) {
-    if (hasRun) return { state: "ended", outcome: heldOutcome(numberOf(job.HoldReasonCode)) };
-    return { state: "held", outcome: null };
-  }
-  if (code === removed) return { state: "ending", outcome: null };
-  if (code !== completed) return { state: "running", outcome: null };
-  return { state: "ended", outcome: job.ExitCode === 0 ? "completed" : "failed" };
+  if (code === idle)
+    return hasRun && job.AcmeRequeue !== true ? ended("preempted") : now("pending");
+  if (code === held) return hasRun ? ended(heldOutcome(numberOf(job.HoldReasonCode))) : now("held");
+  if (code === removed) return now("ending");
+  if (code !== completed) return now("running");
+  return ended(job.ExitCode === 0 ? "completed" : "failed");
 }
 
 function heldOutcome(code: number | null): BatchOutcome {

@@ -1,5 +1,6 @@
 // Array indices as batch systems write them: `0-3,7`, with a step (`0-10:2`) and a limit of how
 // many run at once (`%5`). Text in, numbers out, and back.
+import { BatchOutputError } from "../errors.js";
 import type { JobRef } from "./driver.js";
 
 /** More than any batch system allows in one array. */
@@ -57,3 +58,16 @@ export function groupRefs(refs: readonly JobRef[]): JobGroup[] {
 /** The elements of a fresh array, whose indices begin at `first`. */
 export const arrayRefs = (jobId: string, count: number, first = 0): JobRef[] =>
   Array.from({ length: count }, (_, at) => ({ jobId, index: first + at }));
+
+/** One name for each job: `12`, or with the elements of an array `12[0-3]`, `12_[0-3]`. */
+export const rangeNames = (refs: readonly JobRef[], separator = ""): string[] =>
+  groupRefs(refs).map(({ jobId, indices }) =>
+    indices === null ? jobId : `${jobId}${separator}[${formatRanges(indices)}]`,
+  );
+
+/** The indices that a command has printed. @throws BatchOutputError */
+export function indicesIn(command: string, text: string): number[] {
+  const indices = parseRanges(text);
+  if (indices !== null) return indices;
+  throw new BatchOutputError(command, text, "these are no indices of an array");
+}

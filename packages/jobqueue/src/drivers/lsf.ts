@@ -12,7 +12,7 @@ import type {
   JobStatus,
 } from "./driver.js";
 import { unreported } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
+import { arrayRefs, groupRefs, rangeNames } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
 /** Powers of a thousand, as dask-jobqueue counts them. */
@@ -50,7 +50,7 @@ function lsfDriver(unit: string): BatchDriver {
 
     cancel(refs) {
       const forgives = /already finished|no matching|not found/i;
-      return refs.length === 0 ? [] : [{ argv: ["bkill", ...names(refs)], forgives }];
+      return refs.length === 0 ? [] : [{ argv: ["bkill", ...rangeNames(refs)], forgives }];
     },
 
     poll: (refs) => ask(refs, lsfFields),
@@ -62,11 +62,6 @@ function lsfDriver(unit: string): BatchDriver {
       logDirectory === null ? null : `${logDirectory}/${jobId}_${index ?? 0}.out`,
   };
 }
-
-const names = (refs: readonly JobRef[]): string[] =>
-  groupRefs(refs).map(({ jobId, indices }) =>
-    indices === null ? jobId : `${jobId}[${formatRanges(indices)}]`,
-  );
 
 const ask = (refs: readonly JobRef[], fields: readonly string[]): Command => ({
   argv: [

@@ -13,7 +13,8 @@ import type {
   JobStatus,
   ScriptContext,
 } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
+import { unreported } from "./driver.js";
+import { arrayRefs, groupRefs, rangeNames } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
@@ -174,10 +175,7 @@ const openPbs: PbsDialect = {
     ["-x", "-f", "-t"],
     ["-f", "-t"],
   ],
-  names: (refs) =>
-    groupRefs(refs).map(({ jobId, indices }) =>
-      indices === null ? jobId : `${jobId}[${formatRanges(indices)}]`,
-    ),
+  names: rangeNames,
   gone: unknown,
   startField: "stime",
   endField: null,
@@ -276,19 +274,18 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const code = exit === undefined ? null : Number(exit);
   return [
     {
+      ...unreported,
       ref: { jobId, index: index === undefined ? null : Number(index) },
       state,
       outcome: isKnown ? outcomeOf(code, comment, dialect) : null,
       word,
       reason: comment.replace(noReason, ""),
-      isPreempted: false,
       isHopeless: state === "pending" && never.test(comment),
       exitCode: code !== null && code >= 0 && code < 256 ? code : null,
       signal: code !== null && code > 256 ? code - 256 : null,
       nodes: fields.get("exec_host") ?? "",
       ...(isWaiting && index !== undefined ? noTimes : timesOf(fields, dialect)),
       restarts: Math.max(0, Number(fields.get("run_count") ?? 1) - 1),
-      comment: "",
     },
   ];
 }

@@ -6,7 +6,7 @@ import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
 import { unreported } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs, parseRanges } from "./index-ranges.js";
+import { arrayRefs, formatRanges, groupRefs, indicesIn } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { childrenOf, rootOf } from "./xml.js";
 
@@ -112,15 +112,8 @@ function statusesOf(job: XmlElement): JobStatus[] {
     startMs: Number.isNaN(started) ? null : started,
     restarts: /R/.test(word) ? 1 : 0,
   };
-  return indicesOf(field("tasks")).map((index) => ({ ...status, ref: { jobId, index } }));
-}
-
-/** One element, or those of an array that wait: `2-12:1`. */
-function indicesOf(tasks: string): (number | null)[] {
-  if (tasks === "") return [null];
-  const indices = parseRanges(tasks);
-  if (indices !== null) return indices;
-  throw new BatchOutputError("qstat -xml", tasks, "these are no indices of an array");
+  const indices = field("tasks") === "" ? [null] : indicesIn("qstat -xml", field("tasks"));
+  return indices.map((index) => ({ ...status, ref: { jobId, index } }));
 }
 
 // Letters may be combined: `hqw` is held and waiting, `dr` runs and is being deleted.

@@ -4,7 +4,7 @@
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, Command, JobRef, ScriptContext } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs } from "./index-ranges.js";
+import { arrayRefs, rangeNames } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { parseSqueueJson, parseSqueueText, squeueTextFormat } from "./squeue.js";
@@ -52,7 +52,7 @@ export const slurm: BatchDriver = {
   cancel: (refs) =>
     [...new Set(refs.map(({ cluster }) => cluster))].map((cluster) => {
       const there = refs.filter((ref) => ref.cluster === cluster);
-      const argv = ["scancel", ...clustersOf(there), ...names(there)];
+      const argv = ["scancel", ...clustersOf(there), ...rangeNames(there, "_")];
       return { argv, unset: ["SCANCEL_*"] };
     }),
 
@@ -126,8 +126,3 @@ function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
     "--open-mode=append",
   ];
 }
-
-const names = (refs: readonly JobRef[]): string[] =>
-  groupRefs(refs).map(({ jobId, indices }) =>
-    indices === null ? jobId : `${jobId}_[${formatRanges(indices)}]`,
-  );

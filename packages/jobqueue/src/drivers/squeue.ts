@@ -1,8 +1,10 @@
 // Reads `squeue --json` of every release since 21.08: numbers plain or as `{ set, number }`, states
 // as one word or a list. A pending array is one record for many elements.
+
 import { BatchOutputError, CommandError } from "../errors.js";
-import type { BatchOutcome, BatchState, JobRef, JobStatus } from "./driver.js";
-import { parseRanges } from "./index-ranges.js";
+import type { BatchState, JobRef, JobStatus } from "./driver.js";
+import { ended, type Meaning, now, unreported } from "./driver.js";
+import { indicesIn, parseRanges } from "./index-ranges.js";
 import { type Fields, parseJson, textOf } from "./json.js";
 
 /** @throws BatchOutputError; CommandError if it could not reach the controller */
@@ -58,15 +60,9 @@ function refsOfRecord(job: Fields): JobRef[] {
   if (arrayId === 0) return [{ jobId: id, index: null }];
   const jobId = String(arrayId);
   const waiting = textOf(job.array_task_string);
-  if (waiting !== "") return indicesOf(waiting).map((index) => ({ jobId, index }));
-  return [{ jobId, index: numberOf(job.array_task_id) ?? 0 }];
-}
-
-// squeue shortens it with dots, unless SLURM_BITSTR_LEN=0 is in its environment.
-function indicesOf(text: string): number[] {
-  const indices = parseRanges(text);
-  if (indices !== null) return indices;
-  throw new BatchOutputError("squeue --json", text, "these are no indices of an array");
+  if (waiting === "") return [{ jobId, index: numberOf(job.array_task_id) ?? 0 }];
+  // squeue shortens it with dots, unless SLURM_BITSTR_LEN=0 is in its environment.
+  return indicesIn("squeue --json", waiting).map((index) => ({ jobId, index }));
 }
 
 /** A plain number, or `{ set, infinite, number }`; null when it is not set. */
@@ -124,15 +120,12 @@ function statusesInLine(line: string): JobStatus[] {
     .trim()
     .replace(/^(RaisedSignal):.*/, "$1");
   const status = {
+    ...unreported,
     ...slurmMeaning([word.trim()], reason),
     word: word.trim(),
-    isPreempted: false,
-    exitCode: null,
-    signal: null,
     nodes: nodes.trim(),
     startMs: timeInText(start),
     endMs: timeInText(end),
-    restarts: 0,
     comment: comment.trim() === "(null)" ? "" : comment.trim(),
   };
   return refs.map((ref) => ({ ...status, ref }));
@@ -155,14 +148,6 @@ function timeInText(text: string | undefined): number | null {
 
 // SLURM's words for the state of a job, and what they mean to us. The one place that knows them.
 // Must not know how they were printed.
-
-interface Meaning {
-  readonly state: BatchState;
-  readonly outcome: BatchOutcome | null;
-}
-
-const ended = (outcome: BatchOutcome): Meaning => ({ state: "ended", outcome });
-const now = (state: BatchState): Meaning => ({ state, outcome: null });
 
 /**
  * Base states, and the flags that change what these mean. Others, such as `UPDATE_DB`, say nothing of

@@ -150,8 +150,7 @@ export class SchedulerOfJobs implements HeldScheduler {
     for (const command of driver.cancel([ref])) await commands.run(command);
     const untilMs = performance.now() + shellLimits.closeMs;
     while (performance.now() < untilMs) {
-      const status = await this.#poll.askOne(ref);
-      if (status === null || (status !== "silent" && status.state === "ended")) return;
+      if (await this.#poll.hasEnded(ref)) return;
       await sleep(shellLimits.schedulerPollMs);
     }
     throw new SchedulerJobError(`Job ${slotName(ref)} with the scheduler is still in the queue`);

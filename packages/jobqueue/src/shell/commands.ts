@@ -102,6 +102,10 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     return stdout;
   }
   const said = stderr.trim() || stdout.trim().slice(0, 1_000);
+  const how = exitCode === null ? "it was ended" : `exit code ${exitCode}`;
+  let why = said === "" ? how : `${how}: ${said}`;
+  if (code === "ENOENT") why = "there is no such command on this machine";
+  if (timedOut) why = `no answer within ${timeout / 1000} s`;
   // Without execa's own error as the cause: it says the same again in a page full of fields, below
   // which nobody finds what the batch system said.
   throw new CommandError({
@@ -112,7 +116,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     transient: timedOut || result.signal === "SIGHUP" || isTransient(stderr),
     isMissing: code === "ENOENT",
     timedOut: timedOut || /timed out/i.test(said),
-    why: reason({ timedOut, timeoutMs: timeout, exitCode, code, said }),
+    why,
   });
 }
 
@@ -128,19 +132,4 @@ function isForgiven(stderr: string, forgives: RegExp | undefined): boolean {
   const lines = stderr.split("\n").filter((line) => line.trim() !== "");
   if (forgives === undefined) return false;
   return lines.length === 0 ? forgives.test("") : lines.every((line) => forgives.test(line));
-}
-
-interface Ending {
-  timedOut: boolean;
-  timeoutMs: number;
-  exitCode: number | null;
-  code: string | undefined;
-  said: string;
-}
-
-function reason({ timedOut, timeoutMs, exitCode, code, said }: Ending): string {
-  if (timedOut) return `no answer within ${timeoutMs / 1000} s`;
-  if (code === "ENOENT") return "there is no such command on this machine";
-  const how = exitCode === null ? "it was ended" : `exit code ${exitCode}`;
-  return said === "" ? how : `${how}: ${said}`;
 }

@@ -39,6 +39,12 @@ export class QueuePoll {
     return statuses.find((status) => slotName(status.ref) === slotName(ref)) ?? null;
   }
 
+  /** False also while the queue does not answer. */
+  async hasEnded(ref: JobRef): Promise<boolean> {
+    const status = await this.askOne(ref);
+    return status === null || (status !== "silent" && status.state === "ended");
+  }
+
   /** Jobs of one cluster are alike: what is true of one is true of all. */
   async #whyNeverRuns(ref: JobRef): Promise<string | null> {
     const { prospects } = this.#driver;

@@ -1,7 +1,9 @@
 // Drives the reconcile loop: turns what it wants done into commands and requests, and their
 // outcomes into events. Decides nothing.
+
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
+import { type Deferred, deferred } from "@acme/runtime";
 import type { Adopted } from "../cluster-parts.js";
 import {
   type AdaptRules,
@@ -60,11 +62,6 @@ export type LogEntry = ReconcileOutbox["log"][number];
 type Request = Extract<ReconcileEvent, { requestId: number }>;
 type WithoutId<T> = T extends unknown ? Omit<T, "requestId"> : never;
 
-interface Asker {
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-}
-
 function failureOf(error: unknown): SubmitFailure {
   if (!(error instanceof CommandError)) return "refused";
   if (error.transient) return "busy";
@@ -77,7 +74,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #state: ReconcileState;
   readonly #loop: TurnLoop<ReconcileEvent, ReconcileOutbox>;
-  readonly #askers = new Map<number, Asker>();
+  readonly #askers = new Map<number, Deferred>();
   readonly #poll: QueuePoll;
   readonly #reporter: JobReporter;
   #requests = 0;
@@ -124,11 +121,10 @@ export class Reconciler {
       this.#loop.post({ type: "request-gone", requestId });
     };
     signal?.addEventListener("abort", gone, { once: true });
-    const answered = new Promise<void>((resolve, reject) => {
-      this.#askers.set(requestId, { resolve, reject });
-    });
+    const answered = deferred();
+    this.#askers.set(requestId, answered);
     this.#loop.post({ ...request, requestId } as ReconcileEvent);
-    return answered.finally(() => signal?.removeEventListener("abort", gone));
+    return answered.promise.finally(() => signal?.removeEventListener("abort", gone));
   }
 
   /** Which jobs go depends on what their workers have to do and to hand over now. */

@@ -114,7 +114,7 @@ async function guardDetached(
     const allowedMs = address === null ? watchdogGoneMs : watchdogOrphanMs;
     if (address !== null && (await isReachable(address))) reachedMs = performance.now();
     else if (performance.now() - reachedMs >= allowedMs) {
-      if (scheduler === null || (await hasEnded(poll, scheduler))) return "orphaned";
+      if (scheduler === null || (await poll.hasEnded(scheduler))) return "orphaned";
       // It waits to be started again, or only its network is gone.
       reachedMs = performance.now();
     }
@@ -140,9 +140,4 @@ async function isReachable(address: string): Promise<boolean> {
     socket.once("timeout", () => resolve(false));
     socket.on("error", () => resolve(false));
   }).finally(() => socket.destroy());
-}
-
-async function hasEnded(poll: QueuePoll, ref: JobRef): Promise<boolean> {
-  const status = await poll.askOne(ref);
-  return status === null || (status !== "silent" && status.state === "ended");
 }

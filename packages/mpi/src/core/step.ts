@@ -36,22 +36,16 @@ export type Settled =
   /** The team is no more; it may be made elsewhere. */
   | { readonly type: "lost"; readonly reason: string };
 
-export interface TeamOutbox {
-  readonly start: { readonly call: CallId; readonly members: readonly number[] }[];
-  readonly abort: { readonly call: CallId; readonly members: readonly number[] }[];
-  readonly settled: { readonly call: CallId; readonly how: Settled }[];
+export class TeamOutbox {
+  readonly start: { readonly call: CallId; readonly members: readonly number[] }[] = [];
+  readonly abort: { readonly call: CallId; readonly members: readonly number[] }[] = [];
+  readonly settled: { readonly call: CallId; readonly how: Settled }[] = [];
   /** The team cannot go on, and is to be ended. */
-  broken: string | null;
-  wakeAtMs: number;
+  broken: string | null = null;
+  wakeAtMs = Number.POSITIVE_INFINITY;
 }
 
-export const newTeamOutbox = (): TeamOutbox => ({
-  start: [],
-  abort: [],
-  settled: [],
-  broken: null,
-  wakeAtMs: Number.POSITIVE_INFINITY,
-});
+export const newTeamOutbox = (): TeamOutbox => new TeamOutbox();
 
 // Which members of a team make which call, when a call has ended, and when the team has: a member that
 // waits in MPI for one that will not come cannot be called back, only ended.

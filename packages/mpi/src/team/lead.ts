@@ -72,9 +72,6 @@ class TeamLead {
         return out;
       },
       act: (out) => this.#act(out),
-      onCrash: (error) => {
-        throw error;
-      },
     });
   }
 
