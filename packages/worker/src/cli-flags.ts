@@ -1,13 +1,11 @@
 // The flags of `acme-worker`: those of `dask worker`, by the same names. What cannot apply here is
 // refused by name. Describes and checks; options are made of them elsewhere.
+import type { SecurityFiles } from "@acme/comm";
 import { UsageError } from "@acme/protocol";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { packageVersion } from "./shell/identity.js";
 
-export interface Flags {
-  tlsCaFile?: string;
-  tlsCert?: string;
-  tlsKey?: string;
+export interface Flags extends SecurityFiles {
   workerPort?: string;
   nannyPort?: string;
   listenAddress?: string;

@@ -1,10 +1,11 @@
 // The command `acme-worker`, with the flags of `dask worker`. The only file of this package that
 // may use signals, the environment and process exit.
-import { rmSync, writeFileSync } from "node:fs";
+
 import { createRequire } from "node:module";
 import { availableParallelism, hostname } from "node:os";
 import { addressTowards, parseAddress, plaintextWarning, readSecurity } from "@acme/comm";
 import { refuseUnlessEncrypted } from "@acme/credentials";
+import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
 import { CommanderError } from "commander";
@@ -36,7 +37,7 @@ async function main(): Promise<number> {
       leave.abort(signal);
     });
   }
-  writePidFile(flags.pidFile);
+  writePidFile(flags.pidFile, process.pid);
   let scheduler: FoundScheduler;
   try {
     scheduler = await findScheduler({
@@ -97,16 +98,6 @@ async function run(
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
   return runWithNannies({ workers, entry, signal: leave.signal });
-}
-
-function writePidFile(path: string | undefined): void {
-  if (path === undefined) return;
-  try {
-    writeFileSync(path, `${process.pid}\n`);
-  } catch (cause) {
-    throw new UsageError(`--pid-file: ${(cause as Error).message}`, { cause });
-  }
-  process.on("exit", () => rmSync(path, { force: true }));
 }
 
 try {

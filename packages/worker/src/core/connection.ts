@@ -4,8 +4,9 @@ import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
 import type { Left } from "./outbox.js";
+import { log } from "./outbox.js";
 import { isHead, releaseReadAhead, retract } from "./slots.js";
-import { type Core, type CoreStatus, isUnstarted, log, send } from "./state.js";
+import { type Core, type CoreStatus, isUnstarted, send } from "./state.js";
 import { dropUnwanted, freeTask, giveUp } from "./task-machine.js";
 import { heartbeat } from "./view.js";
 

@@ -40,16 +40,13 @@ export interface OkOutcome {
   stopMs: number;
   /** The value itself when it is small; sent along to an acme scheduler only. */
   inline?: Serialized | undefined;
-  /** The pickled class, for Python clients; our executors leave it out. */
-  wireType?: OpaqueBytes | undefined;
-  metadata?: unknown;
 }
 
 /** The task threw, or its executor died with it. */
 export interface FailedOutcome {
   /**
-   * `died`: the thread or process ended while this execution was the one running. `only-python`:
-   * nothing of it was run.
+   * `died`: the thread or process, or one beside it that ran it, ended while this execution was the one
+   * running. `only-python`: nothing of it was run.
    */
   type: "error" | "died" | "only-python";
   /** How it ended, if it did. */

@@ -115,9 +115,8 @@ function endResumed(core: Core, task: Task, execution: Execution, outcome: Outco
 }
 
 function keepResult(core: Core, task: Task, execution: Execution, outcome: OkOutcome): void {
-  const { typename, startMs, stopMs, wireType, metadata } = outcome;
-  task.finished = { typename, startMs, stopMs, wireType, metadata };
-  core.state.executed += 1;
+  const { typename, startMs, stopMs } = outcome;
+  task.finished = { typename, startMs, stopMs };
   keepValue(core, task, { source: "execution", id: execution.executionId, nbytes: outcome.nbytes });
 }
 
@@ -129,9 +128,9 @@ export function sendFinished(core: Core, task: Task, inline: Serialized | undefi
     key: task.wire,
     run_id: task.runId,
     nbytes: task.nbytes,
-    type: (finished?.wireType ?? null) as Uint8Array | Serialized | null,
+    type: null,
     typename: finished?.typename ?? "",
-    metadata: finished?.metadata ?? noMetadata,
+    metadata: noMetadata,
     thread: null,
     startstops: finished === null ? [] : startstops(core, task, finished),
     stimulus_id: core.stimulusId,

@@ -2,13 +2,19 @@
 import { Serialized } from "@acme/protocol";
 import { beforeEach, describe, expect, it } from "vitest";
 import { workerLimits } from "../limits.js";
-import { begin, computeTask, fromScheduler, template, worker } from "../scenarios/messages.js";
+import {
+  begin,
+  computeTask,
+  fromScheduler,
+  taskCounts,
+  template,
+  worker,
+} from "../scenarios/messages.js";
 import type { FailedOutcome, WorkerEvent } from "./events.js";
 import { newOutbox, type Outbox } from "./outbox.js";
 import type { WorkerState } from "./state.js";
 import { step } from "./step.js";
 import { validate } from "./validate.js";
-import { taskCounts } from "./view.js";
 
 const onlyPython: FailedOutcome = {
   type: "only-python",

@@ -76,6 +76,16 @@ export interface LogEntry {
   fields?: Readonly<Record<string, unknown>>;
 }
 
+/** Adds a line to the log of one step, of a worker's core or a nanny's. */
+export function log(
+  { out }: { readonly out: { readonly log: LogEntry[] } },
+  level: LogEntry["level"],
+  message: string,
+  fields: Readonly<Record<string, unknown>> = {},
+): void {
+  out.log.push({ level, message, fields });
+}
+
 /** Why the worker is done. */
 export interface Left {
   /** `asked` by the scheduler, an rpc or a signal; the others mean the scheduler is lost. */

@@ -4,8 +4,9 @@
 import { handBackUnstarted, reportStatus } from "./connection.js";
 import type { WorkerEvent } from "./events.js";
 import { noteMove } from "./finish.js";
+import { log } from "./outbox.js";
 import { inputLoaded, releaseReadAhead } from "./slots.js";
-import { type Core, log, send } from "./state.js";
+import { type Core, send } from "./state.js";
 import type { Task } from "./task.js";
 import { release } from "./task-machine.js";
 import { dropIdle, endSpilling, placeInMemory, serveWith, startLoading } from "./values.js";

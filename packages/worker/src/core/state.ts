@@ -12,7 +12,7 @@ import {
 import { type WorkerLimits, workerLimits } from "../limits.js";
 import type { ExecutionId, FetchId, Link, RequestId, SlotNumber } from "./events.js";
 import { ExecutionMap } from "./execution-map.js";
-import type { LogEntry, Outbox } from "./outbox.js";
+import type { Outbox } from "./outbox.js";
 import {
   type Execution,
   type Fetch,
@@ -155,7 +155,6 @@ export class WorkerState {
     incomingBytes: 0,
     outgoing: 0,
   };
-  executed = 0;
   readonly story: Story;
 
   constructor({ limits, resources = new Map(), ...options }: WorkerCoreOptions) {
@@ -247,15 +246,6 @@ export interface Core {
 /** Sends to the scheduler; without one the message has no meaning and is dropped. */
 export function send(core: Core, message: WorkerToScheduler): void {
   if (core.state.link !== null) core.out.toScheduler.push(message);
-}
-
-export function log(
-  core: Core,
-  level: LogEntry["level"],
-  message: string,
-  fields: Readonly<Record<string, unknown>> = {},
-): void {
-  core.out.log.push({ level, message, fields });
 }
 
 export const findTask = (core: Core, wire: WireKey): Task | undefined =>

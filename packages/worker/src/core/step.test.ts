@@ -7,6 +7,7 @@ import {
   computeTask,
   fromScheduler,
   okOutcome,
+  taskCounts,
   template,
   worker,
 } from "../scenarios/messages.js";
@@ -15,7 +16,7 @@ import { newOutbox, type Outbox } from "./outbox.js";
 import type { WorkerCoreOptions, WorkerState } from "./state.js";
 import { step } from "./step.js";
 import { validate } from "./validate.js";
-import { connection, executingSeconds, heldKeys, registration, taskCounts } from "./view.js";
+import { connection, executingSeconds, heldKeys, registration } from "./view.js";
 
 const MiB = 2 ** 20;
 

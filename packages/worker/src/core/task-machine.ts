@@ -4,7 +4,8 @@
 import { assert, type Serialized, type WireKey, type WorkerAddress } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import type { ValueSource } from "./outbox.js";
-import { type Core, isWanted, log, type Peer, send, tell } from "./state.js";
+import { log } from "./outbox.js";
+import { type Core, isWanted, type Peer, send, tell } from "./state.js";
 import { type Gather, type Task, TaskHeap, type TaskState, type Template } from "./task.js";
 import { enterMemory, leaveMemory, pinInputs, unknownBytes, unpinInputs } from "./values.js";
 

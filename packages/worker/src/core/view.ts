@@ -3,7 +3,6 @@
 import { type SchedulerRequest, type TaskKey, type WireKey, workerAddress } from "@acme/protocol";
 import { isHead } from "./slots.js";
 import { type StoryEntry, storyOf, type WorkerState } from "./state.js";
-import type { TaskState } from "./task.js";
 
 type Heartbeat = Extract<SchedulerRequest, { op: "heartbeat_worker" }>;
 
@@ -41,13 +40,6 @@ export function heldKeys(state: WorkerState): WireKey[] {
   const keys: WireKey[] = [];
   for (const task of state.tasks.values()) if (task.state === "memory") keys.push(task.wire);
   return keys;
-}
-
-/** How many tasks are in each state that occurs. */
-export function taskCounts(state: WorkerState): Partial<Record<TaskState, number>> {
-  const counts: Partial<Record<TaskState, number>> = {};
-  for (const task of state.tasks.values()) counts[task.state] = (counts[task.state] ?? 0) + 1;
-  return counts;
 }
 
 /** What happened lately to these keys, or to all; oldest first. */

@@ -168,8 +168,6 @@ const local = new Map([
 const kindOf = (type: number): string =>
   shared.get(type) ?? local.get(type) ?? `file system 0x${type.toString(16)}`;
 
-const isShared = (type: number): boolean => shared.has(type);
-
 /** Which batch job this is, if it is one. */
 export function batchFinding(env: Readonly<Record<string, string | undefined>>): Finding | null {
   const job = env.SLURM_JOB_ID ?? env.PBS_JOBID ?? env.JOB_ID;
@@ -343,6 +341,6 @@ export function clockFinding(skewMs: number): Finding {
 export async function folderFinding(folder: string): Promise<Finding> {
   const { type } = await statfs(folder);
   const text = `${folder} is seen here (${kindOf(type)})`;
-  if (isShared(type)) return ok("shared folder", text);
+  if (shared.has(type)) return ok("shared folder", text);
   return ok("shared folder", `${text}; other machines see it if it is shared in another way`);
 }

@@ -2,6 +2,7 @@
 // other, several in one batch. The same for threads and child processes: a batch is posted as it
 // is, or goes through a pipe in dask's framing. Results of quick tasks come through cells instead
 // (cells.ts).
+
 import type { Security } from "@acme/comm";
 import {
   assert,
@@ -11,7 +12,7 @@ import {
   Serialized,
   WireFormatError,
 } from "@acme/protocol";
-import type { ExecutionId } from "../core/events.js";
+import type { ExecutionId, FailedOutcome } from "../core/events.js";
 
 /** How the frames of a value are to be read. */
 export const valueForms = Object.freeze({
@@ -106,18 +107,10 @@ export interface Result extends FormedValue {
   readonly stopMs: number;
 }
 
-export interface ErrorReport extends FormedValue {
-  /**
-   * `only-python`: nothing of the task was run. `died`: processes beside this one that ran it have
-   * ended.
-   */
-  readonly type: "error" | "only-python" | "died";
+export interface ErrorReport
+  extends FormedValue,
+    Omit<FailedOutcome, "death" | "exception" | "traceback"> {
   readonly executionId: ExecutionId;
-  readonly exceptionText: string;
-  readonly tracebackText: string;
-  readonly argumentsText?: string | undefined;
-  readonly startMs: number;
-  readonly stopMs: number;
 }
 
 export type Report =

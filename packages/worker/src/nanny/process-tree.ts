@@ -147,10 +147,4 @@ async function childrenOf(pid: number): Promise<number[]> {
 }
 
 /** A process may end between two looks. */
-async function readOrEmpty(path: string): Promise<string> {
-  try {
-    return await readFile(path, "utf8");
-  } catch {
-    return "";
-  }
-}
+const readOrEmpty = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");

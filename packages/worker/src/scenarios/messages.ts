@@ -1,8 +1,10 @@
 // Short ways to write the scheduler's messages in tests of the worker core.
 // Must not know scenarios: the defaults are those that most tests need.
+
 import { type SchedulerToWorker, Serialized, type WireKey, workerAddress } from "@acme/protocol";
 import type { Outcome, WorkerEvent } from "../core/events.js";
 import { newState, type WorkerCoreOptions, type WorkerState } from "../core/state.js";
+import type { TaskState } from "../core/task.js";
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
@@ -81,4 +83,11 @@ export function begin(nthreads: number, link = 0, acme = true): WorkerEvent[] {
     return { type: "executor-ready", slot };
   });
   return [...ready, { type: "connected", link, acme, heartbeatIntervalMs: 1_000 }];
+}
+
+/** How many tasks are in each state that occurs. */
+export function taskCounts(state: WorkerState): Partial<Record<TaskState, number>> {
+  const counts: Partial<Record<TaskState, number>> = {};
+  for (const task of state.tasks.values()) counts[task.state] = (counts[task.state] ?? 0) + 1;
+  return counts;
 }

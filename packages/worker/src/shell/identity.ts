@@ -67,10 +67,9 @@ export function identityOf({ options, serverId, address }: Self, scheduler: stri
 }
 
 const require = createRequire(import.meta.url);
-const { version } = require("@acme/worker/package.json") as { version: string };
 
 /** Version of this package. */
-export const packageVersion = version;
+export const packageVersion: string = require("@acme/worker/package.json").version;
 
 /**
  * dask's shape: host and packages.
@@ -78,7 +77,7 @@ export const packageVersion = version;
  * @param packages - those of a scheduler of dask's, which compares them: nothing of them is used
  *   here, and every client would be warned that they are missing
  */
-export function workerVersions(packages: unknown = { acme: version }): object {
+export function workerVersions(packages: unknown = { acme: packageVersion }): object {
   const host = { node: process.versions.node, OS: process.platform, machine: process.arch };
   return { host, packages };
 }

@@ -1,8 +1,10 @@
 // The nanny of one worker process, as a pure core: events in, instructions out. It decides when its child
 // starts, when it has to go, what follows its exit, and when to give up. It must not know
 // processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
+
 import type { NannyRequest } from "@acme/protocol";
 import type { LogEntry } from "../../core/outbox.js";
+import { log } from "../../core/outbox.js";
 import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../limits.js";
 
 export { type NannyLimits, nannyExitCodes, nannyLimits };
@@ -116,15 +118,6 @@ interface NannyCore {
   readonly state: NannyState;
   readonly out: NannyOutbox;
   readonly nowMs: number;
-}
-
-function log(
-  core: NannyCore,
-  level: LogEntry["level"],
-  message: string,
-  fields: Readonly<Record<string, unknown>> = {},
-): void {
-  core.out.log.push({ level, message, fields });
 }
 
 /**
