@@ -1,6 +1,6 @@
 // `acme-worker` without a scheduler, with one that refuses it, goes away or comes back, and
 // without the nanny that was to watch it.
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
 import {
@@ -141,8 +141,10 @@ it("ends with a signal also while it waits", async () => {
   const waiting = ["127.0.0.1:1", "--nthreads", "1"];
   for (const args of [waiting, [...waiting, "--no-nanny"], ["--scheduler-file", "/none.json"]]) {
     const worker = command("worker", args);
-    await expect.poll(() => worker.pid).toBeDefined();
-    await new Promise((resolve) => setTimeout(resolve, 1500));
+    // Node has no handler of its own for SIGHUP, the lowest bit: the command has installed its handlers.
+    const status = () => readFileSync(`/proc/${worker.pid}/status`, "utf8");
+    await expect.poll(status, { timeout: 60_000 }).toMatch(/SigCgt:\s*\w*[13579bdf]\n/);
+    await new Promise((resolve) => setTimeout(resolve, 1000));
     worker.kill("SIGTERM");
     expect((await worker).exitCode).toBe(0);
   }
