@@ -33,9 +33,9 @@ export function namedPoints(): Chaos[] {
     ...points("worker", ["open", "fsync"], ["chaotic_payload/"]),
     ...points("worker", ["link", "unlink"], ["chaotic_152.h5", "chaotic_153.h5"]),
     ...points("client", ["open", "fsync", "link"], ["run.json", "owner-1.json"]),
-    ...points("client", ["link"], ["code-", "chaotic.h5"]),
+    ...points("client", ["link"], ["chaotic.h5"]),
     ...points("client", ["write", "fsync"], ["manifest.ndjson"]),
-    ...points("client", ["rename"], ["inputs.msgpack", "chaotic.h5", "provenance.json"]),
+    ...points("client", ["rename"], ["code-", "inputs.msgpack", "chaotic.h5", "provenance.json"]),
     // The run is let go: not the temporary file, whose name begins with a dot.
     ...points("client", ["write"], ["/owner-1.json"]),
     ...points("client", ["mkdir"], ["chaotic_payload", ".acme"]),
