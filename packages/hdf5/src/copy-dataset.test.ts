@@ -3,8 +3,9 @@ import { join } from "node:path";
 import * as h5wasm from "h5wasm/node";
 import { expect, test } from "vitest";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
-import { copyDataset, inspectFile } from "./inspect-file.js";
+import { inspectFile } from "./inspect-file.js";
 import { publishFile } from "./publish-file.js";
+import { copyDataset } from "./read-dataset.js";
 import { dataset, file, group, type Member } from "./tree.js";
 
 test("numbers, text and empty arrays are copied into another file", async () => {

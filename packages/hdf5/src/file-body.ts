@@ -2,6 +2,7 @@
 // reference, so an array is never copied on its way to the disk.
 import { ByteWriter } from "./bytes.js";
 import { COALESCE_BELOW_BYTES } from "./limits.js";
+import type { StreamedDatasetOptions } from "./tree.js";
 
 const ALIGNMENT = 8;
 /** Small blocks that are put together before there is a new piece: growing it copies it. */
@@ -10,7 +11,7 @@ const PENDING_BYTES = 1 << 20;
 /** Bytes that are made while the file is written. */
 interface LaterBytes {
   readonly length: number;
-  readonly blocks: () => AsyncIterable<Uint8Array>;
+  readonly blocks: StreamedDatasetOptions["blocks"];
 }
 
 export type Part = Uint8Array | LaterBytes;

@@ -4,7 +4,7 @@
  * A small HDF5 writer: datasets, groups, links, virtual datasets, durable publication.
  *
  * Files are read by h5py, h5dump, MATLAB and everything else on HDF5 1.8 (1.10 when they hold
- * compressed or virtual datasets). There is no reading, appending or resizing here.
+ * compressed or virtual datasets). Only files of this writer can be read here, and none is changed.
  *
  * @packageDocumentation
  * @example
@@ -42,11 +42,11 @@ export { missingElement } from "./encode-datasets.js";
 export { encodeFile, FileDraft, Stencil } from "./encode-file.js";
 export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
 export {
-  copyDataset,
   type DatasetSummary,
   type FileSummary,
+  type GroupIndex,
+  indexGroups,
   inspectFile,
-  inspectGroups,
   isCompleteFile,
 } from "./inspect-file.js";
 export { RANK_MAX, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
@@ -67,6 +67,7 @@ export {
   syncFolder,
   writeFile,
 } from "./publish-file.js";
+export { arrayOfBytes, copyDataset, readDataset, readInto } from "./read-dataset.js";
 export { isTemporaryName } from "./temporary-files.js";
 export {
   type Attributes,

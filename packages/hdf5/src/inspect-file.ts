@@ -1,15 +1,13 @@
 // Reads back what a file of ours holds: names, shapes and places of its datasets, and its plain
 // attributes. It understands only what this package writes, and says so of everything else by
 // giving nothing; elements are left where they are.
-import { createReadStream } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { dtypeOf } from "./datatype.js";
-import { isNumericDtype, type NumericDtype } from "./dtype.js";
+import { isNumericDtype, itemBytes, type NumericDtype } from "./dtype.js";
 import { Hdf5Error, systemCode } from "./errors.js";
 import { INSPECTED_AT_ONCE_BYTES, INSPECTED_LINKS_MAX } from "./limits.js";
 import { lookup3 } from "./lookup3.js";
 import { MessageType } from "./object-header.js";
-import { dataset, type Member, streamedDataset } from "./tree.js";
 
 /** One dataset in the root of a file. */
 export interface DatasetSummary {
@@ -41,7 +39,7 @@ export interface FileSummary {
  * Says what a file written by {@link publishFile} holds. The checksums of all headers are
  * compared, those of elements are not: compare crc32 for that.
  *
- * @param path - the file to look at
+ * @param source - path of the file, or all its bytes
  * @param names - the datasets to look at; default: all, which takes long where there are thousands
  * @returns undefined when there is no such file, it is not whole, or of another writer's making
  * @throws Hdf5Error `read-failed` when the file exists and cannot be read
@@ -50,10 +48,10 @@ export interface FileSummary {
  * console.log(found?.datasets.map(({ name, shape }) => `${name} ${shape}`));
  */
 export function inspectFile(
-  path: string,
+  source: string | Buffer,
   names?: readonly string[],
 ): Promise<FileSummary | undefined> {
-  return withRoot(path, async (file, messages) => {
+  return withRoot(source, async (file, messages) => {
     const all = await linksIn(file, messages);
     const hard = all.filter((link) => link !== undefined);
     const wanted = hard.filter(({ name }) => names?.includes(name) ?? true);
@@ -63,50 +61,53 @@ export function inspectFile(
   });
 }
 
+/** Gives the datasets of those groups that are there, by name; undefined if the file is gone. */
+export type GroupIndex = (
+  names: readonly string[],
+) => Promise<ReadonlyMap<string, readonly DatasetSummary[]> | undefined>;
+
 /**
- * The datasets of groups in the root of a file, as {@link inspectFile} describes those of the root.
+ * Reads once where the groups in the root of a file are, so that a few can be inspected at a time.
  *
- * @returns by name, those groups that are there; undefined as `inspectFile` does
+ * @returns undefined as {@link inspectFile} does
  * @throws Hdf5Error `read-failed` when the file exists and cannot be read
  * @example
- * const groups = await inspectGroups("f.h5", ["comp_0", "comp_1"]);
+ * const inspectGroups = await indexGroups("f.h5");
+ * const groups = await inspectGroups?.(["comp_0", "comp_1"]);
  * console.log(groups?.get("comp_1")?.map(({ name }) => name));
  */
-export function inspectGroups(
-  path: string,
-  names: readonly string[],
-): Promise<ReadonlyMap<string, readonly DatasetSummary[]> | undefined> {
-  return withRoot(path, async (file, messages) => {
-    const wanted = new Set(names);
-    const groups = new Map<string, readonly DatasetSummary[]>();
-    for (const link of await linksIn(file, messages)) {
-      if (link === undefined || !wanted.has(link.name)) continue;
-      const members = await linksIn(file, await header(file, link.at));
-      groups.set(
-        link.name,
-        await datasetsAt(
-          file,
-          members.filter((one) => one !== undefined),
-        ),
-      );
-    }
-    return groups;
-  });
+export async function indexGroups(path: string): Promise<GroupIndex | undefined> {
+  const links = await withRoot(path, linksIn);
+  if (links === undefined) return undefined;
+  const places = new Map(links.filter((link) => link !== undefined).map((l) => [l.name, l.at]));
+  return (names) =>
+    withRoot(path, async (file) => {
+      const groups = new Map<string, readonly DatasetSummary[]>();
+      for (const name of names) {
+        const at = places.get(name);
+        if (at === undefined) continue;
+        const members = await linksIn(file, await header(file, at));
+        const hard = members.filter((link) => link !== undefined);
+        groups.set(name, await datasetsAt(file, hard));
+      }
+      return groups;
+    });
 }
 
 async function withRoot<T>(
-  path: string,
+  source: string | Buffer,
   read: (file: FileBytes, messages: readonly Message[]) => Promise<T>,
 ): Promise<T | undefined> {
+  const path = typeof source === "string" ? source : "a file in memory";
   try {
-    const handle = await open(path, "r");
+    const handle = typeof source === "string" ? await open(source, "r") : undefined;
     try {
-      const file = await FileBytes.of(handle);
+      const file = handle ? await FileBytes.of(handle) : new FileBytes(source as Buffer);
       const { size, start } = file;
       expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
       return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
     } finally {
-      await handle.close();
+      await handle?.close();
     }
   } catch (error) {
     if (systemCode(error) === "ENOENT" || error instanceof NotOurs) return undefined;
@@ -142,11 +143,11 @@ async function datasetsAt(file: FileBytes, links: readonly HardLink[]): Promise<
 
 /** A file that is being read; a small one is in memory after a single question to its disk. */
 class FileBytes {
-  readonly #handle: FileHandle;
+  readonly #handle: FileHandle | undefined;
   readonly size: number;
   readonly start: Buffer;
 
-  private constructor(handle: FileHandle, size: number, start: Buffer) {
+  constructor(start: Buffer, size = start.length, handle?: FileHandle) {
     this.#handle = handle;
     this.size = size;
     this.start = start;
@@ -157,7 +158,7 @@ class FileBytes {
     const { bytesRead } = await handle.read(start, 0, start.length, 0);
     const isAll = bytesRead < start.length;
     const size = isAll ? bytesRead : (await handle.stat()).size;
-    return new FileBytes(handle, size, start.subarray(0, bytesRead));
+    return new FileBytes(start.subarray(0, bytesRead), size, handle);
   }
 
   get isAllThere(): boolean {
@@ -166,7 +167,7 @@ class FileBytes {
 
   async read(at: number, length: number): Promise<Buffer> {
     if (at + length <= this.start.length) return this.start.subarray(at, at + length);
-    expectOurs(at + length <= this.size);
+    expectOurs(at + length <= this.size && this.#handle !== undefined);
     const bytes = Buffer.alloc(length);
     const { bytesRead } = await this.#handle.read(bytes, 0, length, at);
     expectOurs(bytesRead === length);
@@ -280,6 +281,20 @@ async function attributes(
   return found;
 }
 
+/** The texts of variable length whose references lie in this part of a file. */
+export async function readTexts(path: string, at: number, bytes: number): Promise<string[]> {
+  const texts = await withRoot(path, async (file) => {
+    const references = await file.read(at, bytes);
+    const found: string[] = [];
+    for (let from = 0; from < bytes; from += itemBytes("str")) {
+      found.push(await heapText(file, references.subarray(from)));
+    }
+    return found;
+  });
+  if (texts !== undefined) return texts;
+  throw new Hdf5Error("read-failed", `${path} is gone or damaged`, { path });
+}
+
 /** A text of variable length: length, address of its heap collection, number in there. */
 async function heapText(file: FileBytes, reference: Buffer): Promise<string> {
   const length = reference.readUInt32LE(0);
@@ -364,58 +379,4 @@ function endOfFile(bytes: Uint8Array): number | undefined {
     if (sum !== view.getUint32(checksumAt, true)) return undefined;
   }
   return Number(view.getBigUint64(at, true));
-}
-
-// A dataset of a file of ours as a member of another file. Numbers are copied while the other file
-// is written, text is read at once; nothing is understood of what they mean.
-
-/** Class of text of variable length, whose elements only refer to a heap. */
-const VARIABLE_LENGTH = 9;
-const REFERENCE_BYTES = 16;
-const CHUNK_BYTES = 1 << 20;
-
-/**
- * A copy of one dataset, for another file.
- *
- * @param path - the file that it is in; it has to stay until the copy is written
- * @param summary - which one, as {@link inspectFile} describes it
- * @returns undefined for one that was compressed or is virtual
- * @example
- * await publishFile("f_0.h5", file({ members: { result_0: dataset([1, 2]) } }));
- * const found = await inspectFile("f_0.h5");
- * const copy = await copyDataset("f_0.h5", found.datasets[0]);
- * await publishFile("f.h5", file({ members: { result_0: copy } }));
- */
-export async function copyDataset(
-  path: string,
-  { shape, datatype, contiguous }: DatasetSummary,
-): Promise<Member | undefined> {
-  if (contiguous === undefined) return undefined;
-  const { at, bytes } = contiguous;
-  if ((datatype[0]! & 0x0f) === VARIABLE_LENGTH) {
-    const data = at === undefined ? [] : await readTexts(path, at, bytes);
-    return dataset({ data, shape, dtype: "str" });
-  }
-  const blocks = (): AsyncIterable<Uint8Array> =>
-    createReadStream(path, {
-      start: at ?? 0,
-      end: (at ?? 0) + bytes - 1,
-      highWaterMark: CHUNK_BYTES,
-    });
-  return streamedDataset({ shape, dtype: datatype, blocks });
-}
-
-async function readTexts(path: string, at: number, bytes: number): Promise<string[]> {
-  const handle = await open(path, "r");
-  try {
-    const file = await FileBytes.of(handle);
-    const references = await file.read(at, bytes);
-    const texts: string[] = [];
-    for (let from = 0; from < bytes; from += REFERENCE_BYTES) {
-      texts.push(await heapText(file, references.subarray(from, from + REFERENCE_BYTES)));
-    }
-    return texts;
-  } finally {
-    await handle.close();
-  }
 }

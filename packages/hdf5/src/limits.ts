@@ -40,6 +40,12 @@ export const WRITE_PIECES_MAX = 1024;
  */
 export const WRITE_CALL_MAX_BYTES = 2 ** 28;
 
+/** The buffer through which streamed datasets pass. New memory for each piece would cost page faults. */
+export const STREAM_BUFFER_BYTES = 2 ** 22;
+
+/** A large file is flushed in the background after so many bytes, so the disk works while more is written. */
+export const FLUSH_AHEAD_BYTES = 2 ** 24;
+
 /** Node 20 cannot view more than 4 GiB as bytes, so larger arrays become several blocks. */
 export const BLOCK_MAX_BYTES = 2 ** 30;
 

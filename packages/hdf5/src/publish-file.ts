@@ -16,6 +16,7 @@ import {
   blockingCalls,
   type FileCalls,
   type FlushedFile,
+  flushingAhead,
   type Maybe,
   type OpenFile,
   type Written,
@@ -42,6 +43,8 @@ export interface PublishOptions {
    * the death of a process still leaves it whole or not at all.
    */
   readonly syncsFile?: boolean;
+  /** Default true. False: no checksum is made of what is written, and `crc32` is 0. */
+  readonly checksums?: boolean;
 }
 
 /** What is now at `path`. */
@@ -121,7 +124,7 @@ async function publishParts(
   const calls = blocking ? blockingCalls : backgroundCalls;
   const temporary = await openTemporary(path, attempt, calls);
   try {
-    const written = await writeAndClose(temporary.handle, parts, syncsFile);
+    const written = await writeAndClose(temporary.handle, parts, options);
     const published = await claimName({ temporary: temporary.path, path, replace }, calls);
     if (syncsFolder) await syncFolder(dirname(path), calls);
     return { path, published, ...(published ? written : await describe(path)) };
@@ -131,13 +134,14 @@ async function publishParts(
 }
 
 async function writeAndClose(
-  handle: OpenFile,
+  opened: OpenFile,
   parts: readonly Part[],
-  syncsFile: boolean,
+  { syncsFile = true, checksums }: PublishOptions,
 ): Promise<Written> {
+  const handle = syncsFile ? flushingAhead(opened) : opened;
   let written: Written;
   try {
-    written = await writeParts(handle, parts);
+    written = await writeParts(handle, parts, checksums);
     if (syncsFile) await handle.sync();
   } catch (error) {
     await closeAnyhow(handle);

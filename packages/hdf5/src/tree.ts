@@ -55,8 +55,11 @@ export interface StreamedDatasetOptions {
   readonly shape: readonly number[];
   /** numpy name of a type of numbers, or the datatype that {@link inspectFile} found. */
   readonly dtype: string | Uint8Array;
-  /** Makes the elements in C order, little-endian, in pieces of any size; asked for once. */
-  readonly blocks: () => AsyncIterable<Uint8Array>;
+  /**
+   * Makes the elements in C order, little-endian, in pieces of any size; asked for once. A piece is
+   * written before the next is asked for, so all of them can be made in `buffer`.
+   */
+  readonly blocks: (buffer: Uint8Array) => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   readonly attributes?: Attributes;
   /** As in {@link DatasetOptions}. */
   readonly dimensions?: readonly string[] | undefined;

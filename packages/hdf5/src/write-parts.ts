@@ -15,24 +15,35 @@ import {
 import { link, open, rename, stat, unlink } from "node:fs/promises";
 import { crc32 } from "node:zlib";
 import type { Part } from "./file-body.js";
-import { WRITE_CALL_MAX_BYTES, WRITE_PIECES_MAX } from "./limits.js";
+import {
+  FLUSH_AHEAD_BYTES,
+  STREAM_BUFFER_BYTES,
+  WRITE_CALL_MAX_BYTES,
+  WRITE_PIECES_MAX,
+} from "./limits.js";
 
 export interface Written {
   readonly bytes: number;
   readonly crc32: number;
 }
 
-/** Writes all parts at the end of what `handle` wrote before. */
+/**
+ * Writes all parts at the end of what `handle` wrote before.
+ *
+ * @param checksums - false: `crc32` is 0
+ */
 export async function writeParts(
   handle: Pick<OpenFile, "writev">,
   parts: readonly Part[],
+  checksums = true,
 ): Promise<Written> {
+  let buffer: Uint8Array | undefined;
   let bytes = 0;
   let sum = 0;
   const write = async (blocks: readonly Uint8Array[]) => {
     for (const batch of batches(blocks)) {
       for (const piece of batch) {
-        sum = crc32(piece, sum);
+        if (checksums) sum = crc32(piece, sum);
         bytes += piece.length;
       }
       await writeBatch(handle, batch);
@@ -43,13 +54,47 @@ export async function writeParts(
     if (part instanceof Uint8Array) continue;
     await write(parts.slice(from, at) as Uint8Array[]);
     const end = bytes + part.length;
-    for await (const block of part.blocks()) await write([block]);
+    buffer ??= new Uint8Array(STREAM_BUFFER_BYTES);
+    for await (const block of part.blocks(buffer)) await write([block]);
     if (bytes !== end)
       throw new Error(`${bytes - end + part.length} bytes came, not ${part.length}`);
     from = at + 1;
   }
   await write(parts.slice(from) as Uint8Array[]);
   return { bytes, crc32: sum };
+}
+
+/** The same file, flushed while it is written: the system would keep gigabytes until the last `sync`. */
+export function flushingAhead(handle: OpenFile): OpenFile {
+  let unflushed = 0;
+  let flushing: Promise<void> | undefined;
+  // The system reports a failed flush only once.
+  let failure: { readonly error: unknown } | undefined;
+  const flush = async () => {
+    unflushed = 0;
+    try {
+      await handle.sync();
+    } catch (error) {
+      failure ??= { error };
+    }
+  };
+  return {
+    async writev(pieces) {
+      const written = await handle.writev(pieces);
+      unflushed += written.bytesWritten;
+      if (unflushed < FLUSH_AHEAD_BYTES) return written;
+      flushing ??= flush().finally(() => {
+        flushing = undefined;
+      });
+      return written;
+    },
+    async sync() {
+      await flushing;
+      await flush();
+      if (failure !== undefined) throw failure.error;
+    },
+    close: () => handle.close(),
+  };
 }
 
 async function writeBatch(
