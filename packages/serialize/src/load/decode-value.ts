@@ -7,7 +7,13 @@ import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { areSame, areVersions, checkVersions } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
-import { type DecodeOptions, GraphDecoder, type ReadOptions } from "../values/decode.js";
+import {
+  type DecodeOptions,
+  GraphDecoder,
+  holdsCode,
+  type ReadOptions,
+  Skipped,
+} from "../values/decode.js";
 import {
   asBadDocument,
   badDocument,
@@ -66,9 +72,8 @@ function rethrow(error: unknown): never {
 function decode(frames: readonly Uint8Array[], options: ReadOptions): MaybePromise<unknown> {
   const document = unpackDocument(frames[0]);
   if (document.plain) return document.value;
-  if (options.onlyData && document.functions.length > 0) {
-    throw badDocument("it holds functions where only data may be");
-  }
+  if (options.skipsCode) return new GraphDecoder(document, frames, options, () => Skipped).run();
+  if (options.onlyData && document.functions.length > 0) throw holdsCode();
   const run = () => new GraphDecoder(document, frames, options, makeFunction).run();
   if (document.functions.length === 0) return run();
   return whenReady(prepareFunctions(document), run);

@@ -25,6 +25,11 @@ export interface DecodeOptions {
   readonly copyBuffers?: boolean | undefined;
   /** True: a value with functions or classes inside is refused, so that nothing in it can run. */
   readonly onlyData?: boolean | undefined;
+  /**
+   * True: nothing in it runs either, but the data around code is read. Functions and classes become
+   * stand-ins that do nothing, and what they would have made is an instance of such a class.
+   */
+  readonly skipsCode?: boolean | undefined;
 }
 
 /** With per-task values for the item placeholders of a call template. */
@@ -183,6 +188,12 @@ function cyclicClass(): FunctionShipError {
   });
 }
 
+/** Stands for code that was not loaded. */
+export class Skipped {}
+
+export const holdsCode = (): FunctionShipError =>
+  badDocument("it holds functions where only data may be");
+
 type Node = readonly unknown[];
 
 /** Opens any special node except references to the table. */
@@ -193,6 +204,11 @@ export function openSpecial(decoder: GraphDecoder, node: Node): Opened {
 
 function openScalar(decoder: GraphDecoder, node: Node): Opened | undefined {
   const [, kind, first, second, third, fourth] = node;
+  if (kind === tag.constructed || kind === tag.custom || kind === tag.remote) {
+    if (decoder.options.skipsCode) return { value: new Skipped() };
+    // They call what the document names, which may be a built-in function.
+    if (decoder.options.onlyData && kind !== tag.remote) throw holdsCode();
+  }
   switch (kind) {
     case tag.negativeZero:
       return { value: -0 };
