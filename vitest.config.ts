@@ -87,7 +87,10 @@ const longUnits = [
 ];
 
 /** Gigabytes of data, and minutes of kills. Smaller tests of the same promises are among the long ones. */
-const soak = ["e2e/src/resilience/{gigabytes,open-files,service,ten-kills}.test.ts"];
+const soak = [
+  "e2e/src/resilience/{gigabytes,open-files,service,ten-kills}.test.ts",
+  "e2e/src/map/million-rows.test.ts",
+];
 
 /** What everybody does on SLURM, the demo's job, and one try of each other batch system. */
 const onSlurm = [

@@ -1,11 +1,12 @@
 // What other programs read of our containers: each reader against each kind of content. What comes out is
 // the table of docs/results-on-disk.md, which this test writes.
 import { execFileSync, spawnSync } from "node:child_process";
-import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type ComputeMapOptions, ParallelMap, tuple } from "@acme/client";
+import { type ComputeMapOptions, grid, ParallelMap, readResults, tuple } from "@acme/client";
 import * as h5wasm from "h5wasm/node";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
@@ -86,27 +87,31 @@ const contents: Readonly<Record<string, Content>> = {
     expected: ["1", "2", "1", "2"],
   },
   inputs: { row: "`inputs`", value: 0, path: "inputs/subject", expected: ["0", "1"] },
+  fields: {
+    row: "fields of objects",
+    value: { loss: 0.5, curve: Int16Array.of(3, 4) },
+    path: "results/curve",
+    expected: ["3", "4", "3", "4"],
+  },
   linked: {
     row: "links to files of large results",
     value: Int16Array.of(3, 4),
+    options: { container: "linked" },
     path: "comp_1/result_0",
     expected: ["3", "4"],
   },
   viewed: {
     row: "a view on files of large results",
     value: Int16Array.of(3, 4),
-    options: { resultShape: [null, 2] },
+    options: { resultShape: [null, 2], container: "linked" },
     path: "result_0",
     expected: ["3", "4", "3", "4"],
   },
 };
 
-/** The containers of these are as they were while the run went on. */
-const begun = ["linked", "viewed"];
-
 const places = () =>
   Object.entries(contents).map(([name, { path = "comp_1/result_0" }]) => {
-    return `${join(folder, name)}${begun.includes(name) ? "-begun" : ""}.h5:${path}`;
+    return `${join(folder, name)}.h5:${path}`;
   });
 
 type Answer = { readonly values: readonly string[] } | { readonly error: string };
@@ -243,11 +248,7 @@ function tableOf(rows: readonly Row[]): string {
 
 beforeAll(async () => {
   for (const [name, { value, options = {} }] of Object.entries(contents)) {
-    const path = join(folder, `${name}.h5`);
-    const call = (subject: number) => {
-      if (subject > 0 && begun.includes(name)) copyFileSync(path, path.replace(".h5", "-begun.h5"));
-      return value;
-    };
+    const call = (subject: number) => (subject < 0 ? undefined : value);
     const fn = Object.defineProperty(call, "name", { value: name });
     const how = { outputDir: folder, debug: true, progress: false, logfile: false } as const;
     await new ParallelMap(fn, [0, 1]).compute({ ...options, ...how });
@@ -281,4 +282,42 @@ test("every reader has the right elements, or the table says what to do", { time
   expect(rest).toContain(end);
   const after = rest.slice(rest.indexOf(end));
   writeFileSync(page, before + start + tableOf([...rows]) + after);
+});
+
+test("a sweep with failures is one line of pandas, R and xarray", { timeout }, async () => {
+  const outputDir = join(folder, "sweep");
+  const train = ({ lr, depth }: { lr: number; depth: number }) => {
+    if (lr * depth > 3) throw new RangeError(`diverged, "at once"\nat depth ${depth}`);
+    const extras = {
+      best: depth === 2 ? -Infinity : null,
+      "val/ok": true,
+      peaks: new Array(depth).fill(1),
+    };
+    return { loss: -lr * depth, curve: [lr, depth], ...extras };
+  };
+  const map = new ParallelMap(train, grid({ lr: [0.5, 1], depth: [2, 4] }));
+  await map.compute({ outputDir, onError: "continue", progress: false, nWorkers: 1, local: true });
+  const results = await readResults(outputDir);
+  for (const format of ["csv", "tsv", "jsonl"] as const) {
+    await writeFile(join(outputDir, `t.${format}`), results.text(format));
+  }
+  const printed = (command: string, ...args: string[]) =>
+    execFileSync(command, args, { cwd: outputDir, encoding: "utf8" }).trim().split("\n");
+  const inPython = `
+import h5py, pandas as pd, xarray as xr
+for t in pd.read_csv("t.csv"), pd.read_csv("t.tsv", sep="\\t"), pd.read_json("t.jsonl", lines=True):
+    print(t.loss.sum(), t.best.min(), list(t.status).index("failed"), len(t))
+for engine in "h5netcdf", "netcdf4":
+    d = xr.merge(xr.open_dataset("train.h5", group=g, engine=engine) for g in ("inputs", "results"))
+    print(float(d.loss.sum()), d.curve.dims, float(d.curve.isel(call=d.loss.argmin("call"))[1]))
+print(h5py.File("train.h5")["results/loss"][:].tolist())`;
+  expect(printed("/usr/bin/python3", "-c", inPython)).toEqual([
+    ...new Array(3).fill("-5.0 -inf 3 4"),
+    ...new Array(2).fill("-5.0 ('call', 'curve_dim_1') 4.0"),
+    "[-1.0, -2.0, -2.0, nan]",
+  ]);
+  const inR = `for (t in list(read.csv("t.csv"), read.delim("t.tsv")))
+    cat(sum(t$loss, na.rm = TRUE), t$best[1], which(t$status == "failed"), nrow(t), "\\n")`;
+  const lines = printed("Rscript", "-e", inR).map((line) => line.trim());
+  expect(lines).toEqual(new Array(2).fill("-5 -Inf 4 4"));
 });

@@ -16,7 +16,7 @@ import { jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
-import { resultsCommand } from "./results-report.js";
+import { printTable, resultsCommand } from "./results-report.js";
 import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
@@ -54,7 +54,8 @@ const actions: Actions = {
   },
 
   async results(folder, flags) {
-    give(await resultsCommand(folder, flags, tell));
+    if (flags.table === undefined) give(await resultsCommand(folder, flags, tell));
+    else await printTable(folder, flags, tell);
   },
 
   async env(name) {

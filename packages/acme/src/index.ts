@@ -61,6 +61,7 @@ export {
   type ComputeOptions,
   type ConnectOptions,
   type ConnectTarget,
+  type ContainerFields,
   cleanup,
   /** @deprecated Internal tuning numbers, which may change. */
   clientLimits,
@@ -129,6 +130,7 @@ export {
   /** @deprecated Internal tuning numbers, which may change. */
   mapLimits,
   NoClusterError,
+  NoResultError,
   NoRunError,
   type OnError,
   type One,
@@ -159,6 +161,7 @@ export {
   RemoteError,
   ReportError,
   type RestartOptions,
+  type ResultRow,
   type ResultShape,
   ResultShapeError,
   ResultValueError,
@@ -169,8 +172,10 @@ export {
   type RunDescription,
   RunFolderLostError,
   RunInUseError,
+  type RunResults,
   type RunTarget,
   range,
+  readResults,
   readSerialized,
   readTable,
   /** @deprecated Internal tuning numbers, which may change. */
@@ -193,6 +198,7 @@ export {
   setCurrentClient,
   shared,
   TableError,
+  type TableFormat,
   type TableRow,
   type TaskContext,
   TaskError,

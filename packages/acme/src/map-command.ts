@@ -192,7 +192,7 @@ async function compute(
     const computed = await pmap.compute<Output, OnError>({
       // Options that are undefined count as given, where some make no sense together.
       ...definedOnly({ ...options, nWorkers, partition, memPerWorker, client, retries }),
-      ...definedOnly({ setupTimeout, local }),
+      ...definedOnly({ setupTimeout, local, container: flags.container }),
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),

@@ -1,5 +1,6 @@
 // The words of `acme map`, `acme resume` and `acme results`: which there are and what people read
 // about them. What they do is told from outside.
+import type { TableFormat } from "@acme/client";
 import { type ValueType, valueTypes } from "@acme/config";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { GivenInput } from "./map-inputs.js";
@@ -10,6 +11,7 @@ export interface ClusterFlags {
   partition?: string;
   mem?: string;
   local?: boolean;
+  container?: "auto" | "linked";
   cluster?: string;
   scheduler?: string;
   onError: "throw" | "continue" | "fail-fast";
@@ -63,6 +65,7 @@ export interface ResultsFlags {
   verify?: boolean;
   consolidate?: boolean;
   tidy?: boolean;
+  table?: TableFormat;
 }
 
 /** What the commands do. */
@@ -192,8 +195,15 @@ function addOutput(map: Command): void {
       list,
     )
     .option("--units <text>", "of its numbers, as mV")
+    .addOption(containerOption())
     .option("--cleanup-payload", "remove the files of the calls once the container holds all");
 }
+
+const containerOption = (): Option =>
+  new Option(
+    "--container <kind>",
+    "linked: it refers to the files of the calls, instead of holding a copy",
+  ).choices(["auto", "linked"]);
 
 const more = (text: string, before: readonly string[] = []): string[] => [...before, text];
 
@@ -223,7 +233,8 @@ function addResume(acme: Command, actions: MapActions): void {
     .description("go on with a run: compute what is missing or failed, and nothing else")
     .argument("<folder>", "of the run")
     .option("--name <function>", "where the folder holds runs of several")
-    .option("--function <function>", "as it is now, after a change: ./analysis.ts#compute");
+    .option("--function <function>", "as it is now, after a change: ./analysis.ts#compute")
+    .addOption(containerOption());
   addCluster(resume);
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
@@ -234,6 +245,12 @@ function addResults(acme: Command, actions: MapActions): void {
     .description("show what is in the folder of a run, and what failed")
     .argument("<folder>", "of the run")
     .option("--name <function>", "where the folder holds runs of several")
+    .addOption(
+      new Option("--table [format]", "print a row per call, with inputs and results, to stdout")
+        .choices(["csv", "tsv", "jsonl"])
+        .preset("csv")
+        .conflicts(["json", "paths", "verify", "consolidate", "tidy"]),
+    )
     .option("--json", "print it for programs, to stdout")
     .option("--paths", "print the paths of result files, to stdout")
     .option("--verify", "read all files and compare checksums; exit code 1 if one is not whole")

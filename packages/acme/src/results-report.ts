@@ -2,10 +2,12 @@
 // nothing but a container: one that a killed run left behind its files, or that is to be consolidated.
 
 import { basename } from "node:path";
+import { pipeline } from "node:stream/promises";
 import {
   consolidate,
   describeRun,
   type RunDescription,
+  readResults,
   tidy,
   updateContainer,
   verify,
@@ -49,9 +51,25 @@ export async function resultsCommand(
   return { lines: paths ? run.paths : [], exitCode };
 }
 
+/** Prints a row per call to standard output. @throws NoRunError, NoResultError */
+export async function printTable(
+  folder: string,
+  { name, table }: ResultsFlags,
+  tell: (text: string) => void,
+): Promise<void> {
+  const results = await readResults(folder, { name });
+  for (const warning of results.warnings) tell(`acme: WARNING: ${warning}\n`);
+  try {
+    await pipeline(results.text(table), process.stdout);
+  } catch (error) {
+    // The reader has seen enough, as `head` does.
+    if ((error as NodeJS.ErrnoException).code !== "EPIPE") throw error;
+  }
+}
+
 /** The run as a table, and its first failures. @param name - if one had to be given */
 function runText(run: RunDescription, name: string | undefined): string {
-  const { calls, done, failed, missing, bytes, container, shape } = run;
+  const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
     ["function", run.function],
     ["begun", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
@@ -62,10 +80,21 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["missing", missing === null ? "?" : String(missing)],
     ["size", formatBytes(bytes, "short")],
     ["container", container ?? "none"],
-    ["result_0", shape === null ? "one per call" : shape.join(" x ")],
+    ...resultRows(run),
   ];
   return linesText(rows) + failuresText(run) + adviceText(run, name);
 }
+
+function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, string][] {
+  const rows: [string, string][] = [];
+  if (shape !== null) rows.push(["result_0", shape.join(" x ")]);
+  else if (notHdf5 === 0 || notHdf5 < done) rows.push(["result_0", "one per call"]);
+  if (fields?.stored.length) rows.push(["results", namesText(fields.stored)]);
+  return rows;
+}
+
+const namesText = (names: readonly string[]): string =>
+  shortenEnd(names.join(", "), commandLimits.errorChars);
 
 /** What the first calls were given; `--json` tells of all. */
 function inputRows({ inputs }: RunDescription): [string, string][] {
@@ -124,10 +153,14 @@ function linksText({ folder, holdsResults, lost }: RunDescription): string {
   );
 }
 
-const apartText = ({ notHdf5 }: RunDescription): string =>
-  notHdf5 === 0
-    ? ""
-    : `${notHdf5} results are no arrays and lie beside the container, as .msgpack or .pickle: see readSerialized\n`;
+function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): string {
+  if (fields?.leftOut.length) {
+    return `the container lacks ${namesText(fields.leftOut)} of the results: readSerialized reads all from the .msgpack or .pickle files\n`;
+  }
+  if (notHdf5 === 0 || fields !== null) return "";
+  const how = computedBy === null ? `: npx @acme/acme results ${folder} --consolidate` : "";
+  return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
+}
 
 function goOnText({ folder, failed, missing, computedBy }: RunDescription, name?: string): string {
   if (computedBy !== null) {

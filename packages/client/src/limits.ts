@@ -273,6 +273,23 @@ export const mapCoreLimits = Object.freeze({
   slots: 4,
 });
 
+/** Of the fields of objects, in the container and in the table of a run. */
+export const resultLimits = Object.freeze({
+  /** Fields of all calls together. A dimension of HDF5 serves 4,095 datasets, and a field may take two. */
+  fields: 1_500,
+  /** Objects inside objects that are taken apart. */
+  fieldDepth: 16,
+  /** Characters of the name of a dataset; netCDF takes 256 bytes. */
+  nameChars: 80,
+  /** Bytes of one field as JSON, and of all texts and JSON, which are in memory together. */
+  jsonBytes: 2 ** 20,
+  textBytes: 2 ** 28,
+  /** Bytes of a list in a cell of the table. */
+  cellBytes: 2 ** 14,
+  /** Calls whose files are read before other work gets its turn. */
+  callsAtOnce: 256,
+});
+
 export const tableLimits = Object.freeze({
   /** Bytes of a table: its rows are held in memory, where they take some thirty times as much. */
   fileBytes: 128 * MiB,

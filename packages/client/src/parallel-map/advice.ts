@@ -4,7 +4,11 @@ import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
 import type { Reader } from "@acme/runtime/text";
 import { shellQuote, spellingFor } from "@acme/runtime/text";
+import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
+import type { ContainerFields, LinkReason } from "./folder/container.js";
+import type { RunPaths } from "./folder/run-paths.js";
+import { firstOf } from "./rerun/plan-text.js";
 
 /**
  * To have the rest of the run in a folder computed.
@@ -24,6 +28,30 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
 /** Which of the runs in a folder is meant. */
 export function nameText(name: string, reader?: Reader): string {
   return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
+}
+
+const linkReasons: Readonly<Record<LinkReason, string>> = {
+  asked: "as you asked",
+  "disk-full": "since the disk or your quota has no room for a second copy",
+  "too-large": "since the results are too large or too many for a second copy",
+};
+
+/** That a container cannot be copied alone. @param lacksView - `resultShape` was given in vain */
+export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): string {
+  const view =
+    `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${mapLimits.viewFiles} ` +
+    "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
+  return (
+    `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
+    `copy the results in with npx @acme/acme results ${paths.folder} --consolidate${lacksView ? view : ""}`
+  );
+}
+
+/** What has become of results that are objects. @param name - as for {@link howToGoOn} */
+export function fieldsText(folder: string, { stored }: ContainerFields, name?: string): string {
+  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const names = firstOf(stored, ", ", mapLimits.fallbacksTold);
+  return `its group results has ${names}; as a table: npx @acme/acme results ${asTyped(folder)}${which} --table`;
 }
 
 /** That a function came out of the records of its run, whatever has become of its file since. */

@@ -126,6 +126,11 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    * of the room; going on with the run works as ever. Default false: both are there.
    */
   readonly cleanupPayload?: boolean | undefined;
+  /**
+   * `"linked"`: the container refers to the files of the calls, which have to stay beside it, so results
+   * are not stored twice. `"auto"` (default): it holds them itself, unless they are very large.
+   */
+  readonly container?: "auto" | "linked" | undefined;
   /** Attributes of the container, besides our own. */
   readonly attributes?: Attributes | undefined;
   /** Default: the current client, else a cluster of a registered kind, else this machine. */
@@ -241,6 +246,7 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   resultDims: true,
   units: [isText, 'a text such as "mV"'],
   cleanupPayload: trueOrFalse,
+  container: [(value) => value === "auto" || value === "linked", '"auto" or "linked"'],
   attributes: true,
   cleanupThresholdDays: true,
   resume: [
@@ -278,6 +284,7 @@ const names = Object.keys(rules) as (keyof ComputeMapOptions)[];
 const ofArrays = ["resultShape", "resultDtype", "resultDims", "units"] as const;
 
 const ofFiles = [
+  "container",
   "cleanupPayload",
   "attributes",
   "cleanupThresholdDays",
@@ -289,7 +296,7 @@ const ofFiles = [
 const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
   files: [],
   single: [],
-  serialized: [...ofArrays, "cleanupPayload", "attributes"],
+  serialized: [...ofArrays, "container", "cleanupPayload", "attributes"],
   memory: ["resultDims", "units", "outputDir", ...ofFiles],
   none: [...ofArrays, ...ofFiles],
 };
@@ -332,6 +339,13 @@ function refuseWrong(options: ComputeMapOptions): void {
     throw new ArgumentError(
       (spell) =>
         `${spell("local: true", "--local")} starts a cluster here, but another is given: leave one out`,
+    );
+  }
+  if (options.container === "linked" && (options.cleanupPayload || options.output === "single")) {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell('container: "linked"', "--container linked")} needs the files of the calls, which ` +
+        `${options.cleanupPayload ? spell("cleanupPayload") : 'output "single"'} removes: leave one out`,
     );
   }
   for (const name of names) {

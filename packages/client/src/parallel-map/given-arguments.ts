@@ -142,7 +142,10 @@ function column(
 }
 
 /** As the function calls them, one name each; `argument_2` for patterns. */
-function argumentNames({ layout, description }: Pick<Inputs, "layout" | "description">): string[] {
+export function argumentNames({
+  layout,
+  description,
+}: Pick<Inputs, "layout" | "description">): string[] {
   const notes = description.split(" · ").map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
   // Fields of one argument are told one after the other.
   const names = notes.filter((name, at) => name !== notes[at - 1]);

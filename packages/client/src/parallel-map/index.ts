@@ -2,6 +2,7 @@
 
 export type { TypedArray } from "@acme/hdf5";
 export { mapLimits, recordLimits } from "../limits.js";
+export type { TableFormat } from "../table/results-table.js";
 export { getTaskContext, type TaskContext } from "../task-context.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./argument-types.js";
 export type { ResultShape } from "./calls/result-values.js";
@@ -21,6 +22,7 @@ export type {
   RetryOptions,
 } from "./compute-options.js";
 export type { FailureRecord } from "./failure-text.js";
+export type { ContainerFields } from "./folder/container.js";
 export type { RunTarget, WhichMap, WhichRun } from "./folder/describe-run.js";
 export {
   describeRun,
@@ -47,6 +49,7 @@ export {
   InputsChangedError,
   MapError,
   type MapFailure,
+  NoResultError,
   NoRunError,
   OutputExistsError,
   OutputFolderError,
@@ -60,5 +63,6 @@ export { MapRun } from "./map-run.js";
 export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./markers.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
 export { linspace, range } from "./ranges.js";
+export { type ResultRow, type RunResults, readResults } from "./results/read-results.js";
 export type { MapReport } from "./run-report.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./trial-calls.js";

@@ -407,7 +407,8 @@ export async function callEnds(
       const payload: DoneCall = { value: values[at], durationMs, where };
       return { index, ok: true, durationMs, payload };
     }
-    const fault = { code: errorCodeOf(failure.error), death: null, memory: null, payload: failure };
+    const payload: FailedCall = { ...failure, durationMs };
+    const fault = { code: errorCodeOf(failure.error), death: null, memory: null, payload };
     return { index, ok: false, durationMs, fault };
   });
 }

@@ -23,6 +23,8 @@ export interface MapFailure {
   readonly jobId: string;
   /** The last that the call wrote. */
   readonly logTail: string;
+  /** Milliseconds that the last attempt took; undefined if its worker was lost. */
+  readonly durationMs?: number | undefined;
 }
 
 /**
@@ -142,6 +144,18 @@ export class SerializedFileError extends AcmeError {
   constructor(path: string, why: string, cause: unknown) {
     super(`${path} cannot be read as a serialized result: ${why}`, { cause });
     this.path = path;
+  }
+}
+
+/** The result of a call was asked for, and cannot be given. */
+export class NoResultError extends AcmeError {
+  readonly code = "NO_RESULT";
+  /** The number of the call. */
+  readonly call: number;
+
+  constructor(call: number, why: string, cause?: unknown) {
+    super(`there is no result of call ${call}: ${why}`, { cause });
+    this.call = call;
   }
 }
 

@@ -9,7 +9,13 @@ import { ArgumentError, InterruptedError } from "../errors.js";
 import { packerOf } from "../graph/packers.js";
 import { mapLimits } from "../limits.js";
 import { pythonFacts } from "../python/python-function.js";
-import { adviseReader, howToGoOn, storedFunctionText, uncomparedText } from "./advice.js";
+import {
+  adviseReader,
+  howToGoOn,
+  linksText,
+  storedFunctionText,
+  uncomparedText,
+} from "./advice.js";
 import { stackValues } from "./calls/stacked-arrays.js";
 import {
   type CallResult,
@@ -392,19 +398,13 @@ export class MapRun<R, O extends Output = "files">
 
   /** Said before the container is copied home alone, and its folder deleted. */
   #tellOfLinks(): void {
-    const { linkedBecause, paths } = this.#folder ?? {};
+    const { linkedBecause, paths, lacksView } = this.#folder ?? {};
     if (linkedBecause === undefined || paths === undefined) return;
-    const isFull = linkedBecause === "disk-full";
-    const why = isFull
-      ? "the disk or your quota has no room"
-      : "the results are too large or too many";
-    const text =
-      `${paths.container} holds only links, since ${why} for a second copy: keep ` +
-      `${paths.payloadName}/ beside it, or copy the results in with ` +
-      `npx @acme/acme results ${paths.folder} --consolidate`;
-    this.#printer.say(text, "WARNING");
+    const text = linksText(paths, linkedBecause, lacksView);
+    this.#printer.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
     // Too large is documented and foreseeable; a full disk is told even to who wants no progress.
-    if (isFull && this.#plan.options.progress === false) standardError.write(`acme: ${text}\n`);
+    if (linkedBecause === "disk-full" && this.#plan.options.progress === false)
+      standardError.write(`acme: ${text}\n`);
   }
 
   #howToGoOn(): string {

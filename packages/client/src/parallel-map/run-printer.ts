@@ -7,6 +7,7 @@ import { standardError } from "@acme/runtime";
 import type { Reader } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
 import type { Session } from "../shell/session.js";
+import { fieldsText } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import type { RunFolder } from "./folder/run-folder.js";
 import type { Inputs } from "./inputs.js";
@@ -124,7 +125,7 @@ export class RunPrinter {
   }
 
   results(
-    { container, paths: { folder, payload }, fallbacks, rows }: RunFolder,
+    { container, paths: { folder, payload }, fallbacks, rows, fields, nameInFolder }: RunFolder,
     reader?: Reader,
   ): void {
     const { done, total } = this.#report;
@@ -132,10 +133,12 @@ export class RunPrinter {
     this.say(`results are in ${container ?? folder}`);
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
-    if (others.length > 0) {
+    if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
+    if (others.length > 0 && fields?.leftOut.length !== 0) {
+      const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
       this.say(
-        `${others.length} results are no arrays and lie beside the container, as .msgpack, which ` +
-          `readSerialized reads: ${firstOf(others, ", ", mapLimits.fallbacksTold)}`,
+        `the container lacks ${what} of the results; readSerialized reads all from the files beside it: ` +
+          firstOf(others, ", ", mapLimits.fallbacksTold),
         "WARNING",
       );
     }

@@ -50,6 +50,9 @@ const tableNames = Object.keys({
  * `12,5` is a number too. What is missing (`n/a`, `NA`, `NaN` or nothing) is NaN among numbers;
  * elsewhere `n/a` is null, and the rest stays as it is.
  *
+ * In the table of a run, as `acme results --table` prints it, texts and booleans keep their types, and the
+ * apostrophe that keeps spreadsheets from taking a text for a formula is removed.
+ *
  * @param path - of the file
  * @param options - the types of columns, and who is told of doubts
  * @returns one object per row

@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { readTextFile, type ValueType } from "@acme/config";
 import { AcmeError } from "@acme/protocol";
 import { tableLimits } from "../limits.js";
+import { isResultsTable, unescaped } from "./results-table.js";
 
 /** A file is no table, or not a whole one. */
 export class TableError extends AcmeError {
@@ -32,7 +33,7 @@ export interface TableFile {
   readonly lines: readonly Line[];
   /** Values are separated by semicolons, so numbers may have a decimal comma. */
   readonly hasCommas: boolean;
-  /** By position: the type of each column whose cells a workbook stores as text or as booleans. */
+  /** By position: the type of each column whose cells are stored as text or as booleans. */
   readonly storedTypes: readonly (ValueType | undefined)[];
 }
 
@@ -60,12 +61,36 @@ function readText(path: string, onWarning: (message: string) => void): TableFile
   const separator = declared ?? separatorOf(content);
   const lines = parse(path, content, separator).filter(hasValues);
   const [header, ...rows] = lines;
+  if (header && isResultsTable(header.cells)) {
+    // Line breaks inside its texts are as they were.
+    return readResultsTable(path, declared === undefined ? text : content, separator);
+  }
   // R's write.table quotes the names, and writes none above the row names.
   const isShifted = rows.every(({ cells }) => cells.length === (header?.cells.length ?? 0) + 1);
   if (header && rows.length > 0 && isShifted && separator === "\t" && content.startsWith('"')) {
     lines[0] = { ...header, cells: ["", ...header.cells] };
   }
   return { lines, hasCommas: separator === ";", storedTypes: [] };
+}
+
+/** The table of a run: its escapes are undone, and quotes mark texts that look like something else. */
+function readResultsTable(path: string, text: string, separator: string): TableFile {
+  const quotedColumns = new Set<number>();
+  let hasBareText = false;
+  const records = parse(path, text, separator, (cell, { quoting, index, records: row }) => {
+    if (quoting && row > 0) quotedColumns.add(index);
+    hasBareText ||= !quoting && /^(?:done|failed|missing)$/.test(cell);
+    return unescaped(cell);
+  });
+  const lines = records.filter(hasValues);
+  const storedTypes = (lines[0]?.cells ?? []).map((_, at): ValueType | undefined => {
+    // Quotes mean nothing if another program has saved it again with all cells quoted.
+    if (hasBareText && quotedColumns.has(at)) return "text";
+    const given = lines.slice(1).flatMap(({ cells }) => cells[at] || []);
+    const areBooleans = given.length > 0 && given.every((cell) => /^(?:true|false)$/i.test(cell));
+    return areBooleans ? "boolean" : undefined;
+  });
+  return { lines, hasCommas: separator === ";", storedTypes };
 }
 
 const quoted = /"(?:[^"]|"")*"/g;
@@ -82,7 +107,19 @@ function separatorOf(text: string): string {
   );
 }
 
-function parse(path: string, text: string, delimiter: string): Line[] {
+/** Where a cell stands, and whether it has quotes. */
+interface CellPlace {
+  readonly quoting: boolean;
+  readonly index: number;
+  readonly records: number;
+}
+
+function parse(
+  path: string,
+  text: string,
+  delimiter: string,
+  read = (cell: string, _: CellPlace): string => cell,
+): Line[] {
   const csv = require("csv-parse/sync") as typeof import("csv-parse/sync");
   try {
     const records = csv.parse(text, {
@@ -90,7 +127,7 @@ function parse(path: string, text: string, delimiter: string): Line[] {
       info: true,
       // Tabs are blanks to it, and would be lost.
       trim: delimiter !== "\t",
-      cast: (cell, { quoting }) => (quoting ? cell : cell.trim()),
+      cast: (cell, place) => read(place.quoting ? cell : cell.trim(), place),
       skip_empty_lines: true,
       relax_column_count: true,
       // Inches, and words in quotation marks, in files that never quote.

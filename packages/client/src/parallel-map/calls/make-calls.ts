@@ -318,7 +318,7 @@ function callOnce(job: CallJob, call: CurrentCall, args: readonly unknown[]): un
  * For what waits in the report while further calls are made: they may fill the same memory again, as functions
  * do that keep an array to work in, and those of WebAssembly. The `slice` of a Buffer would not copy.
  */
-const copyOf = <T extends NDArray["data"]>(data: T): T =>
+export const copyOf = <T extends NDArray["data"]>(data: T): T =>
   (Buffer.isBuffer(data) ? Buffer.from(data) : data.slice()) as T;
 
 /** Can be sent for sure. */

@@ -16,15 +16,13 @@ import {
   type Member,
   type NDArray,
   PublishBatch,
-  type PublishOptions,
-  publishBytes,
   Stencil,
   type TypedArray,
 } from "@acme/hdf5";
-import { decodeMessage, encodeMessage } from "@acme/protocol";
 import { encodeValue, exportsOf } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { ResultValueError, systemCodeOf } from "../map-errors.js";
+import { frameParts, locateFrames, readPart, readStart } from "./frame-files.js";
 import {
   type CallJob,
   type CallsReport,
@@ -192,7 +190,7 @@ export class ResultFiles implements ResultStore {
   }
 
   async #addValue(file: Unnamed, index: number, value: unknown): Promise<void> {
-    await this.#add(file, [await serialized(index, value)]);
+    await this.#add(file, await serialized(index, value));
   }
 
   #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
@@ -339,21 +337,17 @@ function shapesAndDtype(
 const pickleStop = 0x2e;
 
 async function describeSerialized(path: string, file: string): Promise<WrittenResult | undefined> {
-  let content: Buffer;
   try {
-    content = await readFile(path);
+    const start = readStart(path);
+    // Its own lengths tell whether it is whole.
+    if (file.endsWith(".msgpack")) locateFrames(start);
+    else if (readPart(start, { at: start.size - 1, length: 1 })[0] !== pickleStop) return undefined;
+    return { file, bytes: start.size, crc32: await checksum(path) };
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return undefined;
+    const code = systemCodeOf(error);
+    if (code === undefined || code === "ENOENT") return undefined;
     throw error;
   }
-  try {
-    // Its own lengths tell whether it is whole.
-    if (file.endsWith(".msgpack")) decodeMessage([content]);
-    else if (content.at(-1) !== pickleStop) return undefined;
-  } catch {
-    return undefined;
-  }
-  return { file, bytes: content.byteLength, crc32: crc32(content) };
 }
 
 /** CRC-32 of a whole file. */
@@ -370,7 +364,7 @@ export const payloadFile = (name: string, index: number, extension = "h5"): stri
   `${name}_${index}.${extension}`;
 
 /** `f_3.result_1.msgpack`: an output of call 3 that HDF5 cannot hold, beside the file of the others. */
-const outputFile = (name: string, index: number, output: number): string =>
+export const outputFile = (name: string, index: number, output: number): string =>
   `${name}_${index}.result_${output}.msgpack`;
 
 /** The outputs that are in such files, as attributes tell of them: `{ result_1: "f_3.result_1.msgpack" }`. */
@@ -387,10 +381,10 @@ export const outputsApart = (
  * @param index - number of the call, for messages
  * @throws ResultValueError for what cannot be serialized either
  */
-async function serialized(index: number, value: unknown): Promise<Uint8Array> {
+async function serialized(index: number, value: unknown): Promise<Uint8Array[]> {
   try {
     const { frames } = await encodeValue(value, { isResult: true });
-    return encodeMessage(frames)[0] as Uint8Array;
+    return frameParts(frames);
   } catch (error) {
     throw new ResultValueError(index, (error as Error).message, error);
   }
@@ -398,7 +392,7 @@ async function serialized(index: number, value: unknown): Promise<Uint8Array> {
 
 /** Whether a file holds undefined: its call has done its work elsewhere, and nothing is missing. */
 export async function holdsNothing(): Promise<(file: FileSum) => boolean> {
-  const nothing = await serialized(0, undefined);
+  const nothing = Buffer.concat(await serialized(0, undefined));
   const sum = crc32(nothing);
   return (file) => file.crc32 === sum && file.bytes === nothing.byteLength;
 }
@@ -406,19 +400,6 @@ export async function holdsNothing(): Promise<(file: FileSum) => boolean> {
 interface FileSum {
   readonly bytes: number;
   readonly crc32: number;
-}
-
-/** Publishes frames durably. */
-export async function writeFrames(
-  path: string,
-  frames: readonly Uint8Array[],
-  options: PublishOptions = {},
-): Promise<void> {
-  await publishBytes(path, encodeMessage([...frames]), options);
-}
-
-export async function readFrames(path: string): Promise<readonly Uint8Array[]> {
-  return decodeMessage([await readFile(path)]) as Uint8Array[];
 }
 
 // Whether a worker sees the folder of a run, and may write there.

@@ -287,7 +287,7 @@ function plainArray(output: unknown, index: number): NDArray | undefined {
   }
 }
 
-const hasStorableTexts = ({ data }: NDArray): boolean =>
+export const hasStorableTexts = ({ data }: NDArray): boolean =>
   !Array.isArray(data) || data.every((text) => typeof text !== "string" || isStorableText(text));
 
 function inSlot(first: NDArray | undefined, layout: ResultLayout, index: number): NDArray {

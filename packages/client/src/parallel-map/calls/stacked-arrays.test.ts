@@ -1,7 +1,7 @@
 // Where each result goes in one array over all calls: along any dimension, padded, in pieces.
 import { expect, test } from "vitest";
 import { resultArrays, resultLayout } from "./result-values.js";
-import { stackedElements, stackValues } from "./stacked-arrays.js";
+import { elementsOf, stackedElements, stackValues } from "./stacked-arrays.js";
 
 const matrix = (x: number, rows = 2, columns = 3) => [
   {
@@ -26,15 +26,15 @@ test.each([
     [2, 3, null],
     [10, 20, 11, 21, 12, 22, 13, 23, 14, 24, 15, 25],
   ],
-])("results of 2 x 3 are stacked along the null of %j", async (shape, expected) => {
-  const stack = await stackValues(resultLayout(shape, "float64"), [matrix(1), matrix(2)]);
+])("results of 2 x 3 are stacked along the null of %j", (shape, expected) => {
+  const stack = stackValues(resultLayout(shape, "float64"), [matrix(1), matrix(2)]);
   const sizes = shape.map((size) => size ?? 2);
   expect(stack).toEqual({ data: Float64Array.from(expected), shape: sizes, dtype: "float64" });
 });
 
-test("shorter results are padded with NaN, and their lengths are told", async () => {
+test("shorter results are padded with NaN, and their lengths are told", () => {
   const layout = resultLayout([2, Infinity, null], "float64");
-  const stack = await stackValues(layout, [matrix(1, 2, 1), matrix(2, 2, 3), undefined]);
+  const stack = stackValues(layout, [matrix(1, 2, 1), matrix(2, 2, 3), undefined]);
   expect(stack.shape).toEqual([2, 3, 3]);
   expect(stack.lengths).toEqual([1, 3, 0]);
   expect([...stack.data]).toEqual([
@@ -43,51 +43,66 @@ test("shorter results are padded with NaN, and their lengths are told", async ()
   ]);
 });
 
-test("a call without a result is 0 where numbers have no NaN; other outputs are beside", async () => {
+test("a call without a result is 0 where numbers have no NaN; other outputs are beside", () => {
   const int = (x: number) => ({ data: Int32Array.of(x), shape: [], dtype: "int32" as const });
-  const stack = await stackValues(resultLayout([null], "int32"), [[int(4), int(5)], undefined]);
+  const stack = stackValues(resultLayout([null], "int32"), [[int(4), int(5)], undefined]);
   expect(stack.data).toEqual(Int32Array.of(4, 0));
   expect(stack.others).toEqual([[int(5)], []]);
 });
 
-test("large arrays are put together in pieces, each result read for its part only", async () => {
+test("large arrays are put together in pieces, each result read for its part only", () => {
   const rows = 3000;
   const asked: number[] = [];
   const source = (x: number) => ({
     shape: [rows, 4],
     dtype: "float64",
-    read: (at: number, length: number) => {
-      asked.push(length);
-      return new Uint8Array(length).fill(at === 0 ? x : x + 100);
+    read: (at: number, into: Uint8Array) => {
+      asked.push(into.length);
+      into.fill(at === 0 ? x : x + 100);
     },
   });
   const sources = Array.from({ length: 2000 }, (_, i) => source(i % 50));
   const stream = stackedElements(resultLayout([rows, null, 4], "float64"), sources);
   let bytes = 0;
-  for await (const chunk of stream.blocks()) bytes += chunk.length;
+  for (const chunk of stream.blocks(new Uint8Array(64))) bytes += chunk.length;
   expect(bytes).toBe(stream.length);
   expect(bytes).toBe(rows * 2000 * 4 * 8);
   expect(Math.max(...asked)).toBeLessThan(rows * 32);
   expect(asked.reduce((sum, length) => sum + length, 0)).toBe(bytes);
 });
 
-test("no calls at all are an empty array", async () => {
-  const stack = await stackValues(resultLayout([3, null], "float32"), []);
+test("no calls at all are an empty array", () => {
+  const stack = stackValues(resultLayout([3, null], "float32"), []);
   expect(stack).toEqual({ data: new Float32Array(0), shape: [3, 0], dtype: "float32" });
 });
 
-test("results of several types make an array that has room for all", async () => {
+test("results of several types make an array that has room for all", () => {
   const layout = resultLayout([2, null], null);
   const made = (data: Float32Array | Int16Array | Uint8Array) =>
     resultArrays(data, { index: 0, layout, dtype: null });
   const floats = [made(Float32Array.of(0.5, 1)), undefined, made(Int16Array.of(-1, 2))];
-  expect(await stackValues(layout, floats)).toEqual({
+  expect(stackValues(layout, floats)).toEqual({
     data: Float64Array.of(0.5, Number.NaN, -1, 1, Number.NaN, 2),
     shape: [2, 3],
     dtype: "float64",
   });
   const whole = [made(Uint8Array.of(1, 2)), made(Int16Array.of(-1, -2))];
-  expect((await stackValues(layout, whole)).data).toEqual(BigInt64Array.of(1n, -1n, 2n, -2n));
+  expect(stackValues(layout, whole).data).toEqual(BigInt64Array.of(1n, -1n, 2n, -2n));
   const alike = [made(Uint8Array.of(1, 2)), undefined];
-  expect((await stackValues(layout, alike)).data).toEqual(Uint8Array.of(1, 0, 2, 0));
+  expect(stackValues(layout, alike).data).toEqual(Uint8Array.of(1, 0, 2, 0));
+});
+
+test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end", (bytes) => {
+  const layout = resultLayout([null, 2, Infinity], "float64");
+  const results = [matrix(1, 2, 1), undefined, matrix(2, 2, 3), matrix(3, 2, 0), matrix(4, 2, 2)];
+  const sources = results.map((outputs) => outputs && elementsOf(outputs[0]!));
+  const blocks = stackedElements(layout, sources).blocks(new Uint8Array(bytes));
+  const all = Buffer.concat(Array.from(blocks, (block) => Buffer.from(block)));
+  expect([...new Float64Array(new Uint8Array(all).buffer)]).toEqual([
+    ...[10, nan, nan, 11, nan, nan],
+    ...[nan, nan, nan, nan, nan, nan],
+    ...[20, 21, 22, 23, 24, 25],
+    ...[nan, nan, nan, nan, nan, nan],
+    ...[40, 41, nan, 42, 43, nan],
+  ]);
 });

@@ -1,18 +1,18 @@
 // The elements of arrays as bytes: in one type, in fields of one width, and those of all calls as
-// one array, padded where results differ in length. Knows no files.
+// one array, padded where results differ in length. Knows no format of files.
 
 import {
-  asArray,
+  arrayOfBytes,
   convert,
   type Dtype,
   missingElement,
   type NDArray,
   parseDtype,
+  readInto,
   type TypedArray,
   textWidth,
 } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
-import { isPromise } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { commonDtype, type ResultLayout } from "./result-values.js";
 
@@ -30,16 +30,16 @@ export interface StackedResults {
 }
 
 /** @param values - the arrays of each call; a call that failed has none, and shows as NaN or 0 */
-export async function stackValues(
+export function stackValues(
   layout: ResultLayout,
   values: readonly (readonly NDArray[] | null | undefined)[],
-): Promise<StackedResults> {
+): StackedResults {
   const arrays = values.map((outputs) => outputs?.[0]);
   const sources = arrays.map((array) => array && elementsOf(array));
   const stream = stackedElements(layout, sources);
   const bytes = new Uint8Array(stream.length);
   let at = 0;
-  for await (const chunk of stream.blocks()) {
+  for (const chunk of stream.blocks(new Uint8Array(mapLimits.blockBytes))) {
     bytes.set(chunk, at);
     at += chunk.length;
   }
@@ -62,8 +62,8 @@ export interface ElementSource {
   /** numpy name of their type. */
   readonly dtype: string;
   readonly shape: readonly number[];
-  /** `length` bytes from byte `at` on. */
-  read(at: number, length: number): Uint8Array | Promise<Uint8Array>;
+  /** Fills `into` with the bytes from byte `at` on. */
+  read(at: number, into: Uint8Array): void;
 }
 
 /** A result per call; undefined where there is none. */
@@ -88,7 +88,8 @@ export interface StackedElements {
   readonly dtype: string;
   /** How many bytes they are. */
   readonly length: number;
-  blocks(): AsyncIterable<Uint8Array>;
+  /** Each is valid until the next is asked for. */
+  blocks(buffer: Uint8Array): Iterable<Uint8Array>;
 }
 
 /** All elements, a limited number of bytes at a time. */
@@ -102,27 +103,28 @@ export function stackedElements(layout: ResultLayout, sources: ElementSources): 
   const growsAt = layout.slot.indexOf(Number.POSITIVE_INFINITY);
   const plan: Plan = { slot, growsAt, outer, rowBytes, fill };
   const alike = sources.map((source) => source && inType(source, dtype));
-  return { dtype, length, blocks: () => (length === 0 ? nothing() : blocksOf(alike, plan)) };
+  const blocks = (buffer: Uint8Array) => {
+    if (length === 0) return [];
+    return outer === 1 ? oneAfterAnother(alike, plan, buffer) : interleaved(alike, plan);
+  };
+  return { dtype, length, blocks };
 }
 
 /** Results hardly ever differ in type; where they do, what is read is converted each time. */
 function inType(source: ElementSource, dtype: string): ElementSource {
   if (source.dtype === dtype) return source;
   const [from, to] = [missingElement(source.dtype).length, missingElement(dtype).length];
-  if (textWidth(dtype) !== undefined) {
-    const isText = textWidth(source.dtype) !== undefined;
-    const read = async (at: number, length: number) => {
-      const bytes = await source.read((at / to) * from, (length / to) * from);
-      return isText ? inWiderFields(bytes, from, to) : writtenOut(bytes, source.dtype, to);
-    };
-    return { shape: source.shape, dtype, read };
-  }
-  const read = async (at: number, length: number) => {
-    const bytes = await source.read((at / to) * from, (length / to) * from);
-    const elements = elementsIn(bytes.slice().buffer, source.dtype);
-    const array = { data: elements, shape: [length / to], dtype: parseDtype(source.dtype) };
-    const { buffer, byteOffset } = convert(array, dtype, { lossy: true }).data as TypedArray;
-    return new Uint8Array(buffer, byteOffset, length);
+  const converted = (bytes: Uint8Array): Uint8Array => {
+    if (textWidth(source.dtype) !== undefined) return inWiderFields(bytes, from, to);
+    if (textWidth(dtype) !== undefined) return writtenOut(bytes, source.dtype, to);
+    const array = arrayOfBytes(bytes, parseDtype(source.dtype), [bytes.length / from]);
+    const data = convert(array, dtype, { lossy: true }).data as TypedArray;
+    return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
+  };
+  const read = (at: number, into: Uint8Array) => {
+    const bytes = new Uint8Array((into.length / to) * from);
+    source.read((at / to) * from, bytes);
+    into.set(converted(bytes));
   };
   return { shape: source.shape, dtype, read };
 }
@@ -143,12 +145,8 @@ function inWiderFields(bytes: Uint8Array, from: number, to: number): Uint8Array 
 }
 
 /** Bytes as the typed array that carries elements of a type. */
-export function elementsIn(bytes: ArrayBufferLike, dtype: string): TypedArray {
-  // An empty array of the right type tells which class carries it.
-  const { data } = asArray({ data: [], shape: [0] }, { dtype });
-  const View = data.constructor as new (buffer: ArrayBufferLike) => TypedArray;
-  return new View(bytes);
-}
+const elementsIn = (bytes: ArrayBufferLike, dtype: string): TypedArray =>
+  arrayOfBytes(new Uint8Array(bytes), parseDtype(dtype), []).data as TypedArray;
 
 interface Plan {
   /** Shape of a padded result. */
@@ -161,76 +159,72 @@ interface Plan {
   readonly fill: Uint8Array;
 }
 
-async function* nothing(): AsyncGenerator<Uint8Array> {}
+/** With the calls as the first dimension. Small results share a block, and large ones take several. */
+function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Array) {
+  const { rowBytes, fill } = plan;
+  const whole = buffer.length - (buffer.length % fill.length);
+  const block = whole === 0 ? new Uint8Array(fill.length) : buffer.subarray(0, whole);
+  let used = 0;
+  for (const source of sources) {
+    const read = paddedReader(source, plan);
+    for (let at = 0; at < rowBytes; ) {
+      const into = block.subarray(used, used + rowBytes - at);
+      read(at, into);
+      at += into.length;
+      used = (used + into.length) % block.length;
+      if (used === 0) yield block;
+    }
+  }
+  yield block.subarray(0, used);
+}
 
-async function* blocksOf(sources: ElementSources, plan: Plan): AsyncGenerator<Uint8Array> {
+/** With other dimensions in front of that of the calls: a block has some rows of every result. */
+function* interleaved(sources: ElementSources, plan: Plan) {
   const { outer, rowBytes } = plan;
   const count = sources.length;
-  if (outer === 1) {
-    // Small results go together: every block is a question to the disk.
-    const together = Math.max(1, Math.floor(mapLimits.blockBytes / rowBytes));
-    for (let from = 0; from < count; from += together) {
-      const end = Math.min(count, from + together);
-      if (end - from === 1) {
-        yield await piece(sources[from], plan, 0, 1);
-        continue;
-      }
-      const out = new Uint8Array((end - from) * rowBytes);
-      for (let i = from; i < end; i++) {
-        const bytes = piece(sources[i], plan, 0, 1);
-        out.set(isPromise(bytes) ? await bytes : bytes, (i - from) * rowBytes);
-      }
-      yield out;
-    }
-    return;
-  }
-  const rows = Math.max(1, Math.floor(mapLimits.stackBytes / (count * rowBytes)));
+  const rows = Math.min(outer, Math.max(1, Math.floor(mapLimits.stackBytes / (count * rowBytes))));
+  const [own, out] = [new Uint8Array(rows * rowBytes), new Uint8Array(rows * count * rowBytes)];
+  // With the calls as the last dimension a row is one element, too little for a call of `set`.
+  const Unit = rowBytes % 4 === 0 ? Uint32Array : Uint8Array;
+  const [given, target] = [new Unit(own.buffer), new Unit(out.buffer)];
+  const width = rowBytes / Unit.BYTES_PER_ELEMENT;
   for (let from = 0; from < outer; from += rows) {
-    const end = Math.min(outer, from + rows);
-    const out = new Uint8Array((end - from) * count * rowBytes);
+    const taken = Math.min(rows, outer - from);
     for (let i = 0; i < count; i++) {
-      const bytes = await piece(sources[i], plan, from, end);
-      for (let row = 0; row < end - from; row++) {
-        const at = row * rowBytes;
-        out.set(bytes.subarray(at, at + rowBytes), (row * count + i) * rowBytes);
+      paddedReader(sources[i], plan)(from * rowBytes, own.subarray(0, taken * rowBytes));
+      for (let row = 0, at = 0; row < taken; row++) {
+        const start = (row * count + i) * width;
+        for (let k = 0; k < width; k++) target[start + k] = given[at++] as number;
       }
     }
-    yield out;
+    yield out.subarray(0, taken * count * rowBytes);
   }
 }
 
-/** Some rows of one padded result. */
-function piece(
-  source: ElementSource | undefined,
-  plan: Plan,
-  from: number,
-  end: number,
-): Uint8Array | Promise<Uint8Array> {
-  const { slot, growsAt, rowBytes } = plan;
-  if (source === undefined) return repeated(plan.fill, (end - from) * rowBytes);
-  if (growsAt < 0 || source.shape[growsAt] === slot[growsAt]) {
-    return source.read(from * rowBytes, (end - from) * rowBytes);
-  }
-  return padded(source, plan).then((all) => all.subarray(from * rowBytes, end * rowBytes));
-}
-
-async function padded({ shape, read }: ElementSource, plan: Plan): Promise<Uint8Array> {
+/** Reads one result as if it had the shape of the longest; a missing one is all padding. */
+function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSource["read"] {
   const { slot, growsAt, fill } = plan;
-  const lines = sizeOf(slot.slice(0, growsAt));
-  const after = sizeOf(slot.slice(growsAt + 1)) * fill.length;
-  const bytes = (shape[growsAt] as number) * after;
-  const room = (slot[growsAt] as number) * after;
-  const given = await read(0, lines * bytes);
-  const out = repeated(fill, lines * room);
-  for (let line = 0; line < lines; line++) {
-    out.set(given.subarray(line * bytes, (line + 1) * bytes), line * room);
-  }
-  return out;
-}
-
-function repeated(fill: Uint8Array, bytes: number): Uint8Array {
-  // An empty pattern cannot be repeated, and zeros need not be.
-  return fill.every((byte) => byte === 0) ? new Uint8Array(bytes) : Buffer.alloc(bytes, fill);
+  const pad = (into: Uint8Array) =>
+    Buffer.from(into.buffer, into.byteOffset, into.length).fill(fill);
+  if (source === undefined) return (_, into) => pad(into);
+  if (growsAt < 0 || source.shape[growsAt] === slot[growsAt]) return source.read;
+  // A line: the elements for one index of the dimensions in front of the one that grows.
+  const [used = 0, room = 0] = [source.shape, slot].map(
+    (shape) => sizeOf(shape.slice(growsAt)) * fill.length,
+  );
+  const unpadded = (at: number) => Math.floor(at / room) * used + Math.min(at % room, used);
+  return (at, into) => {
+    pad(into);
+    const given = new Uint8Array(unpadded(at + into.length) - unpadded(at));
+    source.read(unpadded(at), given);
+    for (let from = 0, put = 0; put < into.length; ) {
+      const column = (at + put) % room;
+      const piece = given.subarray(from, from + Math.max(0, used - column));
+      into.set(piece, put);
+      from += piece.length;
+      put += room - column;
+    }
+  };
 }
 
 function presentSlot({ slot }: ResultLayout, sources: ElementSources): number[] {
@@ -240,12 +234,19 @@ function presentSlot({ slot }: ResultLayout, sources: ElementSources): number[] 
   return slot.map((size, at) => (at === growsAt ? longest : size));
 }
 
+/** The elements of an array that lies in one piece in a file, from a position on. */
+export const elementsInFile = (
+  path: string,
+  start: number,
+  { shape, dtype }: Omit<ElementSource, "read">,
+): ElementSource => ({ shape, dtype, read: (at, into) => void readInto(path, start + at, into) });
+
 /** The elements of an array in memory; text has to be in fields of one width. */
 export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {
   const bytes = ArrayBuffer.isView(data)
     ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
     : fixedBytes(data as readonly string[], textWidth(dtype) as number);
-  return { shape, dtype, read: (at, length) => bytes.subarray(at, at + length) };
+  return { shape, dtype, read: (at, into) => into.set(bytes.subarray(at, at + into.length)) };
 }
 
 export interface SmallArray {
@@ -310,14 +311,4 @@ function fixedBytes(texts: readonly string[], width: number): Uint8Array {
   const bytes = Buffer.alloc(texts.length * width);
   for (let i = 0; i < texts.length; i++) bytes.write(texts[i] as string, i * width, width, "utf8");
   return bytes;
-}
-
-/** The texts that lie in fields of a width. */
-export function textsIn(bytes: Uint8Array, width: number): string[] {
-  const all = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  return Array.from({ length: all.length / width }, (_, i) => {
-    const field = all.subarray(i * width, (i + 1) * width);
-    const end = field.indexOf(0);
-    return field.toString("utf8", 0, end < 0 ? width : end);
-  });
 }

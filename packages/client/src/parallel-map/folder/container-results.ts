@@ -1,9 +1,9 @@
 // The results in a container that holds them itself, so that it can be read at once, by as many as
 // like, and sent alone: told with the result where they are small, else found in its file.
-import { open } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type Attributes,
+  arrayOfBytes,
   asArray,
   copyDataset,
   type DatasetSummary,
@@ -26,12 +26,11 @@ import type { FileOutputKind, ResultLayout } from "../calls/result-values.js";
 import {
   arrayOfSmall,
   type ElementSource,
-  elementsIn,
+  elementsInFile,
   elementsOf,
   type SmallArray,
   stackedElements,
   stackedShape,
-  textsIn,
 } from "../calls/stacked-arrays.js";
 import { type ArgumentColumn, inputAttributes, inputValues } from "../given-arguments.js";
 import { type CallList, taskIdAt } from "../rerun/match-calls.js";
@@ -57,6 +56,8 @@ export interface ContainerContent {
   readonly results?: WrittenResults | undefined;
   /** What was encoded of them while the run went on. */
   readonly early?: EarlyGroups | undefined;
+  /** The user has asked for links to the results instead of a copy. */
+  readonly isLinked?: boolean | undefined;
 }
 
 /** Members of a container, and the calls whose files could not be read. */
@@ -302,31 +303,10 @@ function arrayInFile(path: string, summary: DatasetSummary): FoundArray {
   const { name, shape, elements, contiguous } = summary;
   const dtype = summary.dtype ?? summary.textType;
   if (elements !== undefined && dtype !== undefined) {
-    const width = textWidth(dtype);
-    const data =
-      width === undefined ? elementsIn(elements.buffer, dtype) : textsIn(elements, width);
-    const array: NDArray = { data, shape, dtype };
-    return new KnownArray(name, { dtype, shape, values: data as never }, () => array);
+    const array = arrayOfBytes(elements, dtype, shape);
+    return new KnownArray(name, { dtype, shape, values: array.data as never }, () => array);
   }
   const copy = () => copyDataset(path, summary);
   if (contiguous === undefined || dtype === undefined) return { name, elements: undefined, copy };
-  const { at: start = 0 } = contiguous;
-  const read = (at: number, length: number) => readBytes(path, start + at, length);
-  return { name, elements: { shape, dtype, read }, copy };
-}
-
-export async function readBytes(path: string, start: number, length: number): Promise<Uint8Array> {
-  const bytes = new Uint8Array(length);
-  if (length === 0) return bytes;
-  const handle = await open(path, "r");
-  try {
-    for (let done = 0; done < length; ) {
-      const { bytesRead } = await handle.read(bytes, done, length - done, start + done);
-      if (bytesRead === 0) throw new Error(`${path} is shorter than it was`);
-      done += bytesRead;
-    }
-  } finally {
-    await handle.close();
-  }
-  return bytes;
+  return { name, elements: elementsInFile(path, contiguous.at ?? 0, { shape, dtype }), copy };
 }

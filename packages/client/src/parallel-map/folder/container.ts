@@ -1,11 +1,12 @@
 // The container `<f>.h5` of a run, which people open: with the results in it, or with links to the
-// files of the calls while there are more to come, and where they are too large to be there twice.
+// files of the calls while there are more to come, and where they are not to be there twice.
 import { rm, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type Attributes,
   dataset,
   externalLink,
+  type FileSummary,
   file,
   type GroupNode,
   group,
@@ -16,7 +17,6 @@ import {
   textWidth,
   type VirtualDatasetNode,
   virtualDataset,
-  writeFile,
 } from "@acme/hdf5";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -28,6 +28,8 @@ import { inputsGroup } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { OutputExistsError, systemCodeOf } from "../map-errors.js";
 import { taskIdAt } from "../rerun/match-calls.js";
+import { collectFields } from "../results/field-collector.js";
+import { addFieldGroups } from "../results/field-groups.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { version } from "./provenance.js";
 import type { KnownRun } from "./run-description.js";
@@ -40,13 +42,13 @@ import { namesIn } from "./run-paths.js";
  */
 export async function beginContainer(content: ContainerContent): Promise<void> {
   const { container } = content.paths;
-  const { tree } = await containerTree({ ...content, results: undefined });
+  const { tree } = await containerTree({ ...content, results: undefined }, "begun");
   if (!(await publishFile(container, tree)).published) throw new OutputExistsError(container);
 }
 
-/** Replaces the container by one that says what is there, and links to it. */
+/** Replaces the container of a run that goes on by one that says what is there, and links to it. */
 export async function linkResults(content: ContainerContent): Promise<void> {
-  await writeFile(content.paths.container, (await containerTree(content)).tree);
+  await replaceContainer(content, "begun");
 }
 
 /**
@@ -54,13 +56,19 @@ export async function linkResults(content: ContainerContent): Promise<void> {
  *
  * @returns whether it has one of every call, so that their files are not needed
  */
-export async function holdResults(content: ContainerContent): Promise<boolean> {
-  const { tree, isWhole } = await containerTree(content, { holds: true });
-  await writeFile(content.paths.container, tree);
+export const holdResults = (content: ContainerContent): Promise<boolean> =>
+  replaceContainer(content, "copied");
+
+/** `begun`: links alone; `linked`: also the fields of objects, but for large arrays; `copied`: everything. */
+type ContainerForm = "begun" | "linked" | "copied";
+
+async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
+  const { tree, isWhole } = await containerTree(content, form);
+  await publishFile(content.paths.container, tree, { replace: true, checksums: false });
   return isWhole;
 }
 
-export type LinkReason = "disk-full" | "too-large";
+export type LinkReason = "asked" | "disk-full" | "too-large";
 
 /**
  * Replaces the container at the end of a run.
@@ -72,33 +80,44 @@ export async function endContainer(
   content: ContainerContent,
   { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
-  const isTried = holds || hasRoom(content);
-  if (isTried) {
+  let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
+  if (holds || (!content.isLinked && hasRoom(content))) {
     try {
       return { isWhole: await holdResults(content) };
     } catch (error) {
       // Links need next to no room, and what they lead to is there.
-      const isFull = error instanceof Hdf5Error && error.code === "disk-full";
-      if (!isFull || content.kind === "single") throw error;
+      if (!isDiskFull(error) || content.kind === "single") throw error;
+      linkedBecause = "disk-full";
     }
   }
-  await linkResults(content);
-  return { isWhole: false, linkedBecause: isTried ? "disk-full" : "too-large" };
+  await replaceContainer(content, "linked").catch((error: unknown) => {
+    if (!isDiskFull(error)) throw error;
+    linkedBecause = "disk-full";
+    return linkResults(content);
+  });
+  return { isWhole: false, linkedBecause };
 }
+
+const isDiskFull = (error: unknown): boolean =>
+  error instanceof Hdf5Error && error.code === "disk-full";
 
 /** Whether the container is to hold the results. */
 function hasRoom({ layout, count, results = [] }: ContainerContent): boolean {
+  const arrays = results.filter((result) => result?.shapes !== undefined) as WrittenResult[];
   let all = 0;
   let small = 0;
-  for (const result of results) {
-    const bytes = result?.shapes === undefined ? 0 : result.bytes;
+  for (const { bytes, shapes = [] } of arrays) {
     all += bytes;
-    if (bytes <= mapLimits.smallBytes) small += elementsOf(result?.shapes ?? []) * elementBytes;
+    if (bytes <= mapLimits.smallBytes) small += elementsOf(shapes) * elementBytes;
   }
-  if (layout !== null && (count > mapLimits.viewFiles || results.some(isText))) return true;
-  if (layout === null && count > mapLimits.componentsHeld) return false;
+  if (layout !== null && !isSafeView(count, results)) return true;
+  if (layout === null && arrays.length > mapLimits.componentsHeld) return false;
   return all <= mapLimits.containerBytes && small <= mapLimits.componentsBytes;
 }
+
+/** A view shows NaN for the files that a reader cannot open besides the others, and HDF5 has none on text. */
+export const isSafeView = (count: number, results: WrittenResults = []): boolean =>
+  count <= mapLimits.viewFiles && !results.some(isText);
 
 const isText = (result: WrittenResult | undefined): boolean =>
   textWidth(result?.dtype ?? "float64") !== undefined;
@@ -109,40 +128,67 @@ const elementBytes = 8;
 const elementsOf = (shapes: readonly (readonly number[])[]): number =>
   shapes.reduce((sum, shape) => sum + shape.reduce((product, size) => product * size, 1), 0);
 
-/** Whether every call has a result, so that nothing is to come. */
-const isWhole = (results: WrittenResults): boolean => !results.includes(undefined);
-
-/** @param options - `holds`: the results themselves instead of links to their files */
 async function containerTree(
   content: ContainerContent,
-  { holds = false }: { readonly holds?: boolean } = {},
+  form: ContainerForm,
 ): Promise<{ readonly tree: GroupNode; readonly isWhole: boolean }> {
-  const { layout, count, attributes, inputs = [] } = content;
+  const { layout, count, attributes, inputs = [], paths } = content;
+  const holds = form === "copied";
   const results = content.results ?? new Array<undefined>(count).fill(undefined);
   const { members, lost } = holds
     ? await heldMembers(content, results)
     : { members: linkedMembers(content), lost: new Set<number>() };
-  const callDimension = nameDimensions(members, content);
-  const dimensions = [callDimension];
+  const fields =
+    form === "begun"
+      ? undefined
+      : await collectFields(paths.payload, results, { copiesLarge: holds });
+  const dimension = nameDimensions(members, content);
+  const dimensions = [dimension];
   const shapes = results.map((result) => result?.shapes?.[0]);
   const lengths = layout === null ? undefined : raggedLengths(layout, shapes);
   if (lengths !== undefined) {
     const data = BigInt64Array.from(lengths, BigInt);
     members.set("result_0_lengths", dataset(data, { dimensions }));
   }
-  const there = results.map((one, i) => (lost.has(i) ? undefined : one));
-  const data = Uint8Array.from(there, (result) => (result === undefined ? 0 : 1));
-  members.set("completed", dataset({ data, shape: [count], dtype: "bool" }, { dimensions }));
-  if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, callDimension));
-  const whole = isWhole(there) ? { [wholeAttribute]: 1n } : {};
-  const where = holds ? whole : { results_are_in: linksText(content) };
+  const completed = Uint8Array.from(results, (result, i) =>
+    Number(result !== undefined && !lost.has(i) && !fields?.lost.has(i)),
+  );
+  const mask = { data: completed, shape: [count], dtype: "bool" };
+  members.set("completed", dataset(mask, { dimensions }));
+  if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, dimension));
+  const named = fields && {
+    result_fields: JSON.stringify(
+      addFieldGroups(members, fields.columns, { dimension, completed }),
+    ),
+    fields_left_out: JSON.stringify(fields.leftOut),
+  };
+  const isWhole = !completed.includes(0);
+  const whole = isWhole ? { [wholeAttribute]: 1n } : {};
+  const where = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
   const draft = holds ? content.early?.draft : undefined;
-  const tree = file({ draft, members, attributes: { ...attributes, ...where } });
-  return { tree, isWhole: isWhole(there) };
+  const tree = file({ draft, members, attributes: { ...attributes, ...where, ...named } });
+  return { tree, isWhole };
 }
 
-function linksText({ paths, layout }: ContainerContent): string {
-  const missing = layout === null ? "" : "; where one is missing, result_0 shows NaN or 0";
+/** The fields of the objects that calls returned. */
+export interface ContainerFields {
+  /** The datasets in the group `results`. */
+  readonly stored: readonly string[];
+  /** Fields that only the files of the calls have, for some calls or all. */
+  readonly leftOut: readonly string[];
+}
+
+/** Undefined if no call returned an object, or the container does not have them yet. */
+export function fieldsIn(container: FileSummary | undefined): ContainerFields | undefined {
+  const [stored, leftOut] = ["result_fields", "fields_left_out"].map((name) => {
+    const text = container?.attributes.get(name);
+    return typeof text === "string" ? (JSON.parse(text) as string[]) : undefined;
+  });
+  return stored && leftOut && { stored, leftOut };
+}
+
+function linksText({ paths }: ContainerContent, hasView: boolean): string {
+  const missing = hasView ? "; where one is missing, result_0 shows NaN or 0" : "";
   return (
     `the files of ${paths.payloadName}/, which have to stay beside this one${missing}. ` +
     "To have them in this file: npx @acme/acme results FOLDER --consolidate"
@@ -154,7 +200,10 @@ function linkedMembers(content: ContainerContent): Map<string, Member> {
   const members = new Map<string, Member>();
   // Of very many calls only those that are done get a link: writing all would delay the first call.
   const isHuge = content.count > mapLimits.linksAhead;
-  const shown = isHuge ? { ...content, layout: null, results: content.results ?? [] } : content;
+  // A view that may show NaN is no place to leave results for good.
+  const hasView = !isHuge && (!content.isLinked || isSafeView(content.count, content.results));
+  const results = content.results ?? (isHuge ? [] : undefined);
+  const shown = { ...content, layout: hasView ? content.layout : null, results };
   if (shown.layout !== null) members.set("result_0", viewOfAll(content, shown.layout));
   for (let i = 0; i < content.count; i++) {
     const member = linkedCall(shown, i);
@@ -219,7 +268,7 @@ const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
   `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
 
 const reserved =
-  "run_id user host command code_hash inputs_hash git_commit run_seed holds_all results_are_in".split(
+  "run_id user host command code_hash inputs_hash git_commit run_seed holds_all results_are_in result_fields fields_left_out".split(
     " ",
   );
 

@@ -10,11 +10,11 @@ import { decodeValue, FunctionShipError } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import type { All } from "../../known-options.js";
 import { nameText } from "../advice.js";
+import { readFrames } from "../calls/frame-files.js";
 import {
   checksum,
   describeResult,
   holdsNothing,
-  readFrames,
   type WrittenResult,
 } from "../calls/result-files.js";
 import type { ComputeMapOptions } from "../compute-options.js";
@@ -23,7 +23,7 @@ import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
 import { byPosition, otherTaskId, taskIdAt } from "../rerun/match-calls.js";
 import { moveBetween, workingFolder } from "../rerun/project-move.js";
-import { resultsInside } from "./container.js";
+import { type ContainerFields, fieldsIn, resultsInside } from "./container.js";
 import { earlierOptions } from "./earlier-options.js";
 import { callsIn, currentFiles, resultNames } from "./found-results.js";
 import { Journal } from "./journal.js";
@@ -205,8 +205,10 @@ export interface RunDescription {
   readonly failed: number;
   /** Neither done nor failed; null like `calls`. */
   readonly missing: number | null;
-  /** Results that are `.msgpack` or `.pickle` beside what HDF5 can hold; `readSerialized` reads them. */
+  /** Results whose files are `.msgpack` or `.pickle`, such as objects; `readSerialized` reads them. */
   readonly notHdf5: number;
+  /** What the container has of them; null if nothing, as while the run goes on. */
+  readonly fields: ContainerFields | null;
   /** The process that computes the run now; null if none does, or nobody can see it from here. */
   readonly computedBy: { readonly host: string; readonly pid: number } | null;
   /** Bytes of all result files, the container included. */
@@ -275,6 +277,7 @@ export async function describeRun(
     failed: failures.length,
     missing: calls === null ? null : calls - done.size - failures.length,
     notHdf5: output === "files" ? await countApart(files, written) : 0,
+    fields: fieldsIn(held) ?? null,
     // Of a folder that may not be written to, a machine elsewhere cannot be told.
     computedBy: (await ownerOf(paths.records).catch(() => undefined)) ?? null,
     bytes: (await sizeOf(all)) + (held?.bytes ?? 0),
@@ -468,7 +471,7 @@ export async function readSerialized<T = unknown>(path: string): Promise<T> {
   expectKind(["the file of readSerialized()", path], "text", 'readSerialized("f_0.msgpack")');
   try {
     if (path.endsWith(".pickle")) return readPythonPickle(await readFile(path)) as T;
-    return (await decodeValue(await readFrames(path))) as T;
+    return (await decodeValue(readFrames(path))) as T;
   } catch (error) {
     throw new SerializedFileError(path, whyNot(path, error), error);
   }
@@ -477,6 +480,6 @@ export async function readSerialized<T = unknown>(path: string): Promise<T> {
 function whyNot(path: string, error: unknown): string {
   if (systemCodeOf(error) === "ENOENT")
     return "there is no such file; see the paths that compute() gives";
-  if (path.endsWith(".h5")) return "it is HDF5, which h5wasm or h5py read";
+  if (path.endsWith(".h5")) return "it is HDF5: read it with readResults(folder), h5wasm or h5py";
   return `${(error as Error).message}. If it is damaged, delete it and resume the run`;
 }

@@ -31,7 +31,7 @@ const ofCalls = [
   "makes",
 ] as const;
 
-const kept = [...ofCluster, ...ofCalls];
+const kept = [...ofCluster, ...ofCalls, "container"] as const;
 
 /** What earlier starts of the run were given; the latest wins. */
 export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
@@ -50,7 +50,8 @@ function override(earlier: ComputeMapOptions, given: ComputeMapOptions): Compute
   // The size of batch jobs does not suit this machine, nor the other way round.
   const isLocal = given.local ?? (given.partition === undefined && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
-  return { ...base, ...definedOnly(given) };
+  // Files that are to be removed cannot be linked.
+  return { ...without(base, given.cleanupPayload ? ["container"] : []), ...definedOnly(given) };
 }
 
 const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>

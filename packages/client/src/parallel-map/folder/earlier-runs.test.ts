@@ -6,11 +6,12 @@ import { inflateRawSync } from "node:zlib";
 import { codeHash, mapTexts, packFunction } from "@acme/serialize";
 import { beforeEach, expect, test } from "vitest";
 import { command } from "../../command/command.js";
-import { writeFrames } from "../calls/result-files.js";
+import { writeFrames } from "../calls/frame-files.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
+import { readResults } from "../results/read-results.js";
 import { describeRun, restoreRun, verify } from "./describe-run.js";
 import { RunFolder } from "./run-folder.js";
 import { codePath } from "./run-paths.js";
@@ -51,6 +52,21 @@ test("runs of earlier versions are told of", async () => {
   for (const name of ["gr__e", "power"]) {
     expect(await verify(folder, { name })).toMatchObject({ ok: true, present: 3 });
   }
+});
+
+test("their tables are whole", async () => {
+  const given = { weight: 0.5, host: "node7" };
+  expect((await (await readResults(folder, { name: "score" })).rows()).slice(2)).toMatchObject([
+    { call: 2, subject: "s03", ...given, status: "failed", error: "Error: no scan", seconds: null },
+    { call: 3, subject: "Jürgen", ...given, result_1: "seen Jürgen", seconds: 0.023771 },
+  ]);
+  const single = await readResults(folder, { name: "power" });
+  expect((await single.rows()).map((row) => `${row.x} ${row.result_0}`)).toEqual([
+    "1 1",
+    "2 4",
+    "3 9",
+  ]);
+  expect(await single.value(2)).toBe(9);
 });
 
 test("a view of an earlier version is known to lack what its files had", async () => {

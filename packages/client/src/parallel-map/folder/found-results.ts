@@ -51,7 +51,7 @@ export async function resultNames({
 }
 
 /** The number of the call that a file name belongs to. */
-function indexOf(file: string, name: string): number | undefined {
+export function indexOf(file: string, name: string): number | undefined {
   if (!file.startsWith(`${name}_`)) return undefined;
   const digits = /^(0|[1-9]\d*)\.(?:h5|msgpack|pickle)$/.exec(file.slice(name.length + 1))?.[1];
   return digits === undefined ? undefined : Number(digits);

@@ -15,6 +15,8 @@ export interface CallFacts {
   readonly host?: string | undefined;
   /** The batch system's id of the job that the worker belonged to. */
   readonly job?: string | undefined;
+  /** How long its last attempt took. */
+  readonly ms?: number | undefined;
 }
 
 export interface DoneEntry
@@ -24,9 +26,16 @@ export interface DoneEntry
   readonly t: number;
   readonly i: number;
   readonly code: string;
-  readonly ms?: number | undefined;
   /** Found on disk by a later session, which had no line about it. */
   readonly adopted?: true | undefined;
+}
+
+export interface FailedEntry extends CallFacts {
+  readonly state: "failed";
+  readonly t: number;
+  readonly i: number;
+  readonly code: string;
+  readonly error: string;
 }
 
 /** One line. */
@@ -35,20 +44,14 @@ export type JournalEntry =
   | DoneEntry
   /** Whatever file has the name of this call does not count, until a later line says that it is done. */
   | { readonly state: "outdated"; readonly t: number; readonly i: number }
-  | (CallFacts & {
-      readonly state: "failed";
-      readonly t: number;
-      readonly i: number;
-      readonly code: string;
-      readonly error: string;
-    })
+  | FailedEntry
   | { readonly state: "ended"; readonly t: number; readonly outcome: string };
 
 /** Reads a journal and appends to it; entries wait a moment for each other, and no caller for any. */
 export class Journal {
-  /** The last word on each call that is done, and the host that made it. */
+  /** The last word on each call that is done, and where and for how long it ran. */
   readonly done = new Map<number, WrittenResult>();
-  readonly hosts = new Map<number, string>();
+  readonly ran = new Map<number, Pick<CallFacts, "host" | "ms">>();
   /** Calls whose results are to be replaced, with the further files of these. */
   readonly outdated = new Map<number, readonly string[]>();
   /** The errors of calls that failed before, and were not done since. */
@@ -159,7 +162,7 @@ export class Journal {
         ...(apart && { apart }),
       };
       this.done.set(i, { file, bytes, crc32, codeHash, ...arrays });
-      if (entry.host !== undefined) this.hosts.set(i, entry.host);
+      if (entry.host !== undefined) this.ran.set(i, { host: entry.host, ms: entry.ms });
       if (!entry.adopted) this.#lastResultMs = entry.t;
       this.failed.delete(i);
       this.outdated.delete(i);
@@ -184,7 +187,8 @@ export class Journal {
   }
 }
 
-function entryIn(line: string): JournalEntry | undefined {
+/** Undefined for a line that is none. */
+export function entryIn(line: string): JournalEntry | undefined {
   if (line === "") return undefined;
   try {
     const value: unknown = JSON.parse(line);

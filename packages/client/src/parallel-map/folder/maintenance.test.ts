@@ -4,7 +4,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { encodeValue } from "@acme/serialize";
 import { expect, test, vi } from "vitest";
-import { writeFrames } from "../calls/result-files.js";
+import { writeFrames } from "../calls/frame-files.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";

@@ -10,35 +10,42 @@ import { counted } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
-import { readFrames } from "../calls/result-files.js";
+import { readFrames } from "../calls/frame-files.js";
 import { RunInUseError, systemCodeOf } from "../map-errors.js";
 import { byPosition } from "../rerun/match-calls.js";
-import { countInside, endContainer, holdResults, removeCopied } from "./container.js";
+import { countInside, endContainer, fieldsIn, holdResults, removeCopied } from "./container.js";
 import type { ContainerContent, WrittenResults } from "./container-results.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "./describe-run.js";
+import { earlierOptions } from "./earlier-options.js";
 import { callsIn, damagedText, findResults, isCopied } from "./found-results.js";
 import { Journal } from "./journal.js";
 import { revisionAttributes } from "./provenance.js";
 import { givenArguments, isInContainer, type KnownRun, writeRunFile } from "./run-description.js";
 import { isOwned, OwnerToken } from "./run-owner.js";
-import { isRunFolderName, mainRecords } from "./run-paths.js";
+import { isRunFolderName, mainRecords, namesIn } from "./run-paths.js";
 import { promoteLeftOver } from "./staged-results.js";
 
 /**
  * Looks at all results. The folder may be in the hands of others: nothing in it is run or removed.
  *
- * @param options - `copies`: the user asked for a container with all of them, so damaged ones are refused
+ * @param options - `copies`: the user asked for a container with all of them, so all are checked, and by
+ *   default damaged ones are refused
  */
 export async function contentOf(
   known: KnownRun,
-  { copies = true }: { readonly copies?: boolean } = {},
+  {
+    copies = true,
+    refusesDamaged = copies,
+  }: { readonly copies?: boolean; readonly refusesDamaged?: boolean } = {},
 ): Promise<ContainerContent & { results: WrittenResults }> {
   const { run, rules, paths, calls } = known;
   const { layout, kind = "files" } = rules;
   const journal = await Journal.read(paths.journal);
-  const checksSinceMs = copies || isCopied(known, journal) ? -1 : Number.POSITIVE_INFINITY;
+  const isLinked = (await earlierOptions(paths)).container === "linked";
+  const checksSinceMs =
+    copies || (!isLinked && isCopied(known, journal)) ? -1 : Number.POSITIVE_INFINITY;
   const found = await findResults(known, journal, { removes: false, checksSinceMs });
-  if (copies && found.damaged.length > 0) {
+  if (refusesDamaged && found.damaged.length > 0) {
     const advice = "resume the run, which computes them again";
     throw new ArgumentError(
       `some results cannot be read (${damagedText(found.damaged)}): ${advice}`,
@@ -46,13 +53,13 @@ export async function contentOf(
   }
   const done = byPosition(calls, found.done);
   const count = run.count ?? callsIn(done);
-  const stored = await readFrames(paths.attributes);
+  const stored = readFrames(paths.attributes);
   const kept = (await decodeValue(stored, { onlyData: true })) as Attributes;
   const attributes = { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) };
   const results = Array.from({ length: count }, (_, i) => done.get(i));
   const inputs = await givenArguments(known, count);
   const { outdated } = journal;
-  return { paths, layout, kind, count, calls, outdated, attributes, inputs, results };
+  return { paths, layout, kind, count, calls, outdated, attributes, inputs, results, isLinked };
 }
 
 /** Has `work` done while this process owns the run. @throws RunInUseError */
@@ -135,7 +142,7 @@ function isReadOnly(error: unknown): boolean {
 /**
  * Puts the results of a run into its container, where that has only links to their files: it then reads at
  * full speed, whatever the reader's limit of open files is, and can be copied alone. A run does so by
- * itself unless its results are large. Those that are missing are NaN in an array over all of them, or 0 for
+ * itself unless its results are large or it has `container: "linked"`. Those that are missing are NaN in an array over all of them, or 0 for
  * whole numbers.
  *
  * @param target - the folder of the run, or the map
@@ -154,19 +161,31 @@ export async function consolidate(target: RunTarget, which: WhichRun = {}): Prom
   if (rules.kind === "serialized") {
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
-  if (isInContainer(run)) return paths.container;
+  if (isInContainer(run) && !(await lacksFields(known))) return paths.container;
   await asOwner(known, async () => {
-    // It may have the only good copy of a result whose file is damaged or gone.
-    const isWhole = (await countInside(known)) !== undefined;
-    if (!isWhole) await holdResults(await contentOf(known));
+    if ((await countInside(known)) !== undefined) await addFields(known);
+    else if (!isInContainer(run)) await holdResults(await contentOf(known));
   });
   return paths.container;
 }
 
+/** Earlier releases left objects out of a container that holds all other results. */
+async function lacksFields({ paths }: KnownRun): Promise<boolean> {
+  if (fieldsIn(await inspectFile(paths.container, [])) !== undefined) return false;
+  return (await namesIn(paths.payload)).some((name) => /\.(?:msgpack|pickle)$/.test(name));
+}
+
+async function addFields(known: KnownRun): Promise<void> {
+  if (!(await lacksFields(known))) return;
+  const content = await contentOf(known, { refusesDamaged: false });
+  // The container may have the only good copy of a result whose file is damaged or gone.
+  if (!content.results.includes(undefined)) await holdResults(content);
+}
+
 /**
  * Leaves the results of a run in its container alone, which takes a fraction of the room and of the files.
- * They are put there first, where they are not, and flushed to the disk. What HDF5 cannot hold keeps its
- * files, the results of inputs that an update has removed go, and the run can be gone on with as ever.
+ * They are put there first, where they are not, and flushed to the disk. Objects keep their
+ * `.msgpack` files, the results of inputs that an update has removed go, and the run can be gone on with as ever.
  * A map does so by itself with `cleanupPayload: true`.
  *
  * @param target - the folder of the run, or the map
@@ -191,7 +210,7 @@ export async function tidy(
     throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
   }
   return asOwner(known, async () => {
-    if ((await countInside(known)) === undefined) await putInside(known);
+    await ((await countInside(known)) === undefined ? putInside(known) : addFields(known));
     if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
     return { container, removed: await removeCopied(known, { withRemoved: true }) };
   });

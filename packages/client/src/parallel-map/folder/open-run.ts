@@ -248,7 +248,7 @@ async function goOn(
   journal: Journal,
 ): Promise<Omit<OpenRun, "owner" | "journal" | "session" | "isNew">> {
   const { known } = given;
-  const { resume, cleanupPayload } = map.options;
+  const { resume, cleanupPayload, container } = map.options;
   const recent = { removes: true, checksSinceMs: lastWriteMs(known.paths) };
   const first = await resultsOf(known, journal, recent);
   const compared = await compareRun({
@@ -262,7 +262,8 @@ async function goOn(
   const cleansUp = cleanupPayload === true || known.run.output === "single";
   const isSettled = isSame && !cleansUp && (await isContainerCurrent(map, known));
   // Nothing damaged is to be copied over a result that the container has.
-  const checksAll = !isSettled && (cleansUp || isCopied(known, journal));
+  const checksAll =
+    !isSettled && (cleansUp || (container !== "linked" && isCopied(known, journal)));
   const found = checksAll
     ? await resultsOf(known, journal, { ...recent, checksSinceMs: -1 })
     : first;

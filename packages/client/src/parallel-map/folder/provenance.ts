@@ -6,7 +6,7 @@ import { hostname, userInfo } from "node:os";
 import { type Attributes, publishBytes } from "@acme/hdf5";
 import { decodeValue } from "@acme/serialize";
 import { recordLimits } from "../../limits.js";
-import { readFrames } from "../calls/result-files.js";
+import { readFrames } from "../calls/frame-files.js";
 import { sessionsIn } from "./earlier-options.js";
 import type { KnownRun, RunFile } from "./run-description.js";
 
@@ -117,7 +117,7 @@ export async function writeProvenance(
 /** What the user said of the run when it was begun, unless it is said anew. */
 export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
-    const stored = await decodeValue(await readFrames(path), { onlyData: true });
+    const stored = await decodeValue(readFrames(path), { onlyData: true });
     const { git_commit: _, ...kept } = stored as Attributes;
     return kept;
   } catch {

@@ -6,8 +6,8 @@ import { publishBytes } from "@acme/hdf5";
 import type { Wording } from "@acme/runtime/text";
 import { decodeValue, type EncodedValue, encodeValue, hashFrames, mapTexts } from "@acme/serialize";
 import { mapLimits, recordLimits } from "../../limits.js";
+import { readFrames, writeFrames } from "../calls/frame-files.js";
 import type { CallLayout } from "../calls/make-calls.js";
-import { readFrames } from "../calls/result-files.js";
 import type { FileOutputKind, ResultLayout, StorageRules } from "../calls/result-values.js";
 import {
   type ArgumentColumn,
@@ -85,7 +85,7 @@ export async function knownRun(run: RunFile, folder: string, isGuest: boolean): 
   const place = run.place ?? (await firstPlace(paths));
   let calls: CallList = { removed: [] };
   try {
-    calls = (await decodeValue(await readFrames(paths.calls), { onlyData: true })) as CallList;
+    calls = (await decodeValue(readFrames(paths.calls), { onlyData: true })) as CallList;
   } catch (error) {
     if (revision)
       throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
@@ -216,26 +216,22 @@ export function refOf(value: object): string | undefined {
 }
 
 /**
- * @param options - `onlyData`: functions among them are not made, but refused; `move`: for the paths
- *   among them
+ * @param options - `skipsCode`: functions among them are not made; `move`: for the paths among them
  * @throws NoRunError if they were too large to be kept, or are damaged
  */
 export async function restoreInputs(
   { run, paths }: Pick<KnownRun, "run" | "paths">,
-  {
-    onlyData = false,
-    move,
-  }: { readonly onlyData?: boolean; readonly move?: Move | undefined } = {},
+  { skipsCode, move }: { readonly skipsCode?: boolean; readonly move?: Move | undefined } = {},
 ): Promise<Inputs> {
   const why: Wording = (spell) =>
     `its inputs were too large to be kept: make the map again, with the same ${spell("outputDir")}`;
   if (!run.inputs.stored) throw new NoRunError(paths.run, why);
   let document: InputsDocument;
   try {
-    const frames = await readFrames(paths.inputs);
+    const frames = readFrames(paths.inputs);
     if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
     document = (await decodeValue(move ? mapTexts(frames, move) : frames, {
-      onlyData,
+      skipsCode,
     })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
@@ -248,16 +244,36 @@ export async function restoreInputs(
 /** Undefined unless the inputs could be read only once, and calls have been made. */
 export async function readTaken({ taken }: RunPaths): Promise<TakenEntries | undefined> {
   try {
-    return (await decodeValue(await readFrames(taken), { onlyData: true })) as TakenEntries;
+    return (await decodeValue(readFrames(taken), { onlyData: true })) as TakenEntries;
   } catch {
     return undefined;
   }
 }
 
+/** Too large to be read for a look at them, or not stored at all. */
+const areLarge = ({ inputs }: RunFile): boolean =>
+  !inputs.stored || inputs.bytes > mapLimits.inputsBytes;
+
+interface ColumnsRecord {
+  /** Of the inputs that they show: an update may have been cut short. */
+  readonly sha256: string;
+  readonly columns: readonly ArgumentColumn[];
+}
+
+/** Records what the container shows of large inputs, so that it is known without them. */
+export async function recordColumns(
+  { run, paths }: KnownRun,
+  columns: readonly ArgumentColumn[],
+): Promise<void> {
+  if (!areLarge(run)) return;
+  const record: ColumnsRecord = { sha256: run.inputs.sha256, columns };
+  await writeFrames(paths.inputColumns, (await encodeValue(record)).frames, { replace: true });
+}
+
 /**
  * What the calls of a run were given, for those who only look.
  *
- * @returns undefined if that was not kept, is too much to be told, or has functions in it
+ * @returns undefined if that was not kept
  */
 export async function givenArguments(
   known: KnownRun,
@@ -266,9 +282,11 @@ export async function givenArguments(
   const { run } = known;
   const taken = await readTaken(known.paths);
   if (taken !== undefined) return takenColumns(taken, count);
-  if (!run.inputs.stored || run.inputs.bytes > mapLimits.inputsBytes) return undefined;
   try {
-    return argumentColumns(await restoreInputs(known, { onlyData: true }));
+    if (!areLarge(run)) return argumentColumns(await restoreInputs(known, { skipsCode: true }));
+    const record = await decodeValue(readFrames(known.paths.inputColumns), { onlyData: true });
+    const { sha256, columns } = record as ColumnsRecord;
+    return sha256 === run.inputs.sha256 ? columns : undefined;
   } catch {
     return undefined;
   }

@@ -4,17 +4,17 @@
 import { mkdir, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Attributes, encodeFile, file, syncFolder } from "@acme/hdf5";
+import { type Attributes, encodeFile, file, inspectFile, syncFolder } from "@acme/hdf5";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { mapLimits } from "../../limits.js";
+import { writeFrames } from "../calls/frame-files.js";
 import {
   describeResult,
   holdsNothing,
   type ResultOrigin,
   type StorePlace,
   type WrittenResult,
-  writeFrames,
 } from "../calls/result-files.js";
 import type { MapPlan } from "../compute-options.js";
 import { type FailureRecord, recordOf } from "../failure-text.js";
@@ -31,7 +31,10 @@ import { FileWatch, hashHere } from "../rerun/file-watch.js";
 import { byPosition, type CallList, taskIdAt } from "../rerun/match-calls.js";
 import {
   beginContainer,
+  type ContainerFields,
   endContainer,
+  fieldsIn,
+  isSafeView,
   type LinkReason,
   linkResults,
   ownAttributes,
@@ -52,7 +55,7 @@ import {
   sessionStart,
   writeProvenance,
 } from "./provenance.js";
-import { readTaken, writeRunFile } from "./run-description.js";
+import { readTaken, recordColumns, writeRunFile } from "./run-description.js";
 import { FolderWatch } from "./run-owner.js";
 import * as paths from "./run-paths.js";
 import { removeTemporaries } from "./run-paths.js";
@@ -76,6 +79,8 @@ export class RunFolder {
   notes: readonly string[] = [];
   /** Why the container has only links to the results; undefined if it has them, or is not finished. */
   linkedBecause: LinkReason | undefined;
+  /** What the finished container has of the objects that calls returned. */
+  fields: ContainerFields | undefined;
   /** The function's name in file names, where the folder holds runs of several. */
   nameInFolder: string | undefined;
   /** For the attributes of results; travels with the calls. */
@@ -120,6 +125,7 @@ export class RunFolder {
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const inputs = argumentColumns(map.inputs);
     this.#taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
+    const isLinked = map.options.container === "linked";
     this.#content = {
       paths,
       layout,
@@ -129,9 +135,10 @@ export class RunFolder {
       outdated: journal.outdated,
       attributes,
       inputs,
+      isLinked,
     };
     const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
-    const early = inputs && hasGroups ? new EarlyGroups(this.#content) : undefined;
+    const early = inputs && hasGroups && !isLinked ? new EarlyGroups(this.#content) : undefined;
     this.#content = { ...this.#content, early };
   }
 
@@ -163,6 +170,7 @@ export class RunFolder {
       const taken = await readTaken(run.paths);
       const folder = new RunFolder({ map, run, start, attributes, errorFiles, taken });
       folder.notes = notes;
+      if (folder.#content.inputs) await recordColumns(run, folder.#content.inputs);
       if (await holdsSeveral(place)) folder.nameInFolder = run.paths.name;
       return folder;
     } catch (error) {
@@ -277,11 +285,7 @@ export class RunFolder {
   }
 
   /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
-  finished(
-    index: number,
-    written: WrittenResult,
-    facts: CallFacts & { ms?: number | undefined } = {},
-  ) {
+  finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
     const { small, ...kept } = written;
     const { codeHash: code = this.origin.codeHash, isRows: _, ...result } = kept;
     const { ms, ...where } = facts;
@@ -302,17 +306,9 @@ export class RunFolder {
 
   /** A call failed for good. */
   failed(failure: MapFailure): void {
-    const {
-      index,
-      taskId: i = index,
-      error,
-      attempts: attempt,
-      worker,
-      host,
-      jobId: job,
-    } = failure;
+    const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
     const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
-    const where = { attempt, worker, host, job, code: this.origin.codeHash };
+    const where = { attempt: failure.attempts, worker, host, job, code: this.origin.codeHash, ms };
     this.#run.journal.add({ state: "failed", i, ...why, ...where });
     this.#errors.keep(failure);
     this.#failed += 1;
@@ -350,6 +346,12 @@ export class RunFolder {
       if (result === undefined || this.#holdsNothing(result)) return [];
       return result.file.endsWith(usual) ? (result.apart ?? []) : [result.file];
     });
+  }
+
+  /** The container is linked, and has no `result_0` although a shape was given. */
+  get lacksView(): boolean {
+    const { isLinked, layout, count } = this.#content;
+    return isLinked === true && layout !== null && !isSafeView(count, this.results);
   }
 
   /** Rows and columns of what a call returned that may have been meant as a matrix. */
@@ -428,6 +430,7 @@ export class RunFolder {
     }
     await this.#writeFailures(calls);
     this.#holdsNothing = await holdsNothing();
+    if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
     return isAllInside;
   }
 

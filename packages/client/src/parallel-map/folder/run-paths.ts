@@ -32,6 +32,8 @@ export interface RunPaths {
   readonly staging: string;
   /** What the calls were given, where the inputs could be read only once. */
   readonly taken: string;
+  /** The same in short, where the inputs are large. */
+  readonly inputColumns: string;
   readonly attributes: string;
   readonly journal: string;
   readonly errors: string;
@@ -73,6 +75,7 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     files: join(records, "files.json"),
     staging: join(folder, payloadName, `.${name}.next-${revision}`),
     taken: join(records, "arguments.msgpack"),
+    inputColumns: join(records, "input-columns.msgpack"),
     attributes: join(records, "attributes.msgpack"),
     journal: join(records, "manifest.ndjson"),
     errors: join(records, "errors"),

@@ -19,7 +19,7 @@ import type { CommandSpec } from "../../command/program-result.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
-import { readFrames } from "../calls/result-files.js";
+import { readFrames } from "../calls/frame-files.js";
 import type { Move } from "../rerun/project-move.js";
 import { type KnownRun, refOf } from "./run-description.js";
 import { codePath } from "./run-paths.js";
@@ -76,7 +76,7 @@ async function readCode(
   move: Move | undefined,
 ): Promise<Code & { readonly command?: CommandSpec }> {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
-  const read = await readFrames(codePath(paths, stored));
+  const read = readFrames(codePath(paths, stored));
   const frames = move === undefined ? read : mapTexts(read, move);
   // Earlier versions packed a command as a function of their own installation.
   const bound = boundArgument(frames, "runCommand");

@@ -1,0 +1,96 @@
+// The fields of results that are in `.msgpack` and `.pickle` files. No code in them is loaded, and large
+// arrays are located instead of read.
+import { join } from "node:path";
+import { asArray, type NDArray } from "@acme/hdf5";
+import { readPythonPickle } from "@acme/python";
+import { decodeValue } from "@acme/serialize";
+import { type FileStart, locateFrames, readPart, readStart } from "../calls/frame-files.js";
+import { outputsApart, type WrittenResult } from "../calls/result-files.js";
+import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
+
+/** A file with a value that HDF5 does not hold. */
+export interface ObjectFile {
+  readonly path: string;
+  /** `result_1` if the value is one of several outputs; undefined if it is all that the call returned. */
+  readonly output: string | undefined;
+}
+
+/** Those of one result. */
+export function objectFiles(
+  payload: string,
+  { file, apart }: Pick<WrittenResult, "file" | "apart">,
+): ObjectFile[] {
+  if (!file.endsWith(".h5")) return [{ path: join(payload, file), output: undefined }];
+  const outputs = Object.entries(outputsApart(apart));
+  return outputs.map(([output, name]) => ({ path: join(payload, name), output }));
+}
+
+/** The fields in one file. */
+export interface StoredFields {
+  readonly fields: readonly Field[];
+  /** Memory that stands for a part of the file which was not read, and where that part begins. */
+  readonly unread: ReadonlyMap<ArrayBufferLike, number>;
+}
+
+/**
+ * @param options - `start`: of the file, if that has been read; `readsAll`: also large arrays
+ * @throws errors of the file system; other errors if the file is damaged
+ */
+export function readFields(
+  { path, output }: ObjectFile,
+  options: { readonly start?: FileStart | undefined; readonly readsAll?: boolean } = {},
+): StoredFields {
+  const { start = readStart(path), readsAll = false } = options;
+  const unread = new Map<ArrayBufferLike, number>();
+  const value = path.endsWith(".pickle")
+    ? readPythonPickle(readPart(start, { at: 0, length: start.size }))
+    : decodeOutline(start, readsAll ? undefined : unread);
+  const fields = fieldsOf(value, output === undefined ? [] : [output])
+    .filter((field) => field.path.length > 0 || !isNothing(field.value))
+    .map((field) => ({
+      path: field.path.length > 0 ? field.path : ["result_0"],
+      value: withoutDimensions(field.value),
+    }));
+  return { fields, unread };
+}
+
+/** @param unread - gets the frames that lie beyond the start of the file; undefined: they are read */
+function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | undefined) {
+  const frames = locateFrames(start).map((frame, k) => {
+    const isNear = frame.at + frame.length <= start.bytes.length;
+    if (k === 0 || isNear || unread === undefined) return readPart(start, frame);
+    // Memory that nobody touches costs nothing.
+    const standIn = new Uint8Array(frame.length);
+    unread.set(standIn.buffer, frame.at);
+    return standIn;
+  });
+  return decodeValue(frames, { skipsCode: true, copyBuffers: false });
+}
+
+const isNothing = (value: unknown): boolean => value === undefined || value === null;
+
+/** NumPy's arrays without dimensions are single values. */
+function withoutDimensions(value: unknown): unknown {
+  if (!isArrayView(value) || value.shape.length > 0) return value;
+  const array = arrayIn(value);
+  return (array && onlyElement(array)) ?? value;
+}
+
+/** @returns undefined for a value that is no array of one shape and type */
+export function arrayIn(value: unknown): NDArray | undefined {
+  try {
+    return asArray(value);
+  } catch {
+    return undefined;
+  }
+}
+
+/** Whether an array, or one of its rows, has elements that were not read. */
+export function hasUnread(value: unknown, { unread }: StoredFields): boolean {
+  const look = (one: unknown): boolean => {
+    if (ArrayBuffer.isView(one)) return unread.has(one.buffer);
+    if (Array.isArray(one)) return typeof one[0] === "object" && one.some(look);
+    return isArrayView(one) && look(one.data);
+  };
+  return unread.size > 0 && look(value);
+}

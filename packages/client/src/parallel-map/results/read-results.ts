@@ -1,0 +1,180 @@
+// What JavaScript reads of the results of a run: the rows of its table, the same as text, and the value of
+// each call on demand. Changes nothing in the folder.
+import { join } from "node:path";
+import { asArray, type NDArray } from "@acme/hdf5";
+import { checkOptions } from "@acme/protocol";
+import { ArgumentError } from "../../errors.js";
+import { resultLimits } from "../../limits.js";
+import { headerLine, rowLine, type TableFormat, tableFormats } from "../../table/results-table.js";
+import { checksum, type WrittenResult } from "../calls/result-files.js";
+import {
+  findRun,
+  folderOf,
+  type RunTarget,
+  readSerialized,
+  type WhichRun,
+} from "../folder/describe-run.js";
+import type { KnownRun } from "../folder/run-description.js";
+import { NoResultError } from "../map-errors.js";
+import { onlyElement } from "./fields.js";
+import { readInputFields } from "./input-columns.js";
+import { objectFiles } from "./object-files.js";
+import { arrayShapes, type StoredCall, StoredCalls } from "./stored-calls.js";
+import { TableRows } from "./table-rows.js";
+
+/** One call of a run. Besides these it has a field for each input and each single result, null if missing. */
+export interface ResultRow {
+  /** Its number: the `taskId`, as in the names of its files. */
+  readonly call: number;
+  /** `"missing"`: it has not ended yet, or its result is lost. */
+  readonly status: "done" | "failed" | "missing";
+  readonly error: string | null;
+  /** How long its last attempt took, and where; null if that was not recorded. */
+  readonly seconds: number | null;
+  readonly host: string | null;
+}
+
+/**
+ * The results of a run as they were when {@link readResults} looked. A loop over it gives a row per call,
+ * in the order of the inputs, and keeps none in memory.
+ */
+export interface RunResults<Fields extends object = Record<string, unknown>>
+  extends AsyncIterable<Fields & ResultRow> {
+  /** How many rows there are. */
+  readonly count: number;
+  /** The names of the fields of each row. */
+  readonly columns: readonly string[];
+  /** What the table lacks, and why; usually nothing. */
+  readonly warnings: readonly string[];
+  /** All rows at once. */
+  rows(): Promise<(Fields & ResultRow)[]>;
+  /**
+   * The table as `acme results --table` prints it, piece by piece, as `writeFile` takes it.
+   *
+   * @param format - default: `"csv"`
+   */
+  text(format?: TableFormat): AsyncIterable<string>;
+  /**
+   * What one call returned. An object is as `readSerialized` gives it, so read only folders whose origin
+   * you know. A list of numbers is a typed array, an array of more dimensions `{ data, shape, dtype }`, and
+   * several outputs are a list.
+   *
+   * @param call - the field `call` of its row
+   * @throws NoResultError if it has no result, or that is damaged; SerializedFileError
+   */
+  value<T = unknown>(call: number): Promise<T>;
+}
+
+/**
+ * Reads the results of a run: while it goes on, after a crash, or after `tidy`.
+ *
+ * @param target - the folder of the run, or the map
+ * @param which - `name`: the function, where the folder holds runs of several
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const results = await readResults<{ lr: number; loss: number }>("results");
+ * for await (const { call, status, lr, loss } of results) {
+ *   if (status === "done" && loss < 0.1) console.log(lr, await results.value(call));
+ * }
+ * ```
+ */
+export async function readResults<Fields extends object = Record<string, unknown>>(
+  target: RunTarget,
+  which: WhichRun = {},
+): Promise<RunResults<Fields>> {
+  checkOptions(["name"], which);
+  const known = await findRun(folderOf(target), which);
+  const calls = await StoredCalls.open(known);
+  const inputs = await readInputFields(known, calls.count);
+  const table = await TableRows.survey(calls, inputs ?? (() => []));
+  const { columns } = table;
+  async function* eachRow(): AsyncGenerator<Fields & ResultRow> {
+    for await (const batch of table.read()) {
+      for (const cells of batch) {
+        yield Object.fromEntries(columns.map((name, k) => [name, cells[k]])) as Fields & ResultRow;
+      }
+    }
+  }
+  return {
+    count: calls.count,
+    columns,
+    warnings: [...(inputs ? [] : [withoutInputs]), ...(table.hasTooMany ? [tooManyFields] : [])],
+    [Symbol.asyncIterator]: eachRow,
+    async rows() {
+      const rows: (Fields & ResultRow)[] = [];
+      for await (const row of eachRow()) rows.push(row);
+      return rows;
+    },
+    text: (format = "csv") => textOf(table, format),
+    value: async <T>(call: number) => (await readValue({ known, calls, table }, call)) as T,
+  };
+}
+
+const withoutInputs =
+  "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +
+  "when this version starts the map";
+
+const tooManyFields = `the table has only the first ${resultLimits.fields} fields of inputs or results`;
+
+async function* textOf(table: TableRows, format: TableFormat): AsyncGenerator<string> {
+  if (!tableFormats.includes(format)) {
+    throw new ArgumentError(`the format "${format}" is unknown: give ${tableFormats.join(", ")}`);
+  }
+  const { columns } = table;
+  yield headerLine(columns, format);
+  for await (const batch of table.read()) {
+    yield batch.map((cells) => rowLine(columns, cells, format)).join("");
+  }
+}
+
+interface OpenResults {
+  readonly known: KnownRun;
+  readonly calls: StoredCalls;
+  readonly table: TableRows;
+}
+
+async function readValue({ known, calls, table }: OpenResults, id: number): Promise<unknown> {
+  const call = await callNumbered(known, calls, id);
+  const result = call.result as WrittenResult;
+  const names = [...arrayShapes(result).keys()];
+  const outputs = new Map<string, unknown>();
+  try {
+    const sum = call.isInside ? result.crc32 : await checksum(join(calls.payload, result.file));
+    if (sum !== result.crc32) throw new Error(`${result.file} has changed since it was written`);
+    // A single value that is all of a result is stored as a list of one, as ACME does.
+    const isWrapped = known.rules.layout === null && names.length === 1;
+    for (const [name, array] of names.length > 0 ? await calls.arraysOf(call, names) : []) {
+      outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
+    }
+  } catch (error) {
+    throw new NoResultError(id, `${(error as Error).message}: verify() says what to do`, error);
+  }
+  for (const { path, output = "result_0" } of objectFiles(calls.payload, result)) {
+    outputs.set(output, await readSerialized(path));
+  }
+  const all = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
+  return all.length === 1 ? all[0] : all;
+}
+
+async function callNumbered(known: KnownRun, calls: StoredCalls, id: number): Promise<StoredCall> {
+  const at = known.calls.ids?.indexOf(id) ?? id;
+  const [call] =
+    Number.isInteger(at) && at >= 0 && at < calls.count ? await calls.callsAt([at]) : [];
+  if (call === undefined) throw new NoResultError(id, "give the field call of one of the rows");
+  if (call.result !== undefined) return call;
+  const { entry } = call;
+  const why = entry?.state === "failed" ? `it failed with ${entry.error}` : "resume the run";
+  throw new NoResultError(id, why);
+}
+
+/** An array in the form in which functions return one. */
+function plainValue(array: NDArray, isSingle: boolean): unknown {
+  const { data, shape } = array;
+  const isText = !ArrayBuffer.isView(data);
+  const element = shape.length <= Number(isSingle) ? onlyElement(array) : undefined;
+  if (element !== undefined) return element;
+  if (shape.length === 1 && array.dtype === "bool") return Array.from(data as Uint8Array, Boolean);
+  if (shape.length === 1 && (isText || asArray(data).dtype === array.dtype)) return data;
+  return isText ? { ...array, dtype: "str" } : array;
+}

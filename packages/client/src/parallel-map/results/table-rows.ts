@@ -1,0 +1,167 @@
+// The rows of the table of a run. The results are gone through twice, for the columns and then for the
+// rows, so that no row has to be kept. How rows are written as text is not known here.
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { getOrInsert, sizeOf } from "@acme/runtime/values";
+import { resultLimits } from "../../limits.js";
+import { callColumn, statusColumns } from "../../table/results-table.js";
+import type { WrittenResult } from "../calls/result-files.js";
+import { NoResultError, systemCodeOf } from "../map-errors.js";
+import { columnNames } from "./column-names.js";
+import { type Field, keyOf, onlyElement, scalarOf } from "./fields.js";
+import { cellOf, type InputFields } from "./input-columns.js";
+import { objectFiles, readFields } from "./object-files.js";
+import { arrayShapes, type StoredCall, type StoredCalls } from "./stored-calls.js";
+
+/** What calls had in one field. */
+interface Seen {
+  readonly path: readonly string[];
+  scalar: boolean;
+  /** A list, or another value that is not single. */
+  other: boolean;
+  /** An output of several elements: one with a single element is then an array too. */
+  array: boolean;
+}
+
+/** The fields that calls have, by their keys. */
+class Survey {
+  readonly seen = new Map<string, Seen>();
+  hasTooMany = false;
+
+  note(path: readonly string[], what?: "scalar" | "other" | "array"): void {
+    const key = keyOf(path);
+    if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
+      this.hasTooMany = true;
+      return;
+    }
+    const unseen = () => ({ path, scalar: false, other: false, array: false });
+    const seen = getOrInsert(this.seen, key, unseen);
+    if (what !== undefined) seen[what] = true;
+  }
+}
+
+type Places = ReadonlyMap<string, number>;
+
+export class TableRows {
+  columns: readonly string[] = [];
+  /** There were more fields than a table may have. */
+  hasTooMany = false;
+  readonly #calls: StoredCalls;
+  readonly #inputsAt: InputFields;
+  /** The position of each field's column, by its key. */
+  #inputs: Places = new Map();
+  #results: Places = new Map();
+
+  private constructor(calls: StoredCalls, inputsAt: InputFields) {
+    this.#calls = calls;
+    this.#inputsAt = inputsAt;
+  }
+
+  static async survey(calls: StoredCalls, inputsAt: InputFields): Promise<TableRows> {
+    const table = new TableRows(calls, inputsAt);
+    const [inputs, results] = [new Survey(), new Survey()];
+    for await (const batch of table.#batches()) {
+      for (const { at, result } of batch) {
+        for (const { path } of inputsAt(at)) inputs.note(path);
+        if (result !== undefined) table.#noteResult(result, results);
+      }
+    }
+    const given = [...inputs.seen.values()].map(({ path }) => path);
+    const made = [...results.seen.values()]
+      .filter(({ scalar, other, array }) => !array && (scalar || !other))
+      .map(({ path }) => path);
+    table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
+    table.#results = new Map(made.map((path, k) => [keyOf(path), 1 + given.length + k]));
+    table.columns = [callColumn, ...columnNames(given, made), ...statusColumns];
+    table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
+    return table;
+  }
+
+  #noteResult(result: WrittenResult, survey: Survey): void {
+    for (const [name, shape] of arrayShapes(result)) {
+      survey.note([name], sizeOf(shape) === 1 ? "scalar" : "array");
+    }
+    try {
+      for (const { path, value } of this.#objectFields(result)) {
+        const kind = scalarOf(value) === undefined ? "other" : "scalar";
+        survey.note(path, value === undefined || value === null ? undefined : kind);
+      }
+    } catch {
+      // Its row will say so.
+    }
+  }
+
+  #objectFields(result: WrittenResult): Field[] {
+    return objectFiles(this.#calls.payload, result).flatMap((file) => {
+      const start = file.output === undefined ? this.#calls.startOf(result) : undefined;
+      return readFields(file, { start }).fields;
+    });
+  }
+
+  /** Whether an output has one element in every call. */
+  isSingle(output: string): boolean {
+    return this.#results.has(keyOf([output]));
+  }
+
+  async *#batches(): AsyncGenerator<StoredCall[]> {
+    const { count } = this.#calls;
+    for (let from = 0; from < count; from += resultLimits.callsAtOnce) {
+      const length = Math.min(resultLimits.callsAtOnce, count - from);
+      yield this.#calls.callsAt(Array.from({ length }, (_, k) => from + k));
+      // Files are read in this thread, which may have other work.
+      await nextTurn();
+    }
+  }
+
+  /** Some rows at a time, each with a cell per column. @throws NoResultError if files go meanwhile */
+  async *read(): AsyncGenerator<unknown[][]> {
+    for await (const batch of this.#batches()) {
+      const rows: unknown[][] = [];
+      for (const call of batch) rows.push(await this.#rowOf(call));
+      yield rows;
+    }
+  }
+
+  async #rowOf(call: StoredCall): Promise<unknown[]> {
+    const { at, id, entry, result } = call;
+    const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(null);
+    const put = (fields: readonly Field[], places: Places) => {
+      for (const { path, value } of fields) {
+        const place = places.get(keyOf(path));
+        if (place !== undefined) cells[place] = cellOf(value);
+      }
+    };
+    cells[0] = id;
+    put(this.#inputsAt(at), this.#inputs);
+    const ended = (status: string, error: string | null = null) => {
+      const { ms, host } = entry?.state === status ? entry : {};
+      const seconds = ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
+      return [...cells, status, error, seconds, host || null];
+    };
+    if (result === undefined) {
+      return entry?.state === "failed" ? ended("failed", entry.error) : ended("missing");
+    }
+    try {
+      put(
+        [...(await this.#arrayFields(call, result)), ...this.#objectFields(result)],
+        this.#results,
+      );
+      return ended("done");
+    } catch (error) {
+      const { code, path } = error as NodeJS.ErrnoException;
+      const isGone = code === "ENOENT" && path?.endsWith(result.file);
+      if (!isGone && !(call.isInside && systemCodeOf(error) !== "ENOENT")) {
+        return ended("missing", `its file cannot be read: ${(error as Error).message}`);
+      }
+      throw new NoResultError(id, "the folder has changed while it was read: try again", error);
+    }
+  }
+
+  async #arrayFields(call: StoredCall, result: WrittenResult): Promise<Field[]> {
+    const names = [...arrayShapes(result).keys()].filter((name) => this.isSingle(name));
+    const arrays = names.length === 0 ? [] : [...(await this.#calls.arraysOf(call, names))];
+    return arrays.map(([name, array]) => ({
+      path: [name],
+      value: onlyElement(array) ?? array.data,
+    }));
+  }
+}

@@ -1,0 +1,63 @@
+// The table of a run as text, and how `readTable` knows it again: which columns it always has, and how
+// its texts are kept from being taken for formulas or numbers. Reads and writes no files.
+import { isMissingText } from "@acme/config";
+
+/** The first column, and the last ones. */
+export const callColumn = "call";
+export const statusColumns = ["status", "error", "seconds", "host"] as const;
+
+/** The forms that the table of a run can take as text. */
+export type TableFormat = "csv" | "tsv" | "jsonl";
+
+export const tableFormats: readonly TableFormat[] = ["csv", "tsv", "jsonl"];
+
+/** Other programs may have added columns to it, or put them in another order. */
+export const isResultsTable = (header: readonly string[]): boolean =>
+  [callColumn, ...statusColumns].every((name) => header.includes(name));
+
+/** The line with the names of the columns; empty where every row has them. */
+export const headerLine = (columns: readonly string[], format: TableFormat): string =>
+  format === "jsonl" ? "" : rowLine(columns, columns, format);
+
+/** @param cells - in the order of the columns; null is a missing value */
+export function rowLine(
+  columns: readonly string[],
+  cells: readonly unknown[],
+  format: TableFormat,
+): string {
+  if (format !== "jsonl") return `${cells.map(cellText).join(format === "csv" ? "," : "\t")}\n`;
+  const fields = cells.map((cell, k) => `${JSON.stringify(columns[k])}:${cellJson(cell)}`);
+  return `{${fields.join(",")}}\n`;
+}
+
+/** JSON has no NaN, and no infinity but a number that is too large for every reader. */
+function cellJson(cell: unknown): string {
+  if (typeof cell === "bigint") return String(cell);
+  const isInfinite = typeof cell === "number" && Math.abs(cell) === Number.POSITIVE_INFINITY;
+  return isInfinite ? String(cell).replace("Infinity", "1e999") : JSON.stringify(cell);
+}
+
+function cellText(cell: unknown): string {
+  if (cell === null) return "";
+  if (typeof cell === "number") return String(cell).replace("Infinity", "Inf");
+  if (typeof cell === "bigint" || typeof cell === "boolean") return String(cell);
+  const given = typeof cell === "string" ? cell : JSON.stringify(cell);
+  const text = needsEscape(given) ? `'${given}` : given;
+  return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
+}
+
+const formula = /^'*(?:[\t\r\n]|\s*[-+=@＝＋－＠])/;
+const number = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
+
+/** Also a text that looks like an escaped one, so that the apostrophe can be taken off again. */
+const needsEscape = (text: string): boolean => formula.test(text) && !number.test(text);
+
+/** The text of a cell of such a table, as it was before it was escaped for spreadsheets. */
+export const unescaped = (text: string): string =>
+  text.startsWith("'") && needsEscape(text.slice(1)) ? text.slice(1) : text;
+
+/** Quotes also mark a text that would otherwise be read as another type. */
+const needsQuotes = (text: string): boolean =>
+  /[",;\t\r\n]|^\s|\s$|^(?:true|false|[-+]?inf(?:inity)?)$/i.test(text) ||
+  number.test(text) ||
+  isMissingText(text);
