@@ -12,6 +12,7 @@ import { pythonOverheads, pythonPrograms } from "./python.js";
 import { quality } from "./quality.js";
 import { queue } from "./queue.js";
 import { rerun } from "./rerun.js";
+import { results } from "./results.js";
 import { requests, userCode } from "./single-process.js";
 import { start } from "./start.js";
 import { zero } from "./zero.js";
@@ -22,6 +23,7 @@ export const suites: Readonly<Record<string, readonly Workload[]>> = {
   "python-programs": pythonPrograms,
   "user-code": [userCode],
   requests: [requests],
+  results,
   rerun,
   pages,
   queue,

@@ -1,0 +1,52 @@
+// Maps a function that returns a square matrix on a local cluster that is up, and watches the memory of
+// client and workers. The Python program of the same name does the same with ACME.
+import { mkdtempSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import {
+  Client,
+  type ComputeMapOptions,
+  LocalCluster,
+  ParallelMap,
+  range,
+  readResults,
+} from "@acme/client";
+import { answer, check, parametersOf } from "./serve.js";
+
+const { calls, side, folder, options } = parametersOf<{
+  calls: number;
+  side: number;
+  folder: string;
+  options: ComputeMapOptions<"files">;
+}>();
+const cluster = await LocalCluster.start({ nWorkers: 2, threadsPerWorker: 1 });
+const client = await Client.connect(cluster);
+await client.waitForWorkers(2);
+const workers = Object.keys((await client.schedulerInfo()).workers).map((worker) =>
+  client.submit(() => process.pid, [], { workers: [worker], pure: false }),
+);
+const pids = await client.gather(workers);
+await answer(mapOnce);
+
+function matrix(i: number, n: number) {
+  return { data: new Float64Array(n * n).fill(i), shape: [n, n] };
+}
+
+/** `VmRSS` is what a process has now, `VmHWM` the most that it has had. */
+function megabytes(pid: number, what: "VmRSS" | "VmHWM"): number {
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  return (Number(new RegExp(`${what}:\\s*(\\d+)`).exec(status)?.[1]) * 1024) / 1e6;
+}
+
+async function mapOnce(): Promise<object> {
+  const outputDir = join(mkdtempSync(join(folder, "map-")), "files");
+  const all = [process.pid, ...pids];
+  const idle = all.map((pid) => megabytes(pid, "VmRSS"));
+  const startMs = performance.now();
+  const map = new ParallelMap(matrix, range(calls), side);
+  await map.compute({ outputDir, client, resultShape: [null, side, side], ...options });
+  const milliseconds = performance.now() - startMs;
+  const [clientMb, ...workerMb] = all.map((pid, k) => megabytes(pid, "VmHWM") - idle[k]!);
+  const last = await (await readResults(map)).value<{ data: Float64Array }>(calls - 1);
+  check(last.data.length === side * side && last.data.at(-1) === calls - 1, "matrix");
+  return { milliseconds, clientMb, workerMb: Math.max(...workerMb) };
+}
