@@ -56,6 +56,13 @@ const besideOthers: readonly Headline[] = [
   ["2,000 programs, a task each", "programs-single", "time (ms/program)"],
 ];
 
+const ofResults: readonly Headline[] = [
+  ["400 results of 557 kB", "results-557kb", "time (s)"],
+  ["the same, linked and not synced", "results-557kb", "linked, unsynced (s)"],
+  ["30 results of 50 MB", "results-50mb", "time (s)"],
+  ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)"],
+];
+
 const otherNames = {
   "dask-inf": "Dask at its best",
   ray: "Ray",
@@ -104,7 +111,8 @@ export function headlines(): string {
       ...rowsOf(usual, ofPython, { dask: "Python" }),
     ]),
     alignedTable([beside, ...rowsOf(usual, besideOthers, otherNames)]),
-    `${originOf("Node", usual, [...ofNode, ...besideOthers])}\n${originOf("Python", usual, ofPython)}`,
+    alignedTable([beside, ...rowsOf(usual, ofResults, { dask: "ACME", node: "bare Node" })]),
+    `${originOf("Node", usual, [...ofNode, ...besideOthers, ...ofResults])}\n${originOf("Python", usual, ofPython)}`,
     "With the newest Node for acme, and a recent Python for the others:",
     alignedTable([beside, ...rowsOf(newest, besideOthers, { dask: "Dask", ...otherNames })]),
     originOf("All", newest, besideOthers),
