@@ -21,6 +21,8 @@ export interface RunningTask {
   readonly isCancelled: boolean;
   /** A task of a map says which call it is at, so that the dashboard can name one that hangs. */
   beginCall?(index: number): void;
+  /** It has written so many bytes of results to files, and needs them no longer. */
+  dropped?(bytes: number): void;
   /** The name of a signal to the whole job that may have cut the task's work short. */
   interruption?(): Promise<string | undefined> | string | undefined;
   /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */

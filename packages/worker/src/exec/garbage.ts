@@ -65,6 +65,11 @@ export class GarbageWatch {
     return true;
   }
 
+  /** V8 would keep several large arrays that are garbage, each as large as the next result. */
+  dropped(bytes: number): void {
+    if (bytes >= this.#limits.lookEveryBytes) this.collect();
+  }
+
   /**
    * Collects at once, unless that took much of the time lately.
    *

@@ -48,6 +48,7 @@ const runner = new TaskRunner({
   },
   isCancelled: (cell) => cells.state(cell) === cellState.cancelled,
   beginCall: (cell, index) => cells.setCall(cell, index),
+  dropped: (bytes) => garbage.dropped(bytes),
   ended(report, cell) {
     if (report.type === "ok" && cells.put(cell, report)) {
       cells.setState(cell, cellState.endedHere);

@@ -19,6 +19,7 @@ import {
   Stencil,
   type TypedArray,
 } from "@acme/hdf5";
+import { runningTask } from "@acme/runtime/task";
 import { encodeValue, exportsOf } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { ResultValueError, systemCodeOf } from "../map-errors.js";
@@ -214,6 +215,7 @@ export class ResultFiles implements ResultStore {
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
     const waiting = this.#waiting;
     this.#waiting = [];
+    runningTask()?.dropped?.(this.#batch.bytes);
     const outcomes = await this.#batch.publish();
     const failed = new Map<string, unknown>();
     const written: PromiseSettledResult<WrittenResult>[] = [];

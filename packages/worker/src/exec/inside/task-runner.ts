@@ -43,6 +43,8 @@ export interface RunnerPort {
   isCancelled(cell: number): boolean;
   /** The run of a cell begins a call of a map; only threads can tell that at no cost. */
   beginCall?(cell: number, index: number): void;
+  /** A task has let go of so many bytes. */
+  dropped?(bytes: number): void;
   /** How the run of a cell ended; told with the next `ring` at the latest. */
   ended(report: Report, cell: number): void;
   /** Tells the control thread of what ended. */
@@ -349,6 +351,7 @@ export class TaskRunner {
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.tell({ type: "cleans-up", executionId, ms }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
+      dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {
         if (execution.ended || this.#isSpoilt || this.#isAway) return;
         this.#isAway = true;
