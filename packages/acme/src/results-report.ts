@@ -155,7 +155,8 @@ function linksText({ folder, holdsResults, lost }: RunDescription): string {
 
 function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): string {
   if (fields?.leftOut.length) {
-    return `the container lacks ${namesText(fields.leftOut)} of the results: readSerialized reads all from the .msgpack or .pickle files\n`;
+    const lacking = namesText(fields.leftOut);
+    return `the container lacks ${lacking} of the results: readSerialized reads all from the calls' files\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
   const how = computedBy === null ? `: npx @acme/acme results ${folder} --consolidate` : "";

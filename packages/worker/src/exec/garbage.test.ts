@@ -26,6 +26,13 @@ it.each([
   return vi.waitFor(gone, { timeout: 15_000, interval: 50 });
 });
 
+it("collects after a large result was written, and not after a small one", () => {
+  const watch = new GarbageWatch(undefined);
+  const collect = vi.spyOn(watch, "collect");
+  for (const bytes of [4 * MiB, 50 * MiB]) watch.dropped(bytes);
+  expect(collect).toHaveBeenCalledOnce();
+});
+
 it("has real memory looked at each time that much has moved, and not before", () => {
   const watch = new GarbageWatch(undefined);
   expect([MiB, 32 * MiB, 32 * MiB, MiB].map((bytes) => watch.moved(bytes))).toEqual([

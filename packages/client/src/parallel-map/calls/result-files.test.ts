@@ -149,7 +149,7 @@ result = [d.is_virtual, [s.file_name for s in d.virtual_sources()], shown(d), f[
     isWhole: false,
   });
   // A group for each of so many takes longer to write than people like to wait.
-  const few = Array.from({ length: 20_001 }, (_, i) => content.results[i]);
+  const few = Array.from({ length: 20_001 }, (_, i) => content.results[i % content.results.length]);
   const groups = { ...content, layout: null, count: 20_001, results: few };
   expect(await endContainer(groups)).toMatchObject({ linkedBecause: "too-large" });
 });
@@ -284,7 +284,7 @@ test("what HDF5 cannot hold becomes msgpack for that call alone", async (context
   expect(values).toEqual([{ b: 2, list: [1, "x"] }, null, table]);
   const code = `result = [sorted(f.keys()), f["completed"][()].tolist()]`;
   expect(read(context, code, files)).toEqual([
-    ["call", "comp_2", "completed", "inputs"],
+    ["call", "comp_2", "completed", "inputs", "results", "results_present"],
     [true, true, true, true],
   ]);
 });

@@ -267,10 +267,10 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
 const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
   `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
 
-const reserved =
-  "run_id user host command code_hash inputs_hash git_commit run_seed holds_all results_are_in result_fields fields_left_out".split(
-    " ",
-  );
+const reserved = [
+  ...["run_id", "user", "host", "command", "code_hash", "inputs_hash", "git_commit", "run_seed"],
+  ...["holds_all", "results_are_in", "result_fields", "fields_left_out"],
+];
 
 /**
  * What the container of a map says of it, besides who computed it.

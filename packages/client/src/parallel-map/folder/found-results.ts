@@ -80,13 +80,14 @@ export function currentFiles(
 }
 
 /** Whether the container of a run is going to get a copy of its results, unasked. */
-export function isCopied({ run }: KnownRun, journal: Journal): boolean {
-  const count = run.count ?? journal.done.size;
-  if (run.resultShape === null ? count > mapLimits.componentsHeld : count > mapLimits.viewFiles) {
-    return run.resultShape !== null;
-  }
-  const bytes = [...journal.done.values()].reduce((sum, result) => sum + result.bytes, 0);
-  return bytes <= mapLimits.containerBytes;
+export function isCopied({ run }: KnownRun, journal: Journal, isLinked: boolean): boolean {
+  const arrays = [...journal.done.values()].filter(({ shapes }) => shapes !== undefined);
+  // The fields of objects are in every container.
+  if (arrays.length < journal.done.size) return true;
+  if (isLinked) return false;
+  if (run.resultShape !== null && (run.count ?? arrays.length) > mapLimits.viewFiles) return true;
+  const bytes = arrays.reduce((sum, result) => sum + result.bytes, 0);
+  return arrays.length <= mapLimits.componentsHeld && bytes <= mapLimits.containerBytes;
 }
 
 /**

@@ -43,7 +43,7 @@ export async function contentOf(
   const journal = await Journal.read(paths.journal);
   const isLinked = (await earlierOptions(paths)).container === "linked";
   const checksSinceMs =
-    copies || (!isLinked && isCopied(known, journal)) ? -1 : Number.POSITIVE_INFINITY;
+    copies || isCopied(known, journal, isLinked) ? -1 : Number.POSITIVE_INFINITY;
   const found = await findResults(known, journal, { removes: false, checksSinceMs });
   if (refusesDamaged && found.damaged.length > 0) {
     const advice = "resume the run, which computes them again";
@@ -142,8 +142,8 @@ function isReadOnly(error: unknown): boolean {
 /**
  * Puts the results of a run into its container, where that has only links to their files: it then reads at
  * full speed, whatever the reader's limit of open files is, and can be copied alone. A run does so by
- * itself unless its results are large or it has `container: "linked"`. Those that are missing are NaN in an array over all of them, or 0 for
- * whole numbers.
+ * itself unless its results are large or it has `container: "linked"`. Those that are missing are NaN in an
+ * array over all of them, or 0 for whole numbers.
  *
  * @param target - the folder of the run, or the map
  * @param which - `name`: the function, where the folder holds runs of several

@@ -262,8 +262,7 @@ async function goOn(
   const cleansUp = cleanupPayload === true || known.run.output === "single";
   const isSettled = isSame && !cleansUp && (await isContainerCurrent(map, known));
   // Nothing damaged is to be copied over a result that the container has.
-  const checksAll =
-    !isSettled && (cleansUp || (container !== "linked" && isCopied(known, journal)));
+  const checksAll = !isSettled && (cleansUp || isCopied(known, journal, container === "linked"));
   const found = checksAll
     ? await resultsOf(known, journal, { ...recent, checksSinceMs: -1 })
     : first;

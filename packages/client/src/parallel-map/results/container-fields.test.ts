@@ -1,5 +1,5 @@
 // Objects in the container, as h5py sees them.
-import { rmSync, statSync } from "node:fs";
+import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { file, inspectFile, writeFile } from "@acme/hdf5";
 import { expect, type TestContext, test } from "vitest";
@@ -159,6 +159,17 @@ test("files of objects stay after tidy, and one that is gone is not completed", 
   rmSync(join(linked.folder, "f_payload", "f_0.msgpack"));
   await consolidate(linked.folder);
   expect(groupsOf(context, linked.container).completed).toEqual(["bool", [2], [false, true]]);
+});
+
+test("a damaged object is not copied into a linked container", async (context) => {
+  const options = { container: "linked" } as const;
+  const { folder, container } = await runHere([{ loss: 1 }, { loss: 2 }], options);
+  const path = join(folder, "f_payload", "f_0.msgpack");
+  const { mtime, atime } = statSync(path);
+  writeFileSync(path, Buffer.concat([readFileSync(path).subarray(0, -1), Buffer.of(9)]));
+  utimesSync(path, atime, mtime);
+  await runHere([{ loss: 1 }, { loss: 2 }], { ...options, outputDir: folder });
+  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [2], [1, 2]]);
 });
 
 test("consolidate adds the fields to a container of an earlier release", async (context) => {

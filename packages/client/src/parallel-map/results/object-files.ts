@@ -1,6 +1,7 @@
 // The fields of results that are in `.msgpack` and `.pickle` files. No code in them is loaded, and large
 // arrays are located instead of read.
-import { join } from "node:path";
+import { basename, join } from "node:path";
+import { crc32 } from "node:zlib";
 import { asArray, type NDArray } from "@acme/hdf5";
 import { readPythonPickle } from "@acme/python";
 import { decodeValue } from "@acme/serialize";
@@ -13,14 +14,26 @@ export interface ObjectFile {
   readonly path: string;
   /** `result_1` if the value is one of several outputs; undefined if it is all that the call returned. */
   readonly output: string | undefined;
+  /** Its size and checksum as it was written, where those are known. */
+  readonly written?: WrittenFile;
+}
+
+type WrittenFile = Pick<WrittenResult, "bytes" | "crc32">;
+
+/** @throws Error if the file has another size than was written, or is small and has another checksum */
+export function checkedStart(path: string, written: WrittenFile | undefined): FileStart {
+  const start = readStart(path);
+  const { bytes, size } = start;
+  if (written === undefined) return start;
+  if (size === written.bytes && (bytes.length < size || crc32(bytes) === written.crc32))
+    return start;
+  throw new Error(`${basename(path)} has changed since it was written`);
 }
 
 /** Those of one result. */
-export function objectFiles(
-  payload: string,
-  { file, apart }: Pick<WrittenResult, "file" | "apart">,
-): ObjectFile[] {
-  if (!file.endsWith(".h5")) return [{ path: join(payload, file), output: undefined }];
+export function objectFiles(payload: string, written: WrittenResult): ObjectFile[] {
+  const { file, apart } = written;
+  if (!file.endsWith(".h5")) return [{ path: join(payload, file), output: undefined, written }];
   const outputs = Object.entries(outputsApart(apart));
   return outputs.map(([output, name]) => ({ path: join(payload, name), output }));
 }
@@ -33,14 +46,14 @@ export interface StoredFields {
 }
 
 /**
- * @param options - `start`: of the file, if that has been read; `readsAll`: also large arrays
+ * @param options - `readsAll`: also large arrays
  * @throws errors of the file system; other errors if the file is damaged
  */
 export function readFields(
-  { path, output }: ObjectFile,
-  options: { readonly start?: FileStart | undefined; readonly readsAll?: boolean } = {},
+  { path, output, written }: ObjectFile,
+  { readsAll = false }: { readonly readsAll?: boolean } = {},
 ): StoredFields {
-  const { start = readStart(path), readsAll = false } = options;
+  const start = checkedStart(path, written);
   const unread = new Map<ArrayBufferLike, number>();
   const value = path.endsWith(".pickle")
     ? readPythonPickle(readPart(start, { at: 0, length: start.size }))

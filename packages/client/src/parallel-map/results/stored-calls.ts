@@ -2,7 +2,6 @@
 // their place. It sees the run as it was when it was opened, and changes nothing.
 import { existsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { crc32 } from "node:zlib";
 import {
   type DatasetSummary,
   type GroupIndex,
@@ -11,7 +10,6 @@ import {
   type NDArray,
   readDataset,
 } from "@acme/hdf5";
-import { type FileStart, readStart } from "../calls/frame-files.js";
 import {
   describeResult,
   outputFile,
@@ -24,6 +22,7 @@ import { isInContainer, type KnownRun } from "../folder/run-description.js";
 import { StackedReader } from "../folder/stacked-reader.js";
 import { taskIdAt } from "../rerun/match-calls.js";
 import { CallIndex, type IndexedCall } from "./call-index.js";
+import { checkedStart } from "./object-files.js";
 
 /** One call, and where its result is. */
 export interface StoredCall extends Pick<IndexedCall, "entry"> {
@@ -110,18 +109,6 @@ export class StoredCalls {
   }
 
   /**
-   * The beginning of the file of a result.
-   *
-   * @throws Error if it has another size than was written, or is small and has another checksum
-   */
-  startOf({ file, bytes, crc32: sum }: WrittenResult): FileStart {
-    const start = readStart(join(this.payload, file));
-    const isAll = start.bytes.length === start.size;
-    if (start.size === bytes && (!isAll || crc32(start.bytes) === sum)) return start;
-    throw new Error(`${file} has changed since it was written`);
-  }
-
-  /**
    * Some arrays of a call that is done.
    *
    * @throws Error if its file is gone or damaged, or the container has been replaced
@@ -143,7 +130,7 @@ export class StoredCalls {
       if (arrays.size < names.length) await read(container, (await groups?.([name]))?.get(name));
       if (stampOf(container) !== stamp) throw new Error(`${container} has been replaced meanwhile`);
     } else {
-      const { path, bytes, size } = this.startOf(result);
+      const { path, bytes, size } = checkedStart(join(this.payload, result.file), result);
       await read(path, (await inspectFile(bytes.length === size ? bytes : path, names))?.datasets);
     }
     if (arrays.size === names.length) return arrays;

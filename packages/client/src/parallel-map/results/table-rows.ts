@@ -91,10 +91,7 @@ export class TableRows {
   }
 
   #objectFields(result: WrittenResult): Field[] {
-    return objectFiles(this.#calls.payload, result).flatMap((file) => {
-      const start = file.output === undefined ? this.#calls.startOf(result) : undefined;
-      return readFields(file, { start }).fields;
-    });
+    return objectFiles(this.#calls.payload, result).flatMap((file) => readFields(file).fields);
   }
 
   /** Whether an output has one element in every call. */
