@@ -58,6 +58,7 @@ const shipped = {
     "src/parallel-map/calls/make-calls.ts",
     "src/parallel-map/calls/file-stamp.ts",
     "src/command/run-command.ts",
+    "src/python/run-python.ts",
   ],
 };
 

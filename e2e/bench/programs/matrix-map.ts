@@ -7,16 +7,19 @@ import {
   type ComputeMapOptions,
   LocalCluster,
   ParallelMap,
+  python,
   range,
   readResults,
 } from "@acme/client";
 import { answer, check, parametersOf } from "./serve.js";
 
-const { calls, side, folder, options } = parametersOf<{
+const { calls, side, folder, options, file } = parametersOf<{
   calls: number;
   side: number;
   folder: string;
   options: ComputeMapOptions<"files">;
+  /** Of the same function in Python, which is then called instead. */
+  file?: string;
 }>();
 const cluster = await LocalCluster.start({ nWorkers: 2, threadsPerWorker: 1 });
 const client = await Client.connect(cluster);
@@ -42,7 +45,11 @@ async function mapOnce(): Promise<object> {
   const all = [process.pid, ...pids];
   const idle = all.map((pid) => megabytes(pid, "VmRSS"));
   const startMs = performance.now();
-  const map = new ParallelMap(matrix, range(calls), side);
+  const map = new ParallelMap(
+    file ? python<typeof matrix>(`${file}:matrix`) : matrix,
+    range(calls),
+    side,
+  );
   await map.compute({ outputDir, client, resultShape: [null, side, side], ...options });
   const milliseconds = performance.now() - startMs;
   const [clientMb, ...workerMb] = all.map((pid, k) => megabytes(pid, "VmHWM") - idle[k]!);

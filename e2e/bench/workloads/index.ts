@@ -12,7 +12,7 @@ import { pythonOverheads, pythonPrograms } from "./python.js";
 import { quality } from "./quality.js";
 import { queue } from "./queue.js";
 import { rerun } from "./rerun.js";
-import { results } from "./results.js";
+import { pythonResults, results } from "./results.js";
 import { requests, userCode } from "./single-process.js";
 import { start } from "./start.js";
 import { zero } from "./zero.js";
@@ -24,6 +24,7 @@ export const suites: Readonly<Record<string, readonly Workload[]>> = {
   "user-code": [userCode],
   requests: [requests],
   results,
+  "python-functions": pythonResults,
   rerun,
   pages,
   queue,

@@ -2,8 +2,12 @@
 // How processes are started is not known here.
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
+import { repository } from "#e2e/harness/circumstances.js";
 import { type Repetition, workMs } from "../repetition.js";
 import type { Sample, Workload } from "../workload.js";
+
+const file = join(repository, "e2e/bench/python/matrix-map.py");
 
 interface Size {
   readonly calls: number;
@@ -13,7 +17,7 @@ interface Size {
 /** With new processes, and without the results of the run before, which the disk may still be writing. */
 async function mapOnce(repetition: Repetition, size: Size, options: object): Promise<Sample> {
   const folder = mkdtempSync(join(repetition.folder, "results-"));
-  const parameters = { ...size, options, folder };
+  const parameters = { ...size, options, folder, ...("python" in options && { file }) };
   const command =
     repetition.system === "node"
       ? repetition.command("matrix-floor.js", parameters)
@@ -55,6 +59,54 @@ function matrices(name: string, { calls, side }: Size, slow?: true): Workload {
     },
   };
 }
+
+/** From the command in a shell to the finished container. */
+async function commandSeconds(repetition: Repetition, size: Size): Promise<number> {
+  const folder = mkdtempSync(join(repetition.folder, "results-"));
+  const { calls, side } = size;
+  const words = [
+    ...[join(repetition.checkout, "packages/acme/bin/acme.js"), "map", `${file}#matrix`],
+    ...["-i", `0:${calls}`, "-s", `${side}`, "--result-shape", `_,${side},${side}`],
+    ...["--python", repetition.python, "--local", "-w", "2", "-o", "out"],
+  ];
+  const command = repetition.isOurs
+    ? { file: process.execPath, args: words }
+    : repetition.commandFor("matrix-map", { ...size, folder });
+  const startMs = performance.now();
+  // Without a line to wait for, the script of ACME goes straight through.
+  await repetition.measure(() => execa(command.file, command.args, { cwd: folder, input: "" }));
+  const seconds = (performance.now() - startMs) / 1000;
+  rmSync(folder, { recursive: true });
+  return seconds;
+}
+
+function ofPython(name: string, { calls, side }: Size): Workload {
+  return {
+    name,
+    measures:
+      `a Python function that returns ${side} × ${side} float64, ${calls} times, with a result shape, on 2 ` +
+      'workers: on a cluster that is up, and from the shell to the end of the process. "dask" is ACME',
+    others: ["dask"],
+    environment: "esi-acme",
+    insecure: true,
+    async run(repetition) {
+      const size = { calls: repetition.quick ? calls / 10 : calls, side };
+      const seconds = async (options: object) =>
+        (await mapOnce(repetition, size, options)).milliseconds! / 1000;
+      return {
+        "time (s)": await seconds({ python: repetition.python }),
+        ...(repetition.isOurs && { "the same in JavaScript (s)": await seconds({}) }),
+        "with start-up (s)": await commandSeconds(repetition, size),
+      };
+    },
+  };
+}
+
+export const pythonResults: readonly Workload[] = [
+  ofPython("function-tiny", { calls: 500, side: 2 }),
+  ofPython("function-557kb", { calls: 400, side: 264 }),
+  ofPython("function-50mb", { calls: 30, side: 2_500 }),
+];
 
 export const results: readonly Workload[] = [
   matrices("results-557kb", { calls: 400, side: 264 }),

@@ -42,7 +42,7 @@ test("after a dry run it is asked whether to go on, and no makes nothing", async
   const answers = [[question, "n\n"]] as const;
   const options = 'outputDir: "out", dryRun: true';
   const { text } = await mapIn(folder, options, { answers });
-  expect(text).toMatch(/acme: one call, number \d, took \d+\.\d\d s and \d+ MB in this process/);
+  expect(text).toMatch(/acme: one call, number \d, took \d+\.\d\d s and \d+ MB on this machine/);
   expect(text).toContain("DRY_RUN_DECLINED");
   expect(existsSync(join(folder, "out"))).toBe(false);
 });

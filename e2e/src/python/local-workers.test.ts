@@ -6,7 +6,7 @@ import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Client, LocalCluster, python } from "@acme/client";
+import { Client, LocalCluster, ParallelMap, python } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { pythonFor, pythonSite } from "./site.js";
 
@@ -90,5 +90,18 @@ it("a Python client is told that its JavaScript tasks have no worker", async (co
   await site.startWorkers(1, { nanny: false });
   expect(await site.run(waits)).toMatch(
     /waits for a JavaScript worker, and none of the 1 workers here is one.* pending$/,
+  );
+});
+
+it("a map fails with the reason once its Python workers are given up", async (context) => {
+  const folder = mkdtempSync(join(tmpdir(), "acme-broken-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  writeFileSync(join(folder, "tornado.py"), "import a_dependency_that_is_missing\n");
+  const workers = { workers: 1, executable: pythonFor(context), env: { PYTHONPATH: folder } };
+  const cluster = await LocalCluster.start({ nWorkers: 1, python: workers });
+  await using client = await Client.connect(cluster, { closesCluster: true });
+  const map = new ParallelMap(python("math:sqrt"), [4]);
+  await expect(map.compute({ client, output: "memory", progress: false })).rejects.toThrow(
+    /given up.*a_dependency_that_is_missing/s,
   );
 });

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
   Client,
+  grid,
   LocalCluster,
   MapError,
   ParallelMap,
@@ -228,11 +229,22 @@ it("a name that is not there is told with its place and what is near", async (co
   expect(await messageOf(python(`${file}:z`))).toBe(`${file} has no z: the functions are compute`);
   expect(await messageOf(python("math:sqr"))).toContain("math has no sqr: did you mean sqrt");
   expect(await messageOf(python("no.such:f"))).toMatch(
-    /No module named 'no'.*pip install no.*no\/such\.py/,
+    /No module named 'no'.*install the package.*no\/such\.py/,
   );
-  expect(await messageOf(python.source("import nothere", "f"))).toMatch(/'nothere'.*pip install/);
+  expect(await messageOf(python.source("import nothere", "f"))).toMatch(/'nothere'(?!.*pip)/);
   writeFileSync(file, "\ndef compute(x:\n    return x\n");
   expect(await messageOf(python(`${file}:compute`))).toContain(`(${file}, line 2): def compute(x:`);
+});
+
+it("named inputs are keyword arguments on Dask's workers too", async (context) => {
+  const options = { client: await connected(context), output: "memory", progress: false } as const;
+  const text = "def f(lr, depth):\n    return lr * depth\ndef g(row):\n    return row['lr']";
+  const sweep = (name: string) =>
+    new ParallelMap(python.source(text, name), grid({ lr: [1, 3], depth: [2] })).compute(options);
+  expect([await sweep("f"), await sweep("g")]).toEqual([
+    [2, 6],
+    [1, 3],
+  ]);
 });
 
 const nap = python.source("import time\ndef nap(s):\n    time.sleep(s)\n    return s\n", "nap");

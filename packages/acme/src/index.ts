@@ -141,6 +141,7 @@ export {
   type ProvidedCluster,
   type ProvideOptions,
   type PythonArray,
+  PythonCrashError,
   PythonException,
   type PythonFunction,
   PythonObject,

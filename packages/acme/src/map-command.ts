@@ -15,6 +15,7 @@ import {
   type OnError,
   type Output,
   ParallelMap,
+  python,
   type StackedResults,
   workingFolderOf,
 } from "@acme/client";
@@ -40,6 +41,10 @@ export interface MapOutcome {
 /** @throws MapUsageError, ArgumentError for words that make no sense; FunctionShipError, … */
 export async function mapCommand(target: string | undefined, flags: MapFlags): Promise<MapOutcome> {
   const fn = await functionOf(target, flags);
+  const isPython = pythonTarget.test(target ?? "");
+  if (flags.python !== undefined && !isPython) {
+    throw new MapUsageError("--python is for a function of a Python file, as analysis.py#compute");
+  }
   if (flags.times === undefined && flags.inputs.every(({ isShared }) => isShared)) {
     throw new MapUsageError(
       "nothing says how many calls to make: give --input values or --files, one per call, or --times n",
@@ -62,6 +67,8 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     units,
     cleanupPayload,
     seed,
+    // Also on a cluster that is there: its own workers make the calls.
+    python: isPython ? true : undefined,
     ...(flags.command === undefined && { needs, makes }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
   });
@@ -105,7 +112,7 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
   }
   if (target === undefined && line === undefined) {
     throw new MapUsageError(
-      "give a function, as ./analysis.ts#compute, or a program with --command; see acme map --help",
+      "give a function, as ./analysis.ts#compute or analysis.py#compute, or a program with --command; see acme map --help",
     );
   }
   if (target !== undefined) {
@@ -141,12 +148,22 @@ function programOf(line: string, flags: MapFlags): AnyFunction {
 
 const warn = (message: string): void => void process.stderr.write(`acme: WARNING: ${message}\n`);
 
+const pythonTarget = /^(.+\.py)(?:[#:](.*))?$/;
+
 const programFlags = ["reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
 async function exported(target: string): Promise<AnyFunction> {
+  const [, script, inScript] = pythonTarget.exec(target) ?? [];
+  if (script !== undefined && !inScript) {
+    throw new MapUsageError(
+      `name a function of the file, as ${script}#compute; to run it whole: --command "python3 ${script} {0}"`,
+    );
+  }
+  if (script !== undefined) return python(`${script}:${inScript}`);
   const at = target.lastIndexOf("#");
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
-  refuseNoModule(target, file);
+  if (!existsSync(file))
+    throw new MapUsageError(`${file}: there is no such file in ${process.cwd()}`);
   const namespace = await importModule(pathToFileURL(resolve(file)).href);
   // A CommonJS module may show its exports under `default` alone.
   const module: Record<string, unknown> = {
@@ -159,17 +176,6 @@ async function exported(target: string): Promise<AnyFunction> {
   const functions = Object.keys(module).filter((each) => typeof module[each] === "function");
   const there = functions.length === 0 ? "no function at all" : functions.join(", ");
   throw new MapUsageError(`${file} exports no function ${name}; it exports ${there}`);
-}
-
-function refuseNoModule(target: string, file: string): void {
-  if (/\.py(?::|$)/.test(file)) {
-    const fn = `python(${JSON.stringify(target.replace("#", ":"))})`;
-    throw new MapUsageError(
-      `${target} is Python's: its functions are mapped by a program, as in new ParallelMap(${fn}, …)`,
-    );
-  }
-  if (existsSync(file)) return;
-  throw new MapUsageError(`${file}: there is no such file in ${process.cwd()}`);
 }
 
 async function compute(
@@ -192,7 +198,7 @@ async function compute(
     const computed = await pmap.compute<Output, OnError>({
       // Options that are undefined count as given, where some make no sense together.
       ...definedOnly({ ...options, nWorkers, partition, memPerWorker, client, retries }),
-      ...definedOnly({ setupTimeout, local, container: flags.container }),
+      ...definedOnly({ setupTimeout, local, container: flags.container, python: flags.python }),
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),

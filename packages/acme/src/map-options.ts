@@ -11,6 +11,7 @@ export interface ClusterFlags {
   partition?: string;
   mem?: string;
   local?: boolean;
+  python?: string;
   container?: "auto" | "linked";
   cluster?: string;
   scheduler?: string;
@@ -129,7 +130,7 @@ function addMap(acme: Command, actions: MapActions): void {
     .description("call a function, or a program, once per input on a cluster")
     .argument(
       "[function]",
-      "module and export, as ./analysis.ts#compute; the default one without #",
+      "file and function, as ./analysis.ts#compute or analysis.py#compute; the default export without #",
     )
     .option("-c, --command <line>", "call this program instead: {0}, {name} are its inputs")
     .option(
@@ -265,6 +266,7 @@ function addCluster(command: Command): void {
     .option("-p, --partition <name>", "where that cluster's jobs go")
     .option("-m, --mem <size>", 'memory of its workers, as "8 GB"')
     .option("--local", "start them on this machine, also where there is a batch system")
+    .option("--python <interpreter>", "for a Python function (default: of the active environment)")
     .option("--setup-timeout <seconds>", "that its first worker may take", seconds)
     .option("--no-interactive", "ask nothing, also on a terminal")
     .option("--cluster <name>", "use this one of your clusters, see acme list")

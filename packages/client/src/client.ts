@@ -104,7 +104,7 @@ export class Client {
         security,
       });
       const ownTask = contact.address === around?.address ? around.task : undefined;
-      const found = { ...contact, ownTask };
+      const found = { ...contact, ownTask, cluster: owned ?? handleOf(target) };
       const session = await Session.open({
         onLog: warnOnStandardError,
         ...options,

@@ -11,6 +11,7 @@ export { AcmeError, isAcmeError } from "@acme/protocol";
 export {
   type KeywordArguments,
   type PythonArray,
+  PythonCrashError,
   PythonException,
   PythonObject,
   PythonValueError,

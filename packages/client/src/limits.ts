@@ -273,6 +273,17 @@ export const mapCoreLimits = Object.freeze({
   slots: 4,
 });
 
+/** Of the Python processes in which our workers make the calls of a map. */
+export const pythonProcessLimits = Object.freeze({
+  /** For an interpreter to say which it is, from a slow file server or out of a container. */
+  checkMs: 120_000,
+  /** What the imports of a file may take besides the time limit of a call. */
+  importMs: 600_000,
+  /** A process without a call ends after this long; a thread keeps so many, for maps that take turns. */
+  idleMs: 10_000,
+  idlePerThread: 2,
+});
+
 /** Of the fields of objects, in the container and in the table of a run. */
 export const resultLimits = Object.freeze({
   /** Fields of all calls together. A dimension of HDF5 serves 4,095 datasets, and a field may take two. */

@@ -18,6 +18,10 @@ export interface ClusterHandle {
   readonly security?: Security | undefined;
   /** Opens its dashboard on this machine; undefined or null: it does not say. */
   readonly dashboardLink?: string | null | undefined;
+  /** Whether it starts Dask's workers for Python functions; undefined: it does not say. */
+  readonly startsPython?: boolean | undefined;
+  /** Why those have been given up, once they have. */
+  readonly pythonFailure?: string | undefined;
   /** Lets the process end although the cluster is there; undefined: it cannot. */
   unref?(): void;
   close(): Promise<unknown>;

@@ -227,6 +227,16 @@ export class LocalCluster implements Cluster {
     return this.#nannies.length;
   }
 
+  /** Whether it was started with the option `python`. */
+  get startsPython(): boolean {
+    return this.#python !== undefined;
+  }
+
+  /** Why its Python workers have been given up; undefined while they have not. */
+  get pythonFailure(): string | undefined {
+    return this.#python?.failure;
+  }
+
   /** Process id of the command that runs the Python workers, if there are any now. */
   get pythonPid(): number | undefined {
     return this.#python?.pid;

@@ -21,6 +21,8 @@ interface Site {
 }
 
 export class PythonWorkers {
+  /** Why they are not started again. */
+  failure: string | undefined;
   readonly #executable: string;
   readonly #words: readonly string[];
   readonly #env: Readonly<Record<string, string | undefined>>;
@@ -147,15 +149,19 @@ export class PythonWorkers {
     this.#restarts = isSteady ? 1 : this.#restarts + 1;
     if (this.#restarts > clusterLimits.pythonRestarts) {
       const said = this.#tail.trim();
-      process.emitWarning(
+      this.#giveUp(
         `The Python workers ended ${this.#restarts} times (${how}) and are given up. ${said}`,
-        "AcmeWarning",
       );
       return;
     }
     await sleep(clusterLimits.pythonRestartPauseMs, undefined, { ref: false });
     if (this.#isClosing) return;
-    await this.#start().catch((error: Error) => process.emitWarning(error.message, "AcmeWarning"));
+    await this.#start().catch((error: Error) => this.#giveUp(error.message));
+  }
+
+  #giveUp(why: string): void {
+    this.failure = why;
+    process.emitWarning(why, "AcmeWarning");
   }
 }
 

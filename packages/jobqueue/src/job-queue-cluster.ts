@@ -123,6 +123,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     });
   }
 
+  /** Whether its jobs start Dask's workers too, by the option `python`. */
+  get startsPython(): boolean {
+    return this.#parts.job.python !== null;
+  }
+
   /** @internal For who wants to send it to a task, or to return it. */
   get [Symbol.for("acme.advice")]() {
     return "await Client.connect() inside of the function connects to the cluster that runs it";

@@ -12,6 +12,20 @@ export class PythonError extends AcmeError {
   }
 }
 
+/** The Python process of a call could not be started, or has died without an answer. */
+export class PythonCrashError extends AcmeError {
+  readonly code = "PYTHON_CRASHED";
+  readonly executable: string;
+
+  constructor(executable: string, why: string) {
+    const advice = why.startsWith("cannot")
+      ? "it must have that path on the workers' machines too"
+      : "native code has crashed, os._exit() was called, or the system has killed it for memory";
+    super(`${executable} ${why}: ${advice}`);
+    this.executable = executable;
+  }
+}
+
 /** Bytes that are no pickle this package reads: damaged, hostile, or of a protocol before 2. */
 export class PickleFormatError extends AcmeError {
   readonly code = "PICKLE_FORMAT";

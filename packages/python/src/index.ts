@@ -8,7 +8,13 @@ export type {
   UnplacedShuffle,
   UploadedFile,
 } from "@acme/protocol";
-export { PickleFormatError, PythonError, PythonValueError, RunSpecError } from "./errors.js";
+export {
+  PickleFormatError,
+  PythonCrashError,
+  PythonError,
+  PythonValueError,
+  RunSpecError,
+} from "./errors.js";
 export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
 export {
   type FoldedGraph,
@@ -42,6 +48,7 @@ export {
   PickleWriter,
   writePickle,
 } from "./pickle/write-pickle.js";
+export { CallProcess, type ServedFunction } from "./processes/call-process.js";
 export {
   FunctionProcess,
   type FunctionProcessOptions,

@@ -7,6 +7,8 @@ const MiB = 2 ** 20;
 export const pythonLimits = Object.freeze({
   /** Pieces in one answer of Python: a head and buffers of one slab of tasks. */
   pieces: 1_000_000,
+  /** For what a process printed before it died, such as the trace of a crash. */
+  lastWordsMs: 50,
   /** Bytes of one answer: a slab with the buffers that are new in it. */
   answerBytes: 16_384 * MiB,
   /** Bytes of the graph of one task that is read without Python. */

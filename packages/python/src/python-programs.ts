@@ -12,12 +12,15 @@ import { writePickle } from "./pickle/write-pickle.js";
 export type PythonTextName =
   | "aside"
   | "calls"
+  | "check"
   | "functions"
   | "guard"
   | "helper"
   | "hollow"
+  | "keywords"
   | "materialize"
   | "results"
+  | "serve"
   | "shuffle"
   | "source"
   | "wire"
@@ -118,6 +121,9 @@ function programExpression(name: PythonTextName, functionName: string, once = "N
   );
 }
 
+/** The expression for what makes keyword arguments of the named inputs of a map. */
+export const keywordRule = (): string => programExpression("keywords", "by_name");
+
 /** A function in a text. */
 export interface PythonSource {
   readonly text: string;
@@ -178,6 +184,7 @@ export function sourceCall(
   }
   if (rules !== undefined) {
     facts.set("caller", programExpression("calls", "run"));
+    facts.set("by_name", keywordRule());
     const stored = programExpression("results", "stored");
     facts.set("rules", new Map(Object.entries({ ...rules, stored })));
   }

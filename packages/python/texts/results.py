@@ -6,6 +6,7 @@
 import collections
 import datetime
 import functools
+import sys
 
 _plain = {type(None), bool, int, float, str, bytes, bytearray, memoryview}
 _plain |= {datetime.datetime, datetime.date}
@@ -27,7 +28,10 @@ def stored(value, form):
             pass
     if _is_known(value):
         return "value", value
-    from distributed.protocol import pickle
+    if "distributed" in sys.modules:
+        from distributed.protocol import pickle
+    else:
+        import pickle
 
     return "pickle", pickle.dumps(value)
 

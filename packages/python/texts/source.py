@@ -36,9 +36,14 @@ class Function:
             return _evaluated(self._facts["caller"])(self.call, self._facts["rules"], args, keywords)
         return self.call(*args, **keywords)
 
-    def call(self, /, *args, **keywords):
+    def find(self) -> None:
         if self._found is None:
             self._found = _find(self._facts)
+
+    def call(self, /, *args, **keywords):
+        self.find()
+        if "by_name" in self._facts:
+            args, keywords = _evaluated(self._facts["by_name"])(self._found, args, keywords)
         try:
             value = self._found(*args, **keywords)
             if inspect.iscoroutine(value):
@@ -95,8 +100,8 @@ def _missing(error):
     """With where it is missing, since that is another Python than the one at hand."""
     name = error.name or ""
     where = f"{sys.executable} on {socket.gethostname()}"
-    mend = f"{sys.executable} -m pip install {name.partition('.')[0]}"
-    text = f"{error}, for {where}: install it there, perhaps with {mend}"
+    # No command is proposed: a package of that name may be a stranger's.
+    text = f"{error}, for {where}: install the package that has it there, or let that Python find your file"
     return ModuleNotFoundError(text, name=name)
 
 
@@ -108,7 +113,7 @@ def _imported(module):
         if error.name is None or not f"{module}.".startswith(f"{error.name}."):
             raise missing from None
         file = f"./{module.replace('.', '/')}.py"
-        hint = f"{missing}; if it is a file of yours, name that: {file}:function"
+        hint = f"{missing}; to send the file along, name it: {file}:function"
         raise ModuleNotFoundError(hint, name=error.name) from None
 
 

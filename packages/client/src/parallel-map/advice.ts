@@ -5,7 +5,6 @@ import type { AcmeError } from "@acme/protocol";
 import type { Reader } from "@acme/runtime/text";
 import { shellQuote, spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
-import { pythonFacts } from "../python/python-function.js";
 import type { ContainerFields, LinkReason } from "./folder/container.js";
 import type { RunPaths } from "./folder/run-paths.js";
 import { firstOf } from "./rerun/plan-text.js";
@@ -57,9 +56,8 @@ export function fieldsText(folder: string, { stored }: ContainerFields, name?: s
 /** That a function came out of the records of its run, whatever has become of its file since. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
   const name = fn.name || "the function";
-  // No word of the command names a function of Python.
   const change =
-    reader === "shell" && pythonFacts(fn) === undefined
+    reader === "shell"
       ? `--function FILE#${name} --accept-new-code`
       : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
   return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;

@@ -140,6 +140,12 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    * jobs of a batch system, one per core on this machine.
    */
   readonly nWorkers?: number | undefined;
+  /**
+   * The interpreter for a function of `python()`, which each slot of our workers then starts: a path, a
+   * command, or true for that of the active environment. Default: true, but with a `client` the calls go to
+   * the Dask workers of its cluster.
+   */
+  readonly python?: string | true | undefined;
   /** true: that cluster is started on this machine, also where there is SLURM or a current client. */
   readonly local?: boolean | undefined;
   /** Where such a cluster's jobs go; `"auto"`: the smallest partition that suffices. */
@@ -259,6 +265,7 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   client: true,
   nWorkers: true,
   local: trueOrFalse,
+  python: [(value) => value === true || (isText(value) && value !== ""), "an interpreter, or true"],
   partition: true,
   memPerWorker: true,
   stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],

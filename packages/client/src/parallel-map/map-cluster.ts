@@ -5,7 +5,6 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
-import { type PythonCallRules, readPythonPickle } from "@acme/python";
 import { spellingFor } from "@acme/runtime/text";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
@@ -13,13 +12,12 @@ import { type ProvideOptions, provideCluster, startLocalCluster } from "../clust
 import { commandSpec } from "../command/command.js";
 import { type FilePattern, fillPatterns, readDeclared } from "../command/declared-files.js";
 import { currentClient, setCurrentClient } from "../current-client.js";
-import { NoClusterError } from "../errors.js";
 import type { Future } from "../future.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { isInTask } from "../in-task.js";
 import { mapCoreLimits, mapLimits, recordLimits } from "../limits.js";
 import { onTeam } from "../mpi/pack-for-team.js";
-import { calledByMap, pythonFacts } from "../python/python-function.js";
+import { pythonFacts } from "../python/python-function.js";
 import type { TaskOptions } from "../task-options.js";
 import type { OwnArgs } from "./call-source.js";
 import type { ContextRules } from "./calls/current-call.js";
@@ -27,7 +25,6 @@ import {
   type CallJob,
   type CallLayout,
   type CallsReport,
-  type PythonResult,
   returnResults,
   type SentCalls,
   type Whereabouts,
@@ -39,12 +36,7 @@ import {
   viewFolder,
   writeResults,
 } from "./calls/result-files.js";
-import {
-  type ComputeMapOptions,
-  type MapPlan,
-  type Output,
-  storageRules,
-} from "./compute-options.js";
+import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
 import type {
   CallBatch,
   CallEnd,
@@ -55,23 +47,17 @@ import type {
 } from "./core/state.js";
 import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
+import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { callFacts } from "./rerun/call-files.js";
 import { type CallList, taskIdAt } from "./rerun/match-calls.js";
 
 /** How the origin of a client begins whose cluster was started for the map. */
 const ownCluster = "a cluster of its own";
 
-const needsPythonWorkers =
-  "the function is Python's, and a cluster that is started for a map has no workers of Python: " +
-  "give it a client of one that has, such as " +
-  "{ client: await Client.connect(await LocalCluster.start({ python: { workers: 2 } })) }";
-
 interface MapClientOptions
   extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout" | "local"> {
   /** What a cluster is to be like that is started for the map. */
   readonly wish: ProvideOptions;
-  /** The calls are Python's. */
-  readonly isPython?: boolean | undefined;
 }
 
 /**
@@ -79,8 +65,7 @@ interface MapClientOptions
  *
  * @param use - `origin` says in words whose client it is; `leave` ends what was started before `use`
  *   is through
- * @throws NoClusterError, ConnectError if no cluster can be had, or if one that is started for a map
- *   could not make its calls
+ * @throws NoClusterError, ConnectError if no cluster can be had
  */
 export async function withClient<T>(
   options: MapClientOptions,
@@ -113,11 +98,10 @@ function originOf({ client }: MapClientOptions): string {
 
 /** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
 async function startOwn(options: MapClientOptions) {
-  const { wish, signal, setupTimeout, isPython, local } = options;
+  const { wish, signal, setupTimeout, local } = options;
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
-  if (isPython) throw new NoClusterError(needsPythonWorkers);
   const { cluster, title } = local
     ? { cluster: await startLocalCluster(wish), title: "this machine" }
     : await provideCluster({ ...wish, signal });
@@ -256,7 +240,7 @@ export interface MapTask {
   readonly shared: readonly unknown[];
   /** Knows what functions had captured when the run was asked for. */
   readonly snapshot: Snapshot | undefined;
-  /** The calls are Python's: the task stores what they give. */
+  /** The calls are made by Dask's workers: the task stores what they give. */
   readonly python: PythonCallsOfMap | undefined;
   /** What the keys of this run begin with, and of no other. */
   readonly prefix: string;
@@ -297,10 +281,9 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
     isShown: !isHere && verbose === true && progress !== false,
     gracePeriodMs: options.gracePeriodMs,
   };
-  const isPython = !isHere && pythonFacts(fn) !== undefined;
-  const called = isPython
-    ? storingJob
-    : { fn: isHere ? fn : await onTeam(fn, ranks, inputs.snapshot), calls: inputs.layout };
+  const isPython = pythonFacts(fn) !== undefined;
+  const isOnDask = isPython && typeof options.python !== "string";
+  const called = isOnDask ? storingJob : { ...(await calledOf(plan)), calls: inputs.layout };
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
@@ -309,7 +292,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
   const job: CallJob = {
     ...{ ...called, ...limits, context },
-    ...(files && !isPython && { declared: { ...files, folder: cwd } }),
+    ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),
   };
   const task =
@@ -324,8 +307,8 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
   const common = { task, snapshot, prefix, idOf, options: placed };
-  if (!isPython) return { ...common, shared, python: undefined };
-  const given = pythonOfMap(fn, context, { output, isStacked: layout !== null });
+  if (!isOnDask) return { ...common, shared, python: undefined };
+  const given = functionOnDask(plan, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
     files &&
     fillPatterns(files.makes, { inputs: args, facts: callFacts(context, id), folder: cwd });
@@ -334,39 +317,19 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
 
+/** What a task of our workers calls. By now the option `python` is the path of the interpreter. */
+async function calledOf(plan: MapPlan): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
+  const { fn, inputs, options, isHere } = plan;
+  const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot);
+  return pythonFacts(fn) ? jobInProcess(plan, options.python as string) : { fn: onWorkers };
+}
+
 /** Options of tasks among those of a map; it tries calls again by itself. */
 function taskOptions(options: ComputeMapOptions): TaskOptions {
   const { priority, workers, allowOtherWorkers, resources, slots, ranks, ...rest } = options;
   const { executor, maxDurationMs, memoryBytes } = rest;
   const placed = { priority, workers, allowOtherWorkers, resources, slots, ranks };
   return { ...placed, executor, maxDurationMs, memoryBytes };
-}
-
-/** The job of a map whose calls give what they get: the value that Python made. */
-const storingJob: Pick<CallJob, "fn" | "calls" | "isPython"> = {
-  isPython: true,
-  fn: (value: unknown) => value,
-  calls: { ownCount: 1, arguments: [{ from: "own", at: 0 }] },
-};
-
-/** A value as the program gets it: what has no form here is a handle. */
-export const pythonValue = ([kind, value]: PythonResult): unknown =>
-  kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;
-
-/** @param how - `isStacked`: results become parts of one array */
-function pythonOfMap(
-  fn: AnyFunction,
-  { name, logs, isShown }: ContextRules,
-  { output, isStacked }: { readonly output: Output; readonly isStacked: boolean },
-): AnyFunction {
-  const forms = { memory: "value", serialized: "value", none: "nothing" } as const;
-  const form = output === "files" || output === "single" ? "datasets" : forms[output];
-  const rules: PythonCallRules = {
-    ...{ name, logs, bytes: mapLimits.logBytes, tail: mapLimits.logTailChars },
-    shown: isShown ? mapLimits.logShownChars : 0,
-    form: isStacked && form !== "nothing" ? "stacked" : form,
-  };
-  return calledByMap(fn, rules);
 }
 
 /** A call that is done, as it goes through the core. */

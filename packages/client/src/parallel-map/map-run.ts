@@ -38,6 +38,7 @@ import { checkLogfile, LogFile, logPath } from "./log-file.js";
 import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
 import { MapReporter } from "./map-reporter.js";
+import { interpreterOf } from "./python-route.js";
 import { refuseMissingNeeds } from "./rerun/call-files.js";
 import type { HashFiles } from "./rerun/file-records.js";
 import { hashHere, hashOnWorkers } from "./rerun/file-watch.js";
@@ -56,7 +57,7 @@ interface Place {
   readonly leave?: () => Promise<void>;
 }
 
-/** Why the container or the records could not be finished. */
+/** An error that is thrown later, such as why the container could not be finished. */
 type Unfinished = { readonly error: unknown } | undefined;
 
 /**
@@ -74,9 +75,9 @@ type Unfinished = { readonly error: unknown } | undefined;
 export class MapRun<R, O extends Output = "files">
   implements AsyncIterableIterator<CallResult<R, O>, undefined>
 {
-  readonly #plan: MapPlan;
+  #plan: MapPlan;
   readonly #name: string;
-  readonly #rules: MapRules;
+  #rules: MapRules;
   readonly #storage: ReturnType<typeof storageRules>;
   readonly #report: RunningReport;
   readonly #printer: RunPrinter;
@@ -88,7 +89,6 @@ export class MapRun<R, O extends Output = "files">
   #wake = () => {};
   readonly #left = new AbortController();
   readonly #interrupt = new AbortController();
-  readonly #isPython: boolean;
   #driving: Promise<void> | undefined;
   #folder: RunFolder | undefined;
   #calls: RunCalls | undefined;
@@ -99,10 +99,9 @@ export class MapRun<R, O extends Output = "files">
     const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
     this.#plan = plan;
     this.#name = fn.name || "anonymous";
-    this.#isPython = !isHere && pythonFacts(fn) !== undefined;
     try {
       this.#storage = storageRules(options);
-      this.#rules = { ...mapRules(options), ...(isHere ? localRules : { alone: this.#isPython }) };
+      this.#rules = { ...mapRules(options), ...(isHere && localRules) };
       if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
@@ -222,6 +221,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   async #compute(stop: AbortSignal): Promise<void> {
+    const withoutPython = await this.#choosePython();
     const { fn, inputs, options, isHere } = this.#plan;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
@@ -239,6 +239,7 @@ export class MapRun<R, O extends Output = "files">
       this.#introduce(logfile);
       const known = this.#folder?.found ?? 0;
       if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
+      if (withoutPython !== undefined) throw withoutPython.error;
       if (isRestored(fn)) this.#printer.say(storedFunctionText(fn, options.advice));
       if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
@@ -247,6 +248,24 @@ export class MapRun<R, O extends Output = "files">
       // Nothing was sent: the next try is to find the place as this one did.
       if (!calls.hasBegun) await this.#folder?.discard();
       throw error;
+    }
+  }
+
+  /**
+   * Settles where the calls of a Python function are made, before the options are recorded.
+   *
+   * @returns why they cannot be, which matters only if there are any left to make
+   */
+  async #choosePython(): Promise<Unfinished> {
+    if (pythonFacts(this.#plan.fn) === undefined) return undefined;
+    try {
+      const python = await interpreterOf(this.#plan);
+      // Each call is a task of Dask's.
+      if (python === undefined) this.#rules = { ...this.#rules, alone: true };
+      else this.#plan = { ...this.#plan, options: { ...this.#plan.options, python } };
+      return undefined;
+    } catch (error) {
+      return { error };
     }
   }
 
@@ -271,7 +290,7 @@ export class MapRun<R, O extends Output = "files">
       printer: this.#printer,
       folder: this.#folder,
       // Where results become one array, they come as parts of it.
-      isPickled: this.#isPython && this.#storage.layout === null,
+      isPickled: pythonFacts(this.#plan.fn) !== undefined && this.#storage.layout === null,
       onResults: (results) => {
         this.#untaken.push(results as readonly CallResult<R, O>[]);
         this.#wake();
@@ -320,7 +339,7 @@ export class MapRun<R, O extends Output = "files">
     if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const wish = clusterWish(options, inputs.count, estimate && this.#printer.estimated(estimate));
-    const cluster = { ...options, wish, signal: stop, isPython: this.#isPython };
+    const cluster = { ...options, wish, signal: stop };
     await withClient(cluster, async (client, origin, leave) => {
       const scheduler = client.schedulerAddress;
       const odd = [...ignoredOptions(options, origin), ...commandNotes(fn, inputs.count)];

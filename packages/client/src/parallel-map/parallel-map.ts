@@ -265,7 +265,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const plan = { ...this.#plan(options), isHere: debug };
     const run = new MapRun<unknown, Output>(plan);
     if (triesOne && !options.resume?.plan) {
-      standardError.write(`acme: ${dryRunText(await dryRun(plan.fn, plan.inputs))}\n`);
+      standardError.write(`acme: ${dryRunText(await dryRun(plan))}\n`);
       await askToGoOn(options.interactive ?? true);
     }
     const results: unknown[] = [];
@@ -310,6 +310,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   /**
    * Makes one call, picked at random, in this process, and keeps nothing of it.
    *
+   * @param options - `python`: the interpreter of a Python function
    * @returns which call it was, its seconds, and the bytes that this process has grown by
    * @throws what the call throws; ArgumentError if there are no calls
    * @example
@@ -317,8 +318,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * const { seconds } = await new ParallelMap(analyse, subjects).dryRun();
    * ```
    */
-  dryRun(): Promise<DryRunReport> {
-    return dryRun(this.#fn, this.#inputs);
+  async dryRun(options: Pick<ComputeMapOptions, "python"> = {}): Promise<DryRunReport> {
+    checkOptions(["python"], options);
+    return dryRun(this.#tried(options.python));
   }
 
   /**
@@ -335,7 +337,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   async estimate(options: EstimateOptions = {}): Promise<MapEstimate> {
     checkOptions(estimateNames, options);
-    return estimateMap(this.#fn, this.#inputs, options);
+    return estimateMap(this.#tried(options.python), options);
+  }
+
+  #tried(python = this.#earlier?.options.python) {
+    return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlier?.cwd, options: { python } };
   }
 
   /** Takes the values of this moment. */
@@ -350,7 +356,8 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       cwd: this.#earlier?.cwd,
       note: resumed?.note,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
-      estimateMemory: async () => (await estimateMap(fn, inputs, {})).memoryPerTask,
+      estimateMemory: async () =>
+        (await estimateMap({ ...this.#tried(data.python), inputs }, {})).memoryPerTask,
       onContainer: (container: string | undefined) => {
         this.#resultsContainer = container;
       },

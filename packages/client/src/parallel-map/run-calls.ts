@@ -2,6 +2,7 @@
 // core decides, and books each outcome in the report and the folder.
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
+import { spellingFor } from "@acme/runtime/text";
 import type { Client } from "../client.js";
 import { adviseReader } from "./advice.js";
 import type { InputChunk, OwnArgs } from "./call-source.js";
@@ -27,10 +28,10 @@ import {
   type FailedCall,
   LocalSender,
   type MapTask,
-  pythonValue,
   taskOfMap,
 } from "./map-cluster.js";
 import type { MapFailure } from "./map-errors.js";
+import { pythonValue } from "./python-route.js";
 import { otherTaskId } from "./rerun/match-calls.js";
 import type { RunPrinter } from "./run-printer.js";
 import type { RunningReport } from "./run-report.js";
@@ -154,7 +155,10 @@ export class RunCalls {
     const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
     const onMissing = (language: string | null) => {
       const worker = language === null ? "worker" : `${language} worker`;
-      this.#printer.say(`there is no ${worker} yet: the calls wait for the first one`, "WARNING");
+      const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
+      const other = language === "Python" ? `; with ${own} our own workers make them` : "";
+      const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
+      this.#printer.say(text, "WARNING");
     };
     const listener = { onEvent, onLog, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);

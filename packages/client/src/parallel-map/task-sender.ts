@@ -7,7 +7,7 @@ import { PythonException } from "@acme/python";
 import { addTo } from "@acme/runtime/values";
 import { isPromise } from "@acme/serialize";
 import type { Client } from "../client.js";
-import { CancelledError, KilledWorker } from "../errors.js";
+import { CancelledError, KilledWorker, NoClusterError } from "../errors.js";
 import { type PackContext, packCalls, type TemplateCache } from "../graph/pack.js";
 import { packerOf } from "../graph/packers.js";
 import { KeyReference, type RemoteValue } from "../graph/references.js";
@@ -359,7 +359,7 @@ async function packPythonCalls(
  */
 async function watchSlots(
   client: Client,
-  { onEvent, onMissing }: Pick<SenderListener, "onEvent" | "onMissing">,
+  { onEvent, onMissing, onFatal }: SenderListener,
   { isPython, signal }: { readonly isPython: boolean; readonly signal: AbortSignal },
 ): Promise<void> {
   const { slotsMs, firstSlotsMs, noWorkersMs } = mapLimits;
@@ -371,6 +371,8 @@ async function watchSlots(
   while (!signal.aborted) {
     const threads = await threadsOf(client, isPython ? "py" : "js");
     const isEmpty = threads?.length === 0;
+    const failure = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
+    if (failure !== undefined) onFatal(new NoClusterError(failure));
     if (missing === undefined && performance.now() - startMs > noWorkersMs) {
       missing = await whoIsMissing(client, isPython, isEmpty);
       if (signal.aborted) return;

@@ -8,35 +8,50 @@ import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import type { All } from "../known-options.js";
 import { mapLimits } from "../limits.js";
+import type { PythonProcessReport } from "../python/run-python.js";
 import { CurrentCall } from "./calls/current-call.js";
-import { awaitResult } from "./calls/make-calls.js";
-import type { CallResult } from "./compute-options.js";
+import { awaitResult, type CallJob } from "./calls/make-calls.js";
+import type { CallResult, ComputeMapOptions, MapPlan } from "./compute-options.js";
 import { fileNameOf } from "./folder/run-paths.js";
-import { callArguments, type Inputs, zipInputs } from "./inputs.js";
+import { callArguments, zipInputs } from "./inputs.js";
 import { DryRunDeclinedError } from "./map-errors.js";
 import { MapRun } from "./map-run.js";
+import { interpreterOf, jobInProcess } from "./python-route.js";
 
 /** What one call took. */
 export interface DryRunReport {
   /** Which call it was. */
   readonly index: number;
   readonly seconds: number;
-  /** Bytes that this process has grown by. */
+  /** Bytes that this process has grown by; of a Python function, the peak of its own process. */
   readonly memoryBytes: number;
 }
 
 /** @throws what the call throws; ArgumentError if there is none */
-export async function dryRun(fn: AnyFunction, inputs: Inputs): Promise<DryRunReport> {
+export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
+  const { fn, inputs } = plan;
   if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
   const index = Number.isFinite(inputs.count) ? randomInt(inputs.count) : 0;
   const args = callArguments(inputs, index) as never[];
   const rules = { name: fileNameOf(fn), seed: 0, outputDir: null, logs: null, isShown: false };
   const call = new CurrentCall(rules, { index, attempt: 1, timeLimitMs: undefined });
+  const python = await inPython(plan);
+  await call.run(() => python?.prepare?.());
   const before = process.memoryUsage.rss();
   const startMs = performance.now();
-  await call.run(() => awaitResult(fn(...args)));
+  const value = await call.run(() => awaitResult((python?.fn ?? fn)(...args)));
   const seconds = (performance.now() - startMs) / 1_000;
-  return { index, seconds, memoryBytes: Math.max(0, process.memoryUsage.rss() - before) };
+  const grown = Math.max(0, process.memoryUsage.rss() - before);
+  return { index, seconds, memoryBytes: python ? (value as PythonProcessReport)[4] : grown };
+}
+
+type TriedMap = Pick<MapPlan, "fn" | "inputs" | "options" | "cwd">;
+
+/** Undefined for a function that is not Python's. */
+async function inPython({ fn, cwd, options: { python } }: TriedMap) {
+  const plan = { fn, cwd, options: { python, output: "none" }, isHere: true } as const;
+  const executable = await interpreterOf(plan);
+  return executable === undefined ? undefined : jobInProcess(plan, executable);
 }
 
 /** `one call, number 3, took 0.20 s and 12 MB` */
@@ -44,7 +59,7 @@ export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): strin
   const megabytes = memoryBytes / 1e6;
   const memory =
     megabytes > 1_000 ? `${(megabytes / 1_000).toFixed(2)} GB` : `${megabytes.toFixed(0)} MB`;
-  return `one call, number ${index}, took ${seconds.toFixed(2)} s and ${memory} in this process`;
+  return `one call, number ${index}, took ${seconds.toFixed(2)} s and ${memory} on this machine`;
 }
 
 /** Asks on a terminal whether to go on; elsewhere the answer is yes. @throws DryRunDeclinedError */
@@ -55,7 +70,7 @@ export async function askToGoOn(isInteractive: boolean): Promise<void> {
   if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
 }
 
-export interface EstimateOptions {
+export interface EstimateOptions extends Pick<ComputeMapOptions, "python"> {
   /** Calls that are made; default 5. */
   readonly sample?: number | undefined;
   /** Seconds that one of them may take before it is cut short; default 30. */
@@ -65,6 +80,7 @@ export interface EstimateOptions {
 export const estimateNames = Object.keys({
   sample: true,
   seconds: true,
+  python: true,
 } satisfies All<EstimateOptions>);
 
 /** What a map will take, as far as a sample can tell. */
@@ -84,10 +100,10 @@ type Measure = Omit<DryRunReport, "index">;
 
 /** @throws ArgumentError for inputs that come only when they are read; what a call throws */
 export async function estimateMap(
-  fn: AnyFunction,
-  inputs: Inputs,
+  plan: TriedMap,
   { sample = 5, seconds = 30 }: EstimateOptions,
 ): Promise<MapEstimate> {
+  const { fn, inputs } = plan;
   if (!Number.isSafeInteger(sample) || sample < 1 || !(seconds > 0)) {
     throw new ArgumentError(
       "estimate() takes a whole number of calls from 1 on, and seconds above 0",
@@ -96,6 +112,7 @@ export async function estimateMap(
   if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");
   const sampled = spread(inputs.count, Math.min(sample, inputs.count));
   const rows = sampled.map((index) => callArguments(inputs, index));
+  const called = (await inPython(plan)) ?? { fn };
   const cluster = await LocalCluster.start({
     nWorkers: 1,
     threadsPerWorker: 1,
@@ -104,7 +121,7 @@ export async function estimateMap(
   try {
     const client = await Client.connect(cluster);
     try {
-      return summary(inputs.count, sampled, await measureAll(client, fn, rows, seconds));
+      return summary(inputs.count, sampled, await measureAll(client, called, rows, seconds));
     } finally {
       await client.close();
     }
@@ -115,14 +132,16 @@ export async function estimateMap(
 
 async function measureAll(
   client: Client,
-  fn: AnyFunction,
+  { fn, prepare, python }: Pick<CallJob, "fn" | "prepare" | "python">,
   rows: readonly (readonly unknown[])[],
   seconds: number,
 ): Promise<Measure[]> {
   const measured = async (args: readonly unknown[]): Promise<Measure> => {
+    await prepare?.();
     const startMs = performance.now();
-    await (fn as (...args: readonly unknown[]) => unknown)(...args);
-    const memoryBytes = process.resourceUsage().maxRSS * 1_024;
+    const value = await (fn as (...args: readonly unknown[]) => unknown)(...args);
+    const ofPython = python === undefined ? 0 : (value as PythonProcessReport)[4];
+    const memoryBytes = process.resourceUsage().maxRSS * 1_024 + ofPython;
     return { seconds: (performance.now() - startMs) / 1_000, memoryBytes };
   };
   const run = new MapRun<Measure, "memory">({

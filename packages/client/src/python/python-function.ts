@@ -1,6 +1,5 @@
 // Python functions as values of a JavaScript program: by the name that Python imports them by, from a
-// file whose text travels, or from text. They run on Python workers only; how they are sent is
-// elsewhere.
+// file whose text travels, or from text. How they are sent and run is elsewhere.
 
 import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -57,8 +56,9 @@ const identifier = "[A-Za-z_][A-Za-z0-9_]*";
 const dotted = new RegExp(`^${identifier}(\\.${identifier})*$`);
 
 /**
- * A Python function, to be given to `submit`, `map`, `delayed` and `ParallelMap`. It runs on the
- * cluster's Python workers; called here it throws.
+ * A Python function, to be given to `submit`, `map`, `delayed` and `ParallelMap`. A map runs it in
+ * Python processes of its own workers (see its option `python`); all else runs it on the cluster's Dask
+ * workers. Called here it throws.
  *
  * @param where - `"numpy.linalg:norm"`: something that Python workers can import;
  *   `"./connectome.py:compute"`: a function of a file here, which need not be there

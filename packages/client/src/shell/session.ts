@@ -22,7 +22,7 @@ import { ClientClosedError } from "../errors.js";
 import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/session-sources.js";
-import type { ConnectOptions, Contact } from "../target.js";
+import type { ClusterHandle, ConnectOptions, Contact } from "../target.js";
 import { collectSoon, droppedFutures } from "./dropped-futures.js";
 import { FiredTasks } from "./fired-tasks.js";
 import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
@@ -36,6 +36,7 @@ import { runGather, WorkerPeers } from "./worker-peers.js";
 interface SessionOptions extends Omit<ConnectOptions, keyof Contact>, Contact {
   /** Key of the task that opens it, if it is one of the same cluster. */
   readonly ownTask?: string | undefined;
+  readonly cluster?: ClusterHandle | undefined;
 }
 
 /** A request with any fields; those that are undefined are left out. */
@@ -55,6 +56,8 @@ export class Session {
   /** Undefined if values go through the scheduler. */
   readonly workers: WorkerPeers | undefined;
   readonly maxPending: number;
+  /** The object of the cluster, if the client was connected to one. */
+  readonly cluster: ClusterHandle | undefined;
   /** Calls that are on their way to the core. */
   packing = 0;
   /** Running maps that have said that they wait for workers, which need not be said again. */
@@ -87,6 +90,7 @@ export class Session {
   private constructor(options: SessionOptions) {
     this.#address = options.address;
     this.maxPending = options.maxPending ?? Number.POSITIVE_INFINITY;
+    this.cluster = options.cluster;
     this.#options = options;
     this.#mayCollect = options.collectGarbage;
     this.#sharesBytes = options.address.startsWith("inproc:");

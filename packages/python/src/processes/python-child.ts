@@ -1,7 +1,8 @@
-// A Python process beside a scheduler that runs one of our programs, and how both speak: each request
+// A Python process beside a scheduler or worker that runs one of our programs, and how both speak: each request
 // and each answer is a length, then pieces of bytes joined as in wire.py. Must not know what they mean,
 // nor when a process is started and what follows from its end.
 import { type ChildProcessByStdio, spawn } from "node:child_process";
+import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 import { PythonError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
@@ -13,11 +14,13 @@ interface ChildOptions {
   /** The program that answers, then others that it uses. */
   readonly programs: readonly PythonTextName[];
   readonly env?: NodeJS.ProcessEnv | undefined;
+  /** It leads a process group of its own, in this folder. */
+  readonly group?: { readonly cwd: string } | undefined;
   readonly onAnswer: (answer: Uint8Array) => void;
   /** It cannot be started, has ended, or says what makes no sense; maybe more than once. */
   readonly onEnd: (why: string) => void;
   /** What it writes to standard error; without this it is shown where the scheduler was started. */
-  readonly onSaid?: ((text: string) => void) | undefined;
+  readonly onSaid?: ((bytes: Buffer) => void) | undefined;
 }
 
 type Child = ChildProcessByStdio<Writable, Readable, Readable | null>;
@@ -26,10 +29,12 @@ type Child = ChildProcessByStdio<Writable, Readable, Readable | null>;
 export class PythonChild {
   readonly #child: Child;
 
-  constructor({ executable, programs, env, onAnswer, onEnd, onSaid }: ChildOptions) {
+  constructor({ executable, programs, env, group, onAnswer, onEnd, onSaid }: ChildOptions) {
     const args = ["-c", pythonText("wire"), ...programs.map(pythonTextPath)];
     const errors = onSaid === undefined ? "inherit" : "pipe";
-    this.#child = spawn(executable, args, { stdio: ["pipe", "pipe", errors], env }) as Child;
+    const place = group && { ...group, detached: true };
+    const stdio = ["pipe", "pipe", errors] as const;
+    this.#child = spawn(executable, args, { ...place, stdio: [...stdio], env }) as Child;
     const reader = new AnswerReader(onAnswer);
     this.#child.stdout.on("data", (bytes: Buffer) => {
       try {
@@ -39,10 +44,25 @@ export class PythonChild {
         onEnd(String(error));
       }
     });
-    this.#child.stderr?.on("data", (bytes: Buffer) => onSaid?.(bytes.toString()));
+    this.#child.stderr?.on("data", (bytes: Buffer) => onSaid?.(bytes));
     this.#child.stdin.on("error", () => {});
     this.#child.on("error", ({ message }) => onEnd(`cannot be started: ${message}`));
-    this.#child.on("close", (code, signal) => onEnd(`has ended (${signal ?? code})`));
+    // Others of its group may keep its streams open.
+    const ending = group === undefined ? "close" : "exit";
+    this.#child.on(ending, (code, signal) => onEnd(`has ended (${signal ?? code})`));
+  }
+
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  /** False: this process may end although that one runs. */
+  keepAlive(keeps: boolean): void {
+    const { stdin, stdout, stderr } = this.#child;
+    // Node has sockets there.
+    for (const handle of [this.#child, ...([stdin, stdout, stderr] as (Socket | null)[])]) {
+      handle?.[keeps ? "ref" : "unref"]();
+    }
   }
 
   /** Sends one request; nothing is copied. */
@@ -51,7 +71,9 @@ export class PythonChild {
     const size = Buffer.alloc(8);
     const bytes = pieces.reduce((sum, { byteLength }) => sum + byteLength, head.byteLength);
     size.writeBigUInt64LE(BigInt(bytes));
+    this.#child.stdin.cork();
     for (const part of [size, head, ...pieces]) this.#child.stdin.write(part);
+    this.#child.stdin.uncork();
   }
 
   /** Says that there are no more requests. */

@@ -138,8 +138,8 @@ export class PythonProcess {
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
       onEnd: (why) => this.#over(why),
-      onSaid: (text) => {
-        this.#said = (this.#said + text).slice(-pythonLimits.lastWords);
+      onSaid: (bytes) => {
+        this.#said = (this.#said + bytes.toString()).slice(-pythonLimits.lastWords);
       },
     });
     this.ready = this.#next(pythonLimits.helperStartMs).then(versionsOf);

@@ -20,12 +20,14 @@ interface CallOutput {
 }
 
 /** What is known of an exception. */
-interface ExceptionFacts {
+export interface ExceptionFacts {
   /** Module of its class, such as `"builtins"`; empty if it is not known. */
   readonly module: string;
   /** Name of its class. */
   readonly name: string;
   readonly args: readonly unknown[];
+  /** `str(exception)`; default: as far as `args` tell. */
+  readonly message?: string | undefined;
   /** Lines of the traceback without heading; empty if there is none. */
   readonly traceback: string;
   readonly notes: readonly string[];
@@ -43,13 +45,13 @@ export class PythonException extends RemoteError {
   readonly pythonType: string;
   /** What the exception was made with, as far as it has a form here. */
   readonly args: readonly unknown[];
-  /** The traceback as Python prints it, without the lines of source. */
+  /** The traceback as Python prints it; from Dask's workers without the lines of source. */
   readonly traceback: string;
 
   readonly #facts: ExceptionFacts;
 
   constructor(facts: ExceptionFacts) {
-    const message = messageOf(facts);
+    const message = facts.message ?? messageOf(facts);
     super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
     this.pythonType = facts.module === "" ? facts.name : `${facts.module}.${facts.name}`;
     this.args = facts.args;

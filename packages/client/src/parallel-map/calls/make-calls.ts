@@ -14,6 +14,7 @@ import {
   watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
+import { pythonProcessLimits } from "../../limits.js";
 import { ResultValueError } from "../map-errors.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type ResultLayout, resultArrays, tuple } from "./result-values.js";
@@ -65,8 +66,10 @@ export interface CallJob {
   readonly declared?: (DeclaredFiles & { readonly folder: string }) | undefined;
   /** The working directory for the calls, if the worker's own may be another. */
   readonly cwd?: string | undefined;
-  /** The calls get what Python told of its own. */
-  readonly isPython?: boolean | undefined;
+  /** `fn` gives a {@link PythonReport}: of a process of its own, or the one that it gets from Dask's worker. */
+  readonly python?: "process" | "dask" | undefined;
+  /** Gets ready for a call, outside of its time limit. */
+  readonly prepare?: (() => Promise<void>) | undefined;
 }
 
 /** The calls of one task: the number of each, then its own values. */
@@ -203,7 +206,7 @@ class TaskCalls {
       } finally {
         call.close();
       }
-      const pythonMs = this.#job.isPython ? ((own[0] as PythonReport)[3] ?? 0) : 0;
+      const pythonMs = this.#job.python === "dask" ? ((own[0] as PythonReport)[3] ?? 0) : 0;
       this.#end(call, value, pythonMs + performance.now() - startMs);
       if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
       if (store?.isDue) await this.flush();
@@ -212,10 +215,10 @@ class TaskCalls {
 
   #call(call: CurrentCall, own: readonly unknown[]): unknown {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    const { declared, isPython } = this.#job;
+    const { declared, python } = this.#job;
     const run = () => call.run(() => callOnce(this.#job, call, args));
     // Python has made the call already; the client has filled in its products.
-    if (isPython) checkProducts((own[1] ?? []) as readonly FilePattern[]);
+    if (python === "dask") checkProducts((own[1] ?? []) as readonly FilePattern[]);
     if (declared === undefined) return run();
     const checkMade = watchDeclared(declared, {
       inputs: args,
@@ -236,7 +239,7 @@ class TaskCalls {
    */
   #keep(call: CurrentCall, returned: unknown, calls: number): unknown {
     let value = returned;
-    if (this.#job.isPython) {
+    if (this.#job.python !== undefined) {
       const [kind, given, shown] = returned as PythonReport;
       call.show(shown);
       value = this.#store === undefined ? [kind, given] : resultToStore([kind, given]);
@@ -310,8 +313,12 @@ const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, i
 
 function callOnce(job: CallJob, call: CurrentCall, args: readonly unknown[]): unknown {
   const fn = job.fn as (...args: readonly unknown[]) => unknown;
-  if (job.timeLimitMs === undefined) return awaitResult(fn(...args));
-  return withTimeLimit(job.timeLimitMs, call, () => awaitResult(fn(...args)));
+  const { timeLimitMs, prepare } = job;
+  if (timeLimitMs === undefined) return awaitResult(fn(...args));
+  const timed = () => withTimeLimit(timeLimitMs, call, () => awaitResult(fn(...args)));
+  if (prepare === undefined) return timed();
+  const readyMs = Math.max(timeLimitMs, pythonProcessLimits.importMs);
+  return withTimeLimit(readyMs, call, prepare).then(timed);
 }
 
 /**

@@ -1,0 +1,89 @@
+// Where the calls of a Python function are made: in Python processes of our own workers, or on Dask's
+// workers. Gives the function that a task calls in each case.
+import { randomUUID } from "node:crypto";
+import { type PythonCallRules, readPythonPickle } from "@acme/python";
+import { currentClient } from "../current-client.js";
+import type { AnyFunction } from "../graph/task-batch.js";
+import { isInTask } from "../in-task.js";
+import { mapLimits } from "../limits.js";
+import { findInterpreter } from "../python/interpreter.js";
+import { namedIn, type PythonFacts } from "../python/python-facts.js";
+import { calledByMap, pythonFacts, sourceFile } from "../python/python-function.js";
+import { callPython, type PythonSpec, startPython } from "../python/run-python.js";
+import type { ContextRules } from "./calls/current-call.js";
+import type { CallJob, PythonResult } from "./calls/make-calls.js";
+import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
+
+/**
+ * The interpreter that our workers start for a map.
+ *
+ * @returns undefined for a function that is not Python's, or whose calls go to Dask's workers
+ * @throws ArgumentError if there is no such interpreter, or the file cannot define the function
+ */
+export async function interpreterOf(
+  plan: Pick<MapPlan, "fn" | "options" | "isHere">,
+): Promise<string | undefined> {
+  const { fn, options, isHere } = plan;
+  const facts = pythonFacts(fn);
+  if (facts === undefined) return undefined;
+  if (!isHere && options.python === undefined && (await goesToDask(options))) return undefined;
+  const hasWorkers = !isHere && options.client !== undefined;
+  return findInterpreter(options.python ?? true, facts.target, hasWorkers);
+}
+
+/** On a cluster that is there, unless it is the current one and known to be without Dask's workers. */
+async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean> {
+  const current = local ? undefined : currentClient();
+  if (client !== undefined || current === undefined) {
+    return client !== undefined || (isInTask() && !local);
+  }
+  if (current.session.cluster?.startsPython !== false) return true;
+  const { workers } = await current.schedulerInfo();
+  return Object.values(workers).some(({ lang }) => lang !== "js");
+}
+
+/** How Python gives the results of a map. */
+function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
+  const { output = "files" } = options;
+  if (output === "none") return "nothing";
+  if (storageRules(options).layout !== null) return "stacked";
+  return output === "files" || output === "single" ? "datasets" : "value";
+}
+
+/** What a task calls to have the function called in a Python process of its own. */
+export function jobInProcess(
+  { fn, options, cwd = process.cwd() }: Pick<MapPlan, "fn" | "options" | "cwd">,
+  executable: string,
+): Pick<CallJob, "fn" | "prepare" | "python"> {
+  const facts = pythonFacts(fn) as PythonFacts;
+  const path = sourceFile(facts.target);
+  const served = { ...namedIn(facts), ...(path && { path }), form: formOf(options) };
+  const spec: PythonSpec = { id: randomUUID(), executable, cwd, served, keywords: facts.keywords };
+  return {
+    fn: callPython.bind(null, spec),
+    prepare: startPython.bind(null, spec),
+    python: "process",
+  };
+}
+
+/** The job of a map whose calls give what they get: the value that one of Dask's workers made. */
+export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
+  python: "dask",
+  fn: (value: unknown) => value,
+  calls: { ownCount: 1, arguments: [{ from: "own", at: 0 }] },
+};
+
+/** What Dask's workers call. */
+export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
+  const { name, logs, isShown } = context;
+  const rules: PythonCallRules = {
+    ...{ name, logs, bytes: mapLimits.logBytes, tail: mapLimits.logTailChars },
+    shown: isShown ? mapLimits.logShownChars : 0,
+    form: formOf(options),
+  };
+  return calledByMap(fn, rules);
+}
+
+/** A value as the program gets it: what has no form here is a handle. */
+export const pythonValue = ([kind, value]: PythonResult): unknown =>
+  kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;

@@ -1,0 +1,142 @@
+// A Python process that imports one function and makes its calls, one at a time; serve.py is the other
+// side. Must not know of tasks, nor when it is to be stopped.
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { Serialized } from "@acme/protocol";
+import { PythonCrashError } from "../errors.js";
+import { pythonLimits } from "../limits.js";
+import { writePickle } from "../pickle/write-pickle.js";
+import {
+  keywordRule,
+  type PythonCallRules,
+  type PythonImport,
+  type PythonSource,
+} from "../python-programs.js";
+import { type ExceptionFacts, PythonException } from "../values/exceptions.js";
+import { readPython } from "../values/read-value.js";
+import { valueWriting } from "../values/write-value.js";
+import { PythonChild, splitPieces } from "./python-child.js";
+
+/** The function of a process, and the form in which it gives its results. */
+export type ServedFunction = (PythonImport | (PythonSource & { readonly path?: string })) &
+  Pick<PythonCallRules, "form">;
+
+interface CallProcessOptions {
+  readonly executable: string;
+  readonly cwd: string;
+  readonly env: NodeJS.ProcessEnv;
+  /** What it writes to its standard output and error. */
+  readonly onOutput: (bytes: Buffer) => void;
+}
+
+interface Call {
+  readonly args: readonly unknown[];
+  readonly keywords: Readonly<Record<string, unknown>>;
+  /** Variables that are set for it. */
+  readonly environment: Readonly<Record<string, string>>;
+}
+
+/** What a call returned, as `results.py` gives it, and the most memory that the process has had. */
+interface Answer {
+  readonly value: unknown;
+  readonly peakBytes: number;
+}
+
+const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
+const parsed = (bytes: Uint8Array | undefined) => JSON.parse(new TextDecoder().decode(bytes));
+
+/** The process leads a group of its own, and keeps this one alive only during a request. */
+export class CallProcess {
+  readonly #executable: string;
+  readonly #child: PythonChild;
+  readonly #answers: Uint8Array[] = [];
+  #wake = (): void => {};
+  /** Why it has ended. */
+  #end: string | undefined;
+  /** The arguments of the call before, which Python still has. */
+  #sent: readonly unknown[] = [];
+
+  constructor({ executable, cwd, env, onOutput }: CallProcessOptions) {
+    this.#executable = executable;
+    this.#child = new PythonChild({
+      ...{ executable, env, onSaid: onOutput, group: { cwd } },
+      programs: ["serve", "source", "results"],
+      onAnswer: (answer) => {
+        this.#answers.push(answer);
+        this.#wake();
+      },
+      onEnd: (why) => {
+        this.#end ??= why;
+        this.#wake();
+      },
+    });
+  }
+
+  /** Also that of its group; undefined if it could not be started. */
+  get pid(): number | undefined {
+    return this.#child.pid;
+  }
+
+  get hasEnded(): boolean {
+    return this.#end !== undefined;
+  }
+
+  /** Imports the function. @throws PythonException, PythonCrashError */
+  async load(served: ServedFunction): Promise<void> {
+    await this.#ask([json({ ...served, by_name: keywordRule() })]);
+  }
+
+  /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
+  call({ args, keywords, environment }: Call): Promise<Answer> {
+    const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
+    const values = [...args, ...named.map(([, value]) => value)];
+    // What all calls share may be large, and is sent once.
+    const pickles = values.map((value, at) => {
+      if (typeof value === "object" && value === this.#sent[at]) return [];
+      const { bytes, buffers } = writePickle(value as never, valueWriting);
+      return [bytes, ...buffers];
+    });
+    this.#sent = values;
+    const pieces = pickles.map(({ length }) => length);
+    const head = { pieces, keywords: named.map(([name]) => name), environment };
+    return this.#ask([json(head), ...pickles.flat()]);
+  }
+
+  /** Lets it end by itself. */
+  close(): void {
+    this.#child.end();
+  }
+
+  async #ask(request: readonly Uint8Array[]): Promise<Answer> {
+    this.#child.keepAlive(true);
+    try {
+      this.#child.write(request);
+      const [head, body] = splitPieces(await this.#next());
+      const { outcome, buffers, peakBytes } = parsed(head);
+      const frames = [body as Uint8Array];
+      while (frames.length <= buffers) frames.push(await this.#next());
+      // What it printed before it answered comes through another pipe, in the same turn at the latest.
+      await nextTurn();
+      if (outcome === "failed") throw exceptionOf(parsed(body));
+      const value = readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
+      return { value, peakBytes };
+    } finally {
+      this.#child.keepAlive(false);
+    }
+  }
+
+  async #next(): Promise<Uint8Array> {
+    while (this.#answers.length === 0 && this.#end === undefined) {
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    const answer = this.#answers.shift();
+    if (answer !== undefined) return answer;
+    await sleep(pythonLimits.lastWordsMs);
+    throw new PythonCrashError(this.#executable, this.#end as string);
+  }
+}
+
+function exceptionOf({ cause, ...facts }: ExceptionFacts): PythonException {
+  return new PythonException(cause ? { ...facts, cause: exceptionOf(cause as never) } : facts);
+}

@@ -1,0 +1,41 @@
+"""Named inputs of a map as keyword arguments, wherever the function runs."""
+
+from __future__ import annotations
+
+import inspect
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+
+def by_name(
+    function: Callable[..., Any], args: Sequence[Any], keywords: Mapping[str, Any]
+) -> tuple[Sequence[Any], Mapping[str, Any]]:
+    """Makes keywords of a dict that is the last argument, unless the function takes that dict."""
+    named = args[-1] if args else None
+    if type(named) is not dict or not all(isinstance(name, str) for name in named):
+        return args, keywords
+    try:
+        signature = inspect.signature(function)
+    except (TypeError, ValueError):
+        # Built-in functions may not tell.
+        return args, keywords
+    if _takes_dict(signature, args, keywords):
+        return args, keywords
+    return args[:-1], {**keywords, **named}
+
+
+def _takes_dict(
+    signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any]
+) -> bool:
+    try:
+        signature.bind(*args, **keywords)
+    except TypeError:
+        return False
+    parameters = signature.parameters
+    if len(parameters) == 1:
+        return True
+    receiver = parameters[list(signature.bind_partial(*args).arguments)[-1]]
+    if receiver.name in args[-1]:
+        return False
+    # f(config, seed=0) needs the dict for config, whatever its keys are.
+    return receiver.default is receiver.empty or parameters.keys().isdisjoint(args[-1])

@@ -1,0 +1,176 @@
+"""Makes the calls of one function for a slot of our worker, one after the other on the main thread.
+
+It needs nothing but the standard library. ``wire.py`` starts it, and ``call-process.ts`` is the other
+side: the first request names the function, and each further one is a call.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import faulthandler
+import json
+import linecache
+import os
+import pickle
+import resource
+import signal
+import sys
+import traceback
+import types
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any
+
+#: Memory from this size on is sent as it is, beside the pickle.
+OUT_OF_BAND_BYTES = 65_536
+CAUSES_MAX = 5
+OWN_FILES = (os.path.dirname(sys._getframe().f_code.co_filename), "<_acme_", "<frozen importlib")
+
+
+def serve(wire: Any, source: Any, results: Any) -> None:
+    faulthandler.enable()
+    flush = _output_flusher()
+    pid = os.getpid()
+    calls = Calls(source, results)
+    step: Callable[[Sequence[bytes]], Any] = calls.load
+    while (request := _next_request(wire)) is not None:
+        buffers: list[memoryview] = []
+        try:
+            outcome = "done", _pickled(step(request), buffers)
+            step = calls.call
+        except BaseException as error:
+            buffers.clear()
+            outcome = "failed", json.dumps(_described(error, source)).encode()
+        flush()
+        if os.getpid() != pid:
+            # The function has forked, and the copy has come back here.
+            os._exit(0)
+        head = {"outcome": outcome[0], "buffers": len(buffers), "peakBytes": _peak_bytes()}
+        wire.answer(json.dumps(head).encode(), outcome[1])
+        while buffers:
+            wire.write(buffers.pop(0))
+
+
+def _next_request(wire: Any) -> Sequence[bytes] | None:
+    """Between calls SIGTERM is an ordinary end, at which open files are flushed."""
+    before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
+    request: Sequence[bytes] | None = wire.receive()
+    signal.signal(signal.SIGTERM, signal.SIG_DFL if before is None else before)
+    return request
+
+
+class Calls:
+    def __init__(self, source: Any, results: Any) -> None:
+        self._source = source
+        self._results = results
+        #: The pickles of the arguments of the call before.
+        self._pickles: list[Sequence[bytes]] = []
+
+    def load(self, request: Sequence[bytes]) -> None:
+        facts = json.loads(request[0])
+        if "text" in facts:
+            facts["module"] = _run_file(facts["text"], facts["filename"], facts.get("path"))
+        else:
+            sys.path.insert(0, os.getcwd())
+        self._function = self._source.Function(None, facts)
+        self._function.find()
+        self._form = facts["form"]
+        self._folder = os.getcwd()
+
+    def call(self, request: Sequence[bytes]) -> Any:
+        head = json.loads(request[0])
+        pieces = iter(request[1:])
+        self._pickles = [
+            [next(pieces) for _ in range(count)] if count else self._pickles[at]
+            for at, count in enumerate(head["pieces"])
+        ]
+        # Made anew each time, so that a call which changes an argument harms no other.
+        values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in self._pickles]
+        count = len(values) - len(head["keywords"])
+        os.environ.update(head["environment"])
+        os.chdir(self._folder)
+        keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
+        return self._results.stored(self._function.call(*values[:count], **keywords), self._form)
+
+
+def _run_file(text: str, filename: str, path: str | None) -> str:
+    """Runs the text as the module that ``import`` would make of its file, and gives its name."""
+    sys.path.insert(0, os.path.dirname(path) if path else os.getcwd())
+    sys.argv = [path or filename]
+    # Under its own name, so that multiprocessing and pickles can find its functions and classes.
+    name = os.path.splitext(filename)[0].strip("<>").replace(".", "_")
+    while name in sys.modules or name in getattr(sys, "stdlib_module_names", ()):
+        name += "_"
+    module = sys.modules[name] = types.ModuleType(name)
+    module.__file__ = path or filename
+    # The file may have been edited since the map began.
+    linecache.cache[module.__file__] = (len(text), None, text.splitlines(True), module.__file__)
+    try:
+        exec(compile(text, module.__file__, "exec", dont_inherit=True), module.__dict__)
+    except SystemExit as error:
+        message = (
+            f"{filename} called sys.exit({error.code!r}) while it was imported: "
+            'put what it does as a script below if __name__ == "__main__":'
+        )
+        raise RuntimeError(message).with_traceback(error.__traceback__) from None
+    return name
+
+
+def _pickled(value: Any, buffers: list[memoryview]) -> bytes:
+    def stays_inside(buffer: pickle.PickleBuffer) -> bool:
+        memory = buffer.raw()
+        if memory.nbytes >= OUT_OF_BAND_BYTES:
+            buffers.append(memory)
+        return memory.nbytes < OUT_OF_BAND_BYTES
+
+    return pickle.dumps(value, protocol=5, buffer_callback=stays_inside)
+
+
+def _described(error: BaseException, source: Any, depth: int = 0) -> dict[str, Any]:
+    frames = traceback.extract_tb(error.__traceback__)
+    own = [frame for frame in frames if not frame.filename.startswith(OWN_FILES)]
+    message = type(error).__name__
+    with contextlib.suppress(Exception):
+        message = str(error)
+    if isinstance(error, ModuleNotFoundError) and sys.executable not in message:
+        message = str(source._missing(error))
+    notes = [str(note) for note in getattr(error, "__notes__", ())]
+    if isinstance(error, TypeError) and not own and "unexpected keyword" in message:
+        notes.append("Named inputs and columns are keyword arguments: **_ takes those not needed.")
+    cause = error.__cause__ or (None if error.__suppress_context__ else error.__context__)
+    return {
+        "module": type(error).__module__,
+        "name": type(error).__name__,
+        "message": message,
+        "args": list(_plain_arguments(error)),
+        "traceback": "".join(traceback.format_list(own)).rstrip(),
+        "notes": notes,
+        "cause": _described(cause, source, depth + 1) if cause and depth < CAUSES_MAX else None,
+    }
+
+
+def _plain_arguments(error: BaseException) -> Iterator[Any]:
+    for argument in error.args:
+        is_plain = isinstance(argument, (str, int, type(None)))
+        yield argument if is_plain else f"<{type(argument).__name__}>"
+
+
+def _output_flusher() -> Callable[[], None]:
+    """What a call has printed belongs in its own log, also if C or Fortran has buffered it."""
+    flushes: list[Callable[[], Any]] = [lambda: sys.stdout.flush(), lambda: sys.stderr.flush()]
+    with contextlib.suppress(ImportError, OSError, AttributeError):
+        import ctypes
+
+        fflush = ctypes.CDLL(None).fflush
+        flushes.append(lambda: fflush(None))
+
+    def flush() -> None:
+        for one in flushes:
+            with contextlib.suppress(Exception):
+                one()
+
+    return flush
+
+
+def _peak_bytes() -> int:
+    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
+    return peak if sys.platform == "darwin" else peak * 1024
