@@ -108,12 +108,12 @@ test("what HDF5 cannot hold is named, and costs no other field", async (context)
   }
   const value: Record<string, unknown> = { loss: 0.5, model: new Model(), seen: new Set([1]) };
   value.self = value;
-  const { folder, container } = await runHere([value, tuple([1, 2], { loss: 2 })]);
+  const { folder, container } = await runHere([value, tuple([1, 2], { loss: 2 }), { model: null }]);
   expect((await describeRun(folder)).fields).toEqual({
     stored: ["loss", "result_1.loss"],
     leftOut: ["model", "seen", "self"],
   });
-  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [2], [0.5, null]]);
+  expect(groupsOf(context, container).results?.loss).toEqual(["float64", [3], [0.5, null, null]]);
 });
 
 test("an object with a name for each word is one value", async (context) => {

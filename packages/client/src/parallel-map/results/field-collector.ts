@@ -85,7 +85,11 @@ class FieldCollector {
   }
 
   get collected(): CollectedFields {
-    return { columns: [...this.#columns.values()], leftOut: [...this.#leftOut], lost: this.#lost };
+    // A field that is null wherever it is not left out would show as a column of nothing.
+    const columns = [...this.#columns.values()].filter(
+      ({ path, cells }) => !this.#leftOut.has(path.join(".")) || cells.some((c) => c !== undefined),
+    );
+    return { columns, leftOut: [...this.#leftOut], lost: this.#lost };
   }
 
   add(at: number, files: readonly ObjectFile[]): void {
