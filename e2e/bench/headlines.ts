@@ -61,6 +61,12 @@ const ofResults: readonly Headline[] = [
   ["the same, linked and not synced", "results-557kb", "linked, unsynced (s)"],
   ["30 results of 50 MB", "results-50mb", "time (s)"],
   ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)"],
+  ["Python, 500 tiny results", "function-tiny", "time (s)"],
+  ["the same, from the shell", "function-tiny", "with start-up (s)"],
+  ["Python, 400 results of 557 kB", "function-557kb", "time (s)"],
+  ["the same, from the shell", "function-557kb", "with start-up (s)"],
+  ["Python, 30 results of 50 MB", "function-50mb", "time (s)"],
+  ["the same, from the shell", "function-50mb", "with start-up (s)"],
 ];
 
 const otherNames = {

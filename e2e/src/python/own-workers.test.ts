@@ -106,6 +106,7 @@ def f(x):
   const rows = await (await readResults(outputDir)).rows();
   expect(rows.map(({ made }) => made).sort()).toEqual([1, 2, 3]);
   expect(rows.map(({ id, threads }) => `${id} ${threads}`)).toEqual(["0 1", "1 1", "2 1"]);
+  expect(Math.max(...rows.map(({ seconds }) => Number(seconds)))).toBeLessThan(1.5);
   expect(new Set(rows.map(({ seed }) => seed)).size).toBe(3);
   for (const x of [0, 1, 2]) {
     const log = readFileSync(join(outputDir, ".acme", "logs", `f_${x}.log`), "utf8");

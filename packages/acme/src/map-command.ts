@@ -112,7 +112,8 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
   }
   if (target === undefined && line === undefined) {
     throw new MapUsageError(
-      "give a function, as ./analysis.ts#compute or analysis.py#compute, or a program with --command; see acme map --help",
+      "give a function, as ./analysis.ts#compute or analysis.py#compute, or a program with " +
+        "--command; see acme map --help",
     );
   }
   if (target !== undefined) {

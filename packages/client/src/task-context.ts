@@ -36,6 +36,8 @@ export interface ProgramContext extends TaskContext {
   write?(data: string | Uint8Array): void;
   /** Tells whoever runs the map. */
   warn?(text: string): void;
+  /** Milliseconds of the call that went into starting a process for many calls, and do not count. */
+  setUpMs?: number;
   /** A call whose time is over waits for this. */
   stopsWith?(programEnded: Promise<unknown>): void;
 }

@@ -15,6 +15,7 @@ import pickle
 import resource
 import signal
 import sys
+import time
 import traceback
 import types
 from collections.abc import Callable, Iterator, Sequence
@@ -23,6 +24,8 @@ from typing import Any
 #: Memory from this size on is sent as it is, beside the pickle.
 OUT_OF_BAND_BYTES = 65_536
 CAUSES_MAX = 5
+SIGNAL_WAIT_SHARE = 0.05
+SIGNAL_WAIT_SECONDS = 0.5
 OWN_FILES = (os.path.dirname(sys._getframe().f_code.co_filename), "<_acme_", "<frozen importlib")
 
 
@@ -89,7 +92,20 @@ class Calls:
         os.environ.update(head["environment"])
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
-        return self._results.stored(self._function.call(*values[:count], **keywords), self._form)
+        with _awaiting_signal():
+            value = self._function.call(*values[:count], **keywords)
+        return self._results.stored(value, self._form)
+
+
+@contextlib.contextmanager
+def _awaiting_signal() -> Iterator[None]:
+    """A signal to the whole job may have cut a call short before our worker has got its own."""
+    start = time.perf_counter()
+    children = resource.getrusage(resource.RUSAGE_CHILDREN)
+    yield
+    has_handler = signal.getsignal(signal.SIGTERM) != signal.SIG_DFL
+    if has_handler or resource.getrusage(resource.RUSAGE_CHILDREN) != children:
+        time.sleep(min((time.perf_counter() - start) * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
 
 
 def _run_file(text: str, filename: str, path: str | None) -> str:

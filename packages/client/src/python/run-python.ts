@@ -69,6 +69,7 @@ function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
 }
 
 class SlotProcess {
+  readonly #startMs = performance.now();
   readonly #spec: PythonSpec;
   readonly #python: CallProcess;
   readonly #guard = GroupGuard.take();
@@ -112,8 +113,11 @@ class SlotProcess {
       task && onAbort(task.signal, () => task.cleansUp?.(this.#graceMs)),
     ];
     try {
-      if (!this.#isLoaded) await this.#python.load(this.#spec.served);
-      this.#isLoaded = true;
+      if (!this.#isLoaded) {
+        await this.#python.load(this.#spec.served);
+        this.#isLoaded = true;
+        context.setUpMs = performance.now() - this.#startMs;
+      }
       return await use(this.#python, context);
     } finally {
       for (const stopListening of listening) stopListening?.();

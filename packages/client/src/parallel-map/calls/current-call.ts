@@ -34,6 +34,7 @@ export class CurrentCall implements ProgramContext {
   readonly attempt: number;
   /** The first one; all are in its log. */
   warning: string | undefined;
+  setUpMs = 0;
   readonly #rules: ContextRules;
   readonly #timeUp: AbortController | undefined;
   #programs: Promise<void> | undefined;

@@ -207,7 +207,7 @@ class TaskCalls {
         call.close();
       }
       const pythonMs = this.#job.python === "dask" ? ((own[0] as PythonReport)[3] ?? 0) : 0;
-      this.#end(call, value, pythonMs + performance.now() - startMs);
+      this.#end(call, value, pythonMs + performance.now() - startMs - call.setUpMs);
       if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
       if (store?.isDue) await this.flush();
     }
