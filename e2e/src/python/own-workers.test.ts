@@ -114,6 +114,22 @@ def f(x):
   }
 });
 
+it("a call that takes too much memory is killed, and costs no other", async () => {
+  const shape = {
+    nWorkers: 1,
+    threadsPerWorker: 1,
+    memoryLimit: "500 MB",
+    logLevel: "silent",
+  } as const;
+  await using small = await Client.connect(await LocalCluster.start(shape), {
+    closesCluster: true,
+  });
+  const text =
+    "import time\ndef f(x):\n    held = b'x' * x\n    time.sleep(30 * (x > 2))\n    return x";
+  const [first, large, last] = await outcomes(text, [[1, 9e8, 2]], { client: small });
+  expect([first, large?.error.message, last]).toEqual([1, expect.stringContaining("memory"), 2]);
+});
+
 it("a cancelled map stops the function with all that it has started", async () => {
   const file = join(folder, "pids");
   const text = `
@@ -140,6 +156,11 @@ it.for([
 ] as const)("named inputs reach def f(%s)", async ([parameters, value, expected]) => {
   const text = `def f(${parameters}):\n    return ${value}`;
   expect(await outcomes(text, [grid({ lr: [1, 3], depth: [2] })])).toEqual(expected);
+});
+
+it("a coroutine is awaited, and a generator gives a list", async () => {
+  expect(await outcomes("async def f(x):\n    return x", [[1]])).toEqual([1]);
+  expect(await outcomes("def f(x):\n    yield from range(x)", [[2]])).toEqual([[0, 1]]);
 });
 
 it("a dict after other arguments stays one, and a misspelt name is not dropped", async () => {
@@ -192,6 +213,8 @@ def f(x):
         return {"sum": sum(pool.map(square, [x, x])), "model": Model()}`;
   const [result] = await outcomes(text, [[3]]);
   expect([result?.sum, result?.model.typeName]).toEqual([18, "analysis.Model"]);
+  const [again] = await outcomes(text, [[result?.model]]).catch((error) => [{ error }]);
+  expect(again?.error.message).toContain("path of its .pickle file");
 });
 
 it("a trial and an estimate count the memory of Python", async () => {
@@ -232,7 +255,7 @@ if __name__ == "__main__":
   expect(await scores()).toEqual([`007,60,${env}`, `012,80,${env}`]);
   write("rates.py", "rate = 10\n");
   expect((await run({}, "resume", "out", "--dry-run")).stderr).toContain("rates.py");
-  expect((await run({}, "resume", "out", "--update")).stderr).toContain(`--python ${bare}`);
+  expect((await run({}, "resume", "out", "--update")).stderr).toContain(`--python '${bare}'`);
   expect(await scores()).toEqual([`007,300,${env}`, `012,400,${env}`]);
 
   write("broken.py", "def fit(:\n");

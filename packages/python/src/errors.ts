@@ -18,12 +18,15 @@ export class PythonCrashError extends AcmeError {
   readonly executable: string;
 
   constructor(executable: string, why: string) {
-    const advice = why.startsWith("cannot")
-      ? "it must have that path on the workers' machines too"
-      : "native code has crashed, os._exit() was called, or the system has killed it for memory";
-    super(`${executable} ${why}: ${advice}`);
+    super(`${executable} ${why}: ${adviceFor(why)}`);
     this.executable = executable;
   }
+}
+
+function adviceFor(why: string): string {
+  if (why.startsWith("cannot")) return "it must have that path on the workers' machines too";
+  if (why.includes("SIGKILL")) return "it has probably run out of memory; give workers more";
+  return "native code has crashed, or os._exit() was called; see the log of the call";
 }
 
 /** Bytes that are no pickle this package reads: damaged, hostile, or of a protocol before 2. */

@@ -4,7 +4,6 @@ What it gives can travel to other workers. Text is executed, and modules are imp
 function is called for the first time: once per process, as part of that call.
 """
 
-import asyncio
 import difflib
 import functools
 import importlib
@@ -47,6 +46,9 @@ class Function:
         try:
             value = self._found(*args, **keywords)
             if inspect.iscoroutine(value):
+                # Only now: it takes as long to import as NumPy.
+                import asyncio
+
                 return asyncio.run(value)
             return list(value) if inspect.isgenerator(value) else value
         except SystemExit as error:

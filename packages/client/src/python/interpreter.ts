@@ -36,7 +36,7 @@ export async function findInterpreter(
     new ArgumentError(
       (spell) =>
         `${why}: activate an environment with Python 3.${oldestMinor} or newer, or name its ` +
-        `interpreter with ${spell("python", "--python")}`,
+        `interpreter with ${spell("python")}`,
       { cause },
     );
   if (path === undefined) throw refuse(`there is no ${given === true ? "python3" : given}`);

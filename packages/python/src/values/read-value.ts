@@ -343,6 +343,12 @@ export class PythonObject {
     this.path = path;
   }
 
+  /** @internal For who wants to send one where only Dask's workers can get it. */
+  get [Symbol.for("acme.advice")]() {
+    const advice = "pass the path of its .pickle file instead, or the data that it is made from";
+    return { given: advice, returned: advice };
+  }
+
   [Symbol.for("nodejs.util.inspect.custom")](_depth: number, _options: InspectOptions): string {
     return `PythonObject <${this.typeName}>`;
   }

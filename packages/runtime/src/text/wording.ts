@@ -20,11 +20,13 @@ export type Wording = string | ((spell: Spelling) => string);
 
 const flags: Readonly<Record<string, string>> = {
   cleanupPayload: "--cleanup-payload",
+  container: "--container",
   exitCodes: "--exit-codes",
   gracePeriodMs: "--grace-period",
   memPerWorker: "--mem",
   nWorkers: "--workers",
   outputDir: "--output-dir",
+  python: "--python",
   resultDims: "--result-dims",
   resultDtype: "--result-dtype",
   resultShape: "--result-shape",

@@ -74,7 +74,6 @@ export function resumedOptions(
   const texts = names.map((name) => {
     const value = options[name];
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
-    if (name === "python") return `${spell(name, "--python")} ${value}`;
     if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
     // The flags take seconds.
     const isSeconds = given.advice === "shell" && /^(?:timeLimit|gracePeriod)Ms$/.test(name);
