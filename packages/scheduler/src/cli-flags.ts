@@ -27,6 +27,7 @@ export interface Flags extends SecurityFiles {
   schedulerFile?: string;
   idleTimeout?: string;
   restart: boolean;
+  temporary?: boolean;
   python?: string;
   logLevel: NonNullable<SchedulerServerOptions["logLevel"]>;
 }
@@ -64,6 +65,13 @@ export function command(): Command {
     .option("--python <executable>", "unfolds graphs of Python clients; none: only workers do")
     .option("--idle-timeout <time>", "end when nothing happened for this long, such as 1h")
     .option("--no-restart", "end when the scheduler dies, instead of starting it again")
+    .addOption(
+      new Option(
+        "--temporary",
+        "for programs that start a scheduler: it has a cluster of its own, prints no instructions, " +
+          "and ends when its standard input is closed",
+      ).conflicts("name"),
+    )
     .addOption(
       new Option("--log-level <level>").choices(["debug", "info", "warn", "error"]).default("info"),
     );

@@ -25,6 +25,8 @@ export interface ClusterFlags {
   readonly security?: Security | undefined;
   /** A scheduler that runs there goes on until this one has announced itself. */
   readonly takesOver?: boolean | undefined;
+  /** It leaves the default cluster to others, and gets one that is removed when it ends. */
+  readonly isTemporary?: boolean | undefined;
   /** The batch job that this scheduler runs in. */
   readonly job?: JobLife | undefined;
   /** The process that it goes with, if nobody named it. */
@@ -46,11 +48,14 @@ export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster>
   if (former?.passes) return new SchedulersCluster(openClusterDirectory(former.folder), passing);
   const name = former?.folder ?? flags.name;
   if (name !== undefined) return lasting(name, { certificates, job, takesOver });
+  const ownCluster = () =>
+    new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), passing);
+  if (flags.isTemporary) return ownCluster();
   try {
     return await lasting(defaultClusterName, { certificates, job }, pid);
   } catch (error) {
     if (!isAcmeError(error, "CLUSTER_NAME")) throw error;
-    return new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), passing);
+    return ownCluster();
   }
 }
 

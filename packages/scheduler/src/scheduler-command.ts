@@ -66,6 +66,7 @@ async function main(): Promise<void> {
   const cluster = await clusterOf({
     name: flags.name,
     takesOver: flags.takeOver,
+    isTemporary: flags.temporary,
     security: options.security,
     job: jobOf(flags),
     pid: life.pid,
@@ -79,6 +80,7 @@ async function main(): Promise<void> {
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
   // Before anybody can find it: who has read its file may end it at once.
   endOnSignals(scheduler);
+  if (flags.temporary) endWithInput(scheduler);
   await tellWatcher(scheduler, cluster);
   try {
     tellOfMove(options.listen ?? [], scheduler.addresses);
@@ -93,6 +95,7 @@ async function main(): Promise<void> {
   }
   const { reason, error, ...left } = await scheduler.ended;
   locksAreHeld = left.locksAreHeld === true;
+  if (flags.temporary) process.stdin.destroy();
   process.stderr.write(`Scheduler ended: ${reason}\n`);
   process.exitCode = error === undefined ? 0 : 1;
 }
@@ -115,6 +118,12 @@ function endOnSignals(scheduler: SchedulerServer): void {
   process.on("message", (said) => {
     if (said !== heard) heedWatcher(said as EndingSignal);
   });
+}
+
+/** The system closes the pipe however the program at its other end dies, also by SIGKILL. */
+function endWithInput(scheduler: SchedulerServer): void {
+  const close = () => void scheduler.close("the program that started it has ended");
+  process.stdin.on("end", close).on("error", close).resume();
 }
 
 function heeding(scheduler: SchedulerServer): (signal: EndingSignal) => void {
@@ -156,6 +165,7 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
     writeContactFile(schedulerFile, { ...source, folder });
     process.on("exit", () => removeContactFile(schedulerFile, source));
   }
+  if (flags.temporary) return;
   const { host } = parseHttpAddress(flags.dashboardAddress);
   const lines = [
     `Scheduler at: ${addresses.join(", ")}`,
