@@ -1,0 +1,53 @@
+// One brief try of the wheel, installed outside the checkout; from-git.test.ts has the details.
+import { once } from "node:events";
+import { readdirSync } from "node:fs";
+import { execa } from "execa";
+import { expect, it } from "vitest";
+import { TestFolder } from "../commands/processes.js";
+import { Installation, installingMs, pythonProject } from "./installed.js";
+
+const program = `
+import json, time, psutil
+from acme_dask import LocalCluster
+from distributed import Client
+
+if __name__ == "__main__":
+    client = Client(LocalCluster(n_workers=1, dashboard_address=":0"))
+    result = client.submit(sum, [1, 2]).result()
+    children = {child.pid: " ".join(child.cmdline()) for child in psutil.Process().children(True)}
+    print(json.dumps([result, client.scheduler.address, children]), flush=True)
+    time.sleep(300)
+`;
+
+/** Those that have ended may wait long for somebody to collect their exit code. */
+async function stillRunning(pids: readonly string[]): Promise<string[]> {
+  const { stdout } = await execa("ps", ["-o", "stat=,args=", "-p", pids.join()], { reject: false });
+  return stdout.split("\n").filter((line) => /^\s*[^Z\s]/.test(line));
+}
+
+it("the wheel's LocalCluster computes, and is gone after its program was killed", {
+  timeout: installingMs,
+}, async (context) => {
+  using folder = new TestFolder();
+  const installation = new Installation(folder.path);
+  await installation.create(context);
+  await installation.pip("wheel", "--no-deps", "--wheel-dir", "wheels", pythonProject);
+  const [wheel] = readdirSync(folder.file("wheels"));
+  expect(wheel).toMatch(/-py3-none-any\.whl$/);
+  await installation.pip("install", `wheels/${wheel}`);
+
+  await expect(installation.run(program, ["env", "PATH="])).rejects.toThrow(
+    "needs Node 20.19 or newer, but there is no `node` on the PATH",
+  );
+
+  const running = installation.run(program);
+  context.onTestFinished(() => void running.kill("SIGKILL"));
+  const [line] = await Promise.race([once(running.stdout, "data"), running.then(() => [])]);
+  const [result, address, children] = JSON.parse(String(line));
+  expect([result, address]).toEqual([3, expect.stringMatching(/^tls:\/\/127\.0\.0\.1:/)]);
+  expect(Object.values(children).join("\n")).toContain("site-packages/acme_dask/node_modules/");
+  expect(readdirSync(folder.file("home/clusters"))).toHaveLength(1);
+  running.kill("SIGKILL");
+  await expect.poll(() => stillRunning(Object.keys(children)), { timeout: 60_000 }).toEqual([]);
+  expect(readdirSync(folder.file("home/clusters"))).toEqual([]);
+});

@@ -1,0 +1,115 @@
+"""Turns the arguments and settings of Dask's scheduler into flags and variables for ours."""
+
+from __future__ import annotations
+
+import json
+import os
+import re
+import sys
+from collections.abc import Iterator, Mapping
+from pathlib import Path
+from typing import Any
+
+import dask
+from distributed import Security
+
+# Besides the scheduler's own, those that Dask reads while it unfolds a graph.
+_SECTIONS = ("distributed.scheduler", "array", "dataframe", "optimization")
+
+
+def scheme_of(protocol: str | None, host: str | None) -> str | None:
+    """The scheme that was asked for, such as ``tls``; as in Dask, the host may name it."""
+    if host and "://" in host:
+        protocol = protocol or host
+    scheme = protocol.partition("://")[0] if protocol else None
+    if scheme not in (None, "tls", "tcp", "wss", "ws"):
+        raise ValueError(
+            f"acme's scheduler is a process of its own and does not speak {scheme}://. Leave "
+            'protocol out for TLS, or pass protocol="tcp://" for no encryption'
+        )
+    return scheme
+
+
+def is_plaintext(scheme: str | None) -> bool:
+    return scheme in ("tcp", "ws")
+
+
+def has_certificates(security: Security) -> bool:
+    tls = security.get_tls_config_for_role("scheduler")
+    return bool(tls["ca_file"] and tls["cert"])
+
+
+def listen_flags(
+    scheme: str, host: str | None, port: int | None, interface: str | None
+) -> list[str]:
+    if host and interface:
+        raise ValueError("give either host or interface, not both")
+    place = f"--interface={interface}" if interface else f"--host={host or '0.0.0.0'}"
+    flags = [place, f"--protocol={scheme}"]
+    if port or not re.search(r"[^:]:\d+/?$", host or ""):
+        flags.append(f"--port={port or 0}")
+    return [*flags, "--insecure"] if is_plaintext(scheme) else flags
+
+
+def dashboard_flag(dashboard: bool | None, address: str | int | None) -> str:
+    if dashboard is False or (dashboard is None and address is None):
+        return "--no-dashboard"
+    # The page is plain HTTP, so ":8787" means this machine only; a host can still be named.
+    return f"--dashboard-address={str(8787 if address is None else address).removeprefix(':')}"
+
+
+def certificate_flags(security: Security, private_folder: Path) -> list[str]:
+    """Certificates that exist only in memory are written to the folder."""
+    tls = security.get_tls_config_for_role("scheduler")
+    # Without a key file, the key is in the file of the certificate.
+    given = {"ca-file": tls["ca_file"], "cert": tls["cert"], "key": tls["key"] or tls["cert"]}
+    flags = []
+    for name, value in given.items():
+        path = os.fspath(value)
+        if "\n" in path:
+            path = str(private_folder / f"{name}.pem")
+            with open(os.open(path, os.O_WRONLY | os.O_CREAT, 0o600), "w") as file:
+                file.write(value)
+        flags.append(f"--tls-{name}={path}")
+    return flags
+
+
+def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
+    """What Dask's scheduler shares with the program: its settings and its import path."""
+    defaults = dask.config.merge(*dask.config.defaults)
+    settings = {
+        name: value
+        for section in _SECTIONS
+        for name, value in _leaves(section, dask.config.get(section, {}))
+        if value != dask.config.get(name, None, config=defaults)
+        or _variable(name) in os.environ
+    }
+    for name, value in scheduler_settings.items():
+        if value is not None:
+            settings[f"distributed.scheduler.{name}"] = value
+    return {
+        # Makes glibc return freed memory to the system; Dask's nannies set it too.
+        "MALLOC_TRIM_THRESHOLD_": str(2**17),
+        **os.environ,
+        **{_variable(name): _literal(value) for name, value in settings.items()},
+        "PYTHONPATH": os.pathsep.join(os.path.abspath(folder) for folder in sys.path),
+    }
+
+
+def _leaves(name: str, value: Any) -> Iterator[tuple[str, Any]]:
+    # The keys of default-task-durations are function names, which a variable's name would alter.
+    if isinstance(value, dict) and not name.endswith("durations"):
+        for key, inner in value.items():
+            yield from _leaves(f"{name}.{key}", inner)
+    else:
+        yield name, value
+
+
+def _variable(setting: str) -> str:
+    return "DASK_" + setting.upper().replace(".", "__").replace("-", "_")
+
+
+def _literal(value: Any) -> str:
+    if hasattr(value, "total_seconds"):
+        value = value.total_seconds()
+    return repr(json.loads(json.dumps(value, default=str)))
