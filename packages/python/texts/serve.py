@@ -1,7 +1,7 @@
 """Makes the calls of one function for a slot of our worker, one after the other on the main thread.
 
-It needs nothing but the standard library. ``wire.py`` starts it, and ``call-process.ts`` is the other
-side: the first request names the function, and each further one is a call.
+It needs nothing but the standard library. ``wire.py`` starts it, and ``call-process.ts`` is the
+other side: the first request names the function, and each further one is a call.
 """
 
 from __future__ import annotations
