@@ -158,6 +158,7 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   verify: [() => acme.verify, [], [5]],
   cleanup: [() => acme.cleanup, [5]],
   consolidate: [() => acme.consolidate, [], [5]],
+  readResults: [() => acme.readResults, [], [5]],
   describeRun: [() => acme.describeRun, [], [5]],
   workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],

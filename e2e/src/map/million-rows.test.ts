@@ -25,7 +25,8 @@ test("a million rows stream through 64 MB of heap", { timeout: 1_800_000 }, asyn
   let rows = -1;
   let wrong = 0;
   for await (const line of execa(process.execPath, words, { cwd, buffer: false })) {
-    const start = rows < 0 ? "call,seed,loss,name,status," : `${rows},${rows},${rows / 2},run ${rows},done,`;
+    const start =
+      rows < 0 ? "call,seed,loss,name,status," : `${rows},${rows},${rows / 2},run ${rows},done,`;
     if (!line.startsWith(start)) wrong += 1;
     rows += 1;
   }

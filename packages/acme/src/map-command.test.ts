@@ -14,11 +14,9 @@ it("names the file that is not there", async () => {
   await expect(map("./nofile.ts#compute")).rejects.toThrow(text + process.cwd());
 });
 
-it("says where functions of Python are mapped", async () => {
+it("names the Python file that is not there, however its function is named", async () => {
   for (const target of ["./connectome.py:compute", "./connectome.py#compute"]) {
-    await expect(map(target)).rejects.toThrow(
-      'new ParallelMap(python("./connectome.py:compute"), ',
-    );
+    await expect(map(target)).rejects.toThrow("cannot read the Python file ./connectome.py");
   }
 });
 

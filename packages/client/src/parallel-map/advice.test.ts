@@ -27,7 +27,7 @@ test("whoever wrote a program is told what to write", () => {
   expect(updateText(undefined, true)).toContain("`resume: { acceptNewCode: true }`");
   const change = "ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })";
   expect(storedFunctionText(f)).toContain(change);
-  expect(storedFunctionText(python("m:f"), "shell")).toContain(change);
+  expect(storedFunctionText(python("m:f"), "shell")).toContain("--function FILE#f");
 });
 
 test("an error from a worker names flags for the command, and leaves the user's words alone", () => {
