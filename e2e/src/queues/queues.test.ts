@@ -1,6 +1,7 @@
 // A cluster's whole life on a real Grid Engine, and on the commands of PBS in front of SLURM.
 import { mkdirSync } from "node:fs";
-import { ExecaError } from "execa";
+import { fileURLToPath } from "node:url";
+import { ExecaError, execa } from "execa";
 import { afterAll, afterEach, expect, it, type TestContext, vi } from "vitest";
 import { skipWithReason } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
@@ -36,6 +37,29 @@ async function enterGrid(context: TestContext): Promise<QueueUnderTest> {
 
 it("lives on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
+});
+
+it("acme map starts jobs of Grid Engine if it is named", async (context) => {
+  const queue = await enterGrid(context);
+  const acme = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
+  const call = ["-c", "sh -c 'echo $0 $NSLOTS $OMP_NUM_THREADS $FSLDIR'", "--times", "1"];
+  const needs = ["--cpus-per-call", "2", "--mem-per-call", "100MB", "--job-option", "-pe make 2"];
+  const jobs = [
+    "--batch-system",
+    "sge",
+    "--walltime",
+    "0:10:00",
+    "--prologue",
+    "export FSLDIR=/fsl",
+  ];
+  const words = [acme, "map", ...call, ...needs, ...jobs, "--output", "memory"];
+  const env = { DASK_JOBQUEUE__SGE__SCHEDULER_OPTIONS__HOST: process.env.ACME_GRID_HOST };
+  const { stdout } = await execa(process.execPath, words, {
+    cwd: process.env.ACME_GRID_SHARED as string,
+    env,
+  });
+  expect(JSON.parse(stdout).trim()).toBe("sh 2 2 /fsl");
+  await expect.poll(queue.queued).toEqual([]);
 });
 
 it("lives on the commands of PBS in front of SLURM", async (context) => {

@@ -187,6 +187,7 @@ async function compute(
   const client = await connected(flags);
   const { workers: nWorkers, partition, mem: memPerWorker, onError, retries } = flags;
   const { timeLimit, acceptNewCode, quiet, setupTimeout, interactive, local } = flags;
+  const { cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account, prologue } = flags;
   const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
   let failed = 0;
   const note = (progress: { readonly failed: number }) => {
@@ -200,6 +201,8 @@ async function compute(
       // Options that are undefined count as given, where some make no sense together.
       ...definedOnly({ ...options, nWorkers, partition, memPerWorker, client, retries }),
       ...definedOnly({ setupTimeout, local, container: flags.container, python: flags.python }),
+      ...definedOnly({ cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account }),
+      ...definedOnly({ prologue, jobOptions: flags.jobOption }),
       interactive,
       advice: "shell",
       ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),

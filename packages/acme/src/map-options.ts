@@ -10,6 +10,14 @@ export interface ClusterFlags {
   workers?: number;
   partition?: string;
   mem?: string;
+  cpusPerCall?: number;
+  memPerCall?: string;
+  gpusPerCall?: number;
+  batchSystem?: string;
+  walltime?: string;
+  account?: string;
+  prologue?: readonly string[];
+  jobOption?: readonly string[];
   local?: boolean;
   python?: string;
   container?: "auto" | "linked";
@@ -94,7 +102,7 @@ Inputs, in the order of the function's parameters:
 Examples:
   acme map ./analysis.ts#computeConnectome --input 0:21 --workers 4 --result-shape 28,28,_
   acme map --command "recon-all -s {subject} -all" --reads none --input subject=@subjects.txt \\
-    --log logs/{subject}.log --partition 16GBL --mem "16 GB"
+    --log logs/{subject}.log --partition 16GBL --mem-per-call 16GB --walltime 20:00:00
   acme map --command "Rscript fit.R {participant_id} {age}" --input participants.tsv
   acme map --command "Rscript fit.R {0}" --reads numbers --input 1:100 --result-shape _,3
 
@@ -264,7 +272,18 @@ function addCluster(command: Command): void {
   command
     .option("-w, --workers <n>", "of a cluster that is started for it", count)
     .option("-p, --partition <name>", "where that cluster's jobs go")
-    .option("-m, --mem <size>", 'memory of its workers, as "8 GB"')
+    .option("-m, --mem <size>", 'memory of each worker, which its calls share, as "8 GB"')
+    .option("--cpus-per-call <n>", "CPUs that each call needs; sets OMP_NUM_THREADS", count)
+    .option("--mem-per-call <size>", "memory that each call needs, as 8GB")
+    .option("--gpus-per-call <n>", "GPUs that each call needs; sets CUDA_VISIBLE_DEVICES", count)
+    .option(
+      "--batch-system <name>",
+      "slurm (default if it answers), pbs, sge, lsf, moab, htcondor, oar",
+    )
+    .option("--walltime <time>", "time limit of each job, as 2:00:00")
+    .option("--account <name>", "that the jobs are charged to")
+    .option("--prologue <line>", "run first in each job, as 'module load fsl'; repeatable", more)
+    .option("--job-option <option>", "for each job, as --constraint=avx512; repeatable", more)
     .option("--local", "start them on this machine, also where there is a batch system")
     .option("--python <interpreter>", "for a Python function (default: of the active environment)")
     .option("--setup-timeout <seconds>", "that its first worker may take", seconds)

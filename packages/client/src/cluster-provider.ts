@@ -3,8 +3,9 @@
 import { LocalCluster } from "@acme/cluster";
 import { checkOptions, expectKind } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
-import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
+import { localSize, thisMachine } from "./local-size.js";
+import { type ProvideOptions, provideNames } from "./provide-options.js";
 import type { ClusterHandle } from "./target.js";
 
 /** Makes clusters of one kind. */
@@ -25,50 +26,14 @@ export interface ClusterProvider {
   start(options: ProvideOptions): Promise<ClusterHandle>;
 }
 
-export interface ProvideOptions {
-  /** Workers wanted; undefined leaves it to the provider. */
-  readonly workers?: number | undefined;
-  /** How many calls there are to make: more workers would have nothing to do. */
-  readonly calls?: number | undefined;
-  /** Part of a cluster of machines; where there are none, it means nothing. */
-  readonly partition?: string | undefined;
-  /** Memory of one worker, such as `"8 GB"`. */
-  readonly memPerWorker?: string | number | undefined;
-  /** Name or address of this machine, as workers on others know it. */
-  readonly host?: string | undefined;
-  /** Network interface between the machines, such as `"ib0"`. */
-  readonly interface?: string | undefined;
-  /** Seconds that the first worker may take; undefined: as long as its job waits in the queue. */
-  readonly setupTimeout?: number | undefined;
-  /** false: nobody is asked what to do when it takes longer, also on a terminal. */
-  readonly interactive?: boolean | undefined;
-  /** Finds out what memory a worker needs, by a few calls here; undefined: nobody can tell. */
-  readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
-  /** Print nothing about the start. */
-  readonly isQuiet?: boolean | undefined;
-  readonly signal?: AbortSignal | undefined;
-}
-
-const provideNames = Object.keys({
-  workers: true,
-  calls: true,
-  partition: true,
-  memPerWorker: true,
-  host: true,
-  interface: true,
-  setupTimeout: true,
-  interactive: true,
-  estimateMemory: true,
-  isQuiet: true,
-  signal: true,
-} satisfies All<ProvideOptions>);
-
 /** A cluster, and what kind it is of. */
 export interface ProvidedCluster {
   readonly cluster: ClusterHandle;
   /** In words, such as `"SLURM jobs"` or `"this machine"`. */
   readonly title: string;
 }
+
+export const thisMachineTitle = "this machine";
 
 const registryKey = Symbol.for("acme.client.cluster-providers");
 
@@ -111,12 +76,27 @@ export function registerClusterProvider(provider: ClusterProvider): void {
  * @throws NoClusterError if a provider fails to start its cluster, with its reason
  */
 export async function provideCluster(options: ProvideOptions = {}): Promise<ProvidedCluster> {
+  if (options.batchSystem !== undefined) return ofNamed(options);
   return (
     (await clusterOfStarter(options)) ??
     (await firstOf(registry(), options)) ?? {
       cluster: await startLocalCluster(options),
-      title: "this machine",
+      title: thisMachineTitle,
     }
+  );
+}
+
+/** Never this machine instead, which is probably a login node. */
+async function ofNamed(options: ProvideOptions): Promise<ProvidedCluster> {
+  const { batchSystem } = options;
+  const named = registry().filter(({ name }) => name === batchSystem);
+  const provided = await firstOf(named, options);
+  if (provided !== undefined) return provided;
+  const known = registry().map(({ name }) => name);
+  throw new NoClusterError(
+    named.length === 0
+      ? `there is no batch system "${batchSystem}": give one of ${known.sort().join(", ")}`
+      : `${batchSystem} does not answer on this machine: run the map on a node that may submit jobs`,
   );
 }
 
@@ -152,6 +132,7 @@ async function firstOf(
   return undefined;
 }
 
-export function startLocalCluster(options: ProvideOptions = {}): Promise<ClusterHandle> {
+export async function startLocalCluster(options: ProvideOptions = {}): Promise<ClusterHandle> {
+  if (options.needs !== undefined) return LocalCluster.start(localSize(options, thisMachine()));
   return LocalCluster.start({ nWorkers: options.workers, memoryLimit: options.memPerWorker });
 }

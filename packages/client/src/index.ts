@@ -33,7 +33,6 @@ export {
   type ClusterProvider,
   clusterOfStarter,
   type ProvidedCluster,
-  type ProvideOptions,
   provideCluster,
   registerClusterProvider,
 } from "./cluster-provider.js";
@@ -87,6 +86,7 @@ export type {
 } from "./inspection.js";
 export { clientLimits } from "./limits.js";
 export * from "./parallel-map/index.js";
+export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";

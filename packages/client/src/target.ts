@@ -22,6 +22,10 @@ export interface ClusterHandle {
   readonly startsPython?: boolean | undefined;
   /** Why those have been given up, once they have. */
   readonly pythonFailure?: string | undefined;
+  /** Tasks that each of its workers runs at once; undefined: it does not say. */
+  readonly threadsPerWorker?: number | undefined;
+  /** From now on, gives back the workers for which there is no work; undefined: they cost nothing. */
+  releaseIdleWorkers?(): void;
   /** Lets the process end although the cluster is there; undefined: it cannot. */
   unref?(): void;
   close(): Promise<unknown>;

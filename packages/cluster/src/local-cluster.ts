@@ -40,6 +40,11 @@ export interface LocalClusterOptions {
   localDirectory?: string | undefined;
   /** Unmodified `dask worker`s beside ours, such as `{ workers: 2 }`; default: none. */
   python?: PythonWorkersOptions | undefined;
+  /**
+   * The GPUs of each worker, such as `[["0"], ["1"]]`: it sees them in `CUDA_VISIBLE_DEVICES`, and has as many
+   * of the resource `GPU`. Further workers get none.
+   */
+  gpus?: readonly (readonly string[])[] | undefined;
   /** What each worker has of each named resource. */
   resources?: Readonly<Record<string, number>> | undefined;
   /**
@@ -70,6 +75,7 @@ const ofCluster = Object.keys({
   memoryLimit: true,
   localDirectory: true,
   python: true,
+  gpus: true,
   resources: true,
   security: true,
   logLevel: true,
@@ -100,6 +106,8 @@ export class LocalCluster implements Cluster {
   #scheduler!: HostedScheduler;
   #entry: DirectoryEntry | undefined;
   readonly #nannies: NannyServer[] = [];
+  /** The shares of the GPUs that no worker has. */
+  #freeGpus: (readonly string[])[] = [];
   #python: PythonWorkers | undefined;
   #started = 0;
   #hadWorker = false;
@@ -195,6 +203,7 @@ export class LocalCluster implements Cluster {
       throw error;
     }
     const cluster = new LocalCluster(starting, worker, onLog);
+    cluster.#freeGpus = [...(options.gpus ?? [])];
     try {
       cluster.#scaling = cluster.#scale(shape.nWorkers, spares);
       cluster.#scaling.catch(() => {});
@@ -225,6 +234,11 @@ export class LocalCluster implements Cluster {
 
   get nWorkers(): number {
     return this.#nannies.length;
+  }
+
+  /** Tasks that each worker runs at once. */
+  get threadsPerWorker(): number {
+    return this.#worker.nthreads;
   }
 
   /** Whether it was started with the option `python`. */
@@ -295,6 +309,8 @@ export class LocalCluster implements Cluster {
     const { startNanny } = await import("@acme/worker/nanny");
     const name = `local-${this.#started}`;
     this.#started += 1;
+    const gpus = this.#freeGpus.shift();
+    const ofGpus = gpus && { gpus, resources: { ...this.#worker.resources, GPU: gpus.length } };
     const nanny = await startNanny({
       listen: this.#worker.listen,
       security: this.security,
@@ -305,12 +321,13 @@ export class LocalCluster implements Cluster {
         this.#hadWorker = true;
       },
       ...when,
-      worker: { ...this.#worker, name },
+      worker: { ...this.#worker, ...ofGpus, name },
     });
     this.#nannies.push(nanny);
     if (!this.#keepsAlive) nanny.unref();
     // One that gave up is not there any more: the next `scale` makes up for it.
     void nanny.ended.then((code) => {
+      if (gpus !== undefined) this.#freeGpus.push(gpus);
       const index = this.#nannies.indexOf(nanny);
       if (index < 0) return;
       this.#nannies.splice(index, 1);

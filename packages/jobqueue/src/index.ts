@@ -1,6 +1,7 @@
 // Public API of this package: clusters whose workers are jobs of a batch system. Nothing else is
 // reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
 import { registerClusterProvider } from "@acme/client";
+import { batchProviders } from "./sites/batch-providers.js";
 import { slurmProvider } from "./sites/slurm-provider.js";
 import { sparkProvider } from "./spark/spark-provider.js";
 
@@ -60,6 +61,6 @@ export { sparkLauncherPath } from "./spark/launch-spark.js";
 export { SparkCluster } from "./spark/spark-cluster.js";
 export type { SparkOptions } from "./spark/spark-options.js";
 
-registerClusterProvider(slurmProvider);
+for (const provider of [...batchProviders, slurmProvider]) registerClusterProvider(provider);
 // Asked first: who hands a program to Spark wants it to compute there.
 registerClusterProvider(sparkProvider);

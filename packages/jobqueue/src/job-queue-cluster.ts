@@ -16,6 +16,7 @@ import {
 import type { ClusterParts } from "./cluster-parts.js";
 import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js";
 import { ClusterClosedError, JobClusterError } from "./errors.js";
+import { threadsPerWorker } from "./options/job-options.js";
 import { prologueFailures, prologueNotes } from "./prologue.js";
 import {
   type ClusterContact,
@@ -59,6 +60,12 @@ const pollsEach = (pollMs: number) => ({
   pollSteadyMs: 10 * pollMs,
   pollSoonMs: pollMs,
 });
+
+/**
+ * However short the tasks seem, each may have a job. Jobs that nothing is left for soon leave the queue, and
+ * one stays for calls that are tried again.
+ */
+const whileTasksAreLeft: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
 
 /** What a cluster of jobs has in common, whatever the batch system. */
 export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> implements Cluster {
@@ -160,6 +167,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return this.#reconciler.state.wantedJobs * this.#parts.job.processes;
   }
 
+  /** Tasks that each worker runs at once. */
+  get threadsPerWorker(): number {
+    return threadsPerWorker(this.#parts.job);
+  }
+
   /** How many workers are here. */
   get nRegistered(): number {
     return view.registered(this.#reconciler.state);
@@ -227,6 +239,15 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     };
     this.#adaptive = adaptive;
     return adaptive;
+  }
+
+  /** @internal For a map that has started it: a job for each task that is left, at most as many as now. */
+  releaseIdleWorkers(): void {
+    if (this.#closing !== undefined) return;
+    this.adapt({
+      ...whileTasksAreLeft,
+      maximum: Math.max(this.nWorkers, this.#parts.job.processes),
+    });
   }
 
   /**

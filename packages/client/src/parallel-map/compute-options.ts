@@ -21,6 +21,13 @@ import {
   resultLayout,
   type StorageRules,
 } from "./calls/result-values.js";
+import {
+  clusterRules,
+  type MapClusterOptions,
+  type Rule,
+  refuseContradictions,
+  taskNeeds,
+} from "./cluster-options.js";
 import type { MapRules, RetryRules } from "./core/state.js";
 import type { Inputs } from "./inputs.js";
 import type { MapFailure } from "./map-errors.js";
@@ -56,7 +63,8 @@ export interface RetryOptions {
 /** Options of {@link ParallelMap.compute}; those of tasks go for each call. */
 export interface ComputeMapOptions<O extends Output = Output, E extends OnError = OnError>
   extends Omit<TaskOptions, "retries">,
-    DeclaredFilesOptions {
+    DeclaredFilesOptions,
+    MapClusterOptions {
   /**
    * What a failed call does to the others: `"throw"` (default) lets all end and throws then,
    * `"continue"` throws nothing and leaves its place empty, `"fail-fast"` cancels the others.
@@ -136,29 +144,16 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   /** Default: the current client, else a cluster of a registered kind, else this machine. */
   readonly client?: Client | undefined;
   /**
-   * Workers of a cluster that is started for this map; default: one per call, at most a hundred, as
-   * jobs of a batch system, one per core on this machine.
-   */
-  readonly nWorkers?: number | undefined;
-  /**
    * The interpreter for a function of `python()`, which each slot of our workers then starts: a path, a
    * command, or true for that of the active environment. Default: true, but with a `client` the calls go to
    * the Dask workers of its cluster.
    */
   readonly python?: string | true | undefined;
-  /** true: that cluster is started on this machine, also where there is SLURM or a current client. */
-  readonly local?: boolean | undefined;
-  /** Where such a cluster's jobs go; `"auto"`: the smallest partition that suffices. */
-  readonly partition?: string | undefined;
-  /** Memory of such a cluster's workers, such as `"8 GB"`. */
-  readonly memPerWorker?: string | number | undefined;
   /**
    * true: the cluster that the map used is ended with it, also one that was there; false: one that was
    * started for it stays, as the current client. `"auto"` (default): what was started is ended.
    */
   readonly stopClient?: "auto" | boolean | undefined;
-  /** Seconds that the first worker of a cluster may take that is started for this map. */
-  readonly setupTimeout?: number | undefined;
   /**
    * Whole number below 2^32 from which the seed of each call is made, see `getTaskContext()`.
    * Default: a new one for each run, which is written down with its results.
@@ -227,8 +222,6 @@ export interface CheckedStorage extends StorageRules {
   readonly notes: readonly string[];
 }
 
-type Rule = readonly [isRight: (value: unknown) => boolean, wanted: string];
-
 const isBoolean = (value: unknown): boolean => typeof value === "boolean";
 const isText = (value: unknown): boolean => typeof value === "string";
 const isSeed = (value: unknown): boolean =>
@@ -263,13 +256,9 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   makes: true,
   fsync: true,
   client: true,
-  nWorkers: true,
-  local: trueOrFalse,
+  ...clusterRules,
   python: [(value) => value === true || (isText(value) && value !== ""), "an interpreter, or true"],
-  partition: true,
-  memPerWorker: true,
   stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],
-  setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds from 0 on"],
   seed: [isSeed, "below 2^32, from 0 on"],
   verbose: trueOrFalse,
   logfile: [(value) => isText(value) || isBoolean(value), "a path, true or false"],
@@ -336,6 +325,7 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
 /** A misspelt option would be ignored without a word, and results go where nobody looks. */
 function refuseWrong(options: ComputeMapOptions): void {
   checkOptions(names, options);
+  refuseContradictions(options);
   const { client } = options;
   if (client !== undefined && !isClient(client)) {
     throw new ArgumentError(
@@ -454,7 +444,7 @@ export function mapRules(options: ComputeMapOptions): MapRules {
     maxInFlight: options.maxInFlight ?? null,
     parallelism: options.parallelism ?? null,
     retries: retryRules(options.retries ?? 0),
-    memoryBytes: options.memoryBytes ?? null,
+    memoryBytes: taskNeeds(options).memoryBytes ?? null,
   };
 }
 

@@ -5,10 +5,9 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
-import { spellingFor } from "@acme/runtime/text";
 import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
 import { Client } from "../client.js";
-import { type ProvideOptions, provideCluster, startLocalCluster } from "../cluster-provider.js";
+import { provideCluster, startLocalCluster, thisMachineTitle } from "../cluster-provider.js";
 import { commandSpec } from "../command/command.js";
 import { type FilePattern, fillPatterns, readDeclared } from "../command/declared-files.js";
 import { currentClient, setCurrentClient } from "../current-client.js";
@@ -17,9 +16,11 @@ import type { AnyFunction } from "../graph/task-batch.js";
 import { isInTask } from "../in-task.js";
 import { mapCoreLimits, mapLimits, recordLimits } from "../limits.js";
 import { onTeam } from "../mpi/pack-for-team.js";
+import type { ProvideOptions } from "../provide-options.js";
 import { pythonFacts } from "../python/python-function.js";
 import type { TaskOptions } from "../task-options.js";
 import type { OwnArgs } from "./call-source.js";
+import type { CallShare } from "./calls/call-variables.js";
 import type { ContextRules } from "./calls/current-call.js";
 import {
   type CallJob,
@@ -36,6 +37,7 @@ import {
   viewFolder,
   writeResults,
 } from "./calls/result-files.js";
+import { ownCluster, taskNeeds } from "./cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
 import type {
   CallBatch,
@@ -50,9 +52,6 @@ import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { callFacts } from "./rerun/call-files.js";
 import { type CallList, taskIdAt } from "./rerun/match-calls.js";
-
-/** How the origin of a client begins whose cluster was started for the map. */
-const ownCluster = "a cluster of its own";
 
 interface MapClientOptions
   extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout" | "local"> {
@@ -103,7 +102,7 @@ async function startOwn(options: MapClientOptions) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
   const { cluster, title } = local
-    ? { cluster: await startLocalCluster(wish), title: "this machine" }
+    ? { cluster: await startLocalCluster(wish), title: thisMachineTitle }
     : await provideCluster({ ...wish, signal });
   try {
     const client = await Client.connect(cluster, { signal, closesCluster: true });
@@ -120,28 +119,6 @@ async function startOwn(options: MapClientOptions) {
     await cluster.close();
     throw error;
   }
-}
-
-const clusterOptions = ["nWorkers", "partition", "memPerWorker"] as const;
-
-/** What a cluster of its own is to be like for so many calls. */
-export function clusterWish(
-  options: ComputeMapOptions,
-  calls: number,
-  estimateMemory: ProvideOptions["estimateMemory"],
-): ProvideOptions {
-  const { nWorkers: workers, progress, ...wanted } = options;
-  const { partition, memPerWorker, setupTimeout, interactive } = wanted;
-  const start = { setupTimeout, interactive, isQuiet: progress === false };
-  return { workers, calls, partition, memPerWorker, estimateMemory, ...start };
-}
-
-/** A cluster that is there already is as it is: what there is to say of options that do nothing. */
-export function ignoredOptions(options: ComputeMapOptions, origin: string): string[] {
-  const given = clusterOptions.filter((name) => options[name] !== undefined);
-  if (given.length === 0 || origin.startsWith(ownCluster)) return [];
-  const names = given.map((name) => spellingFor(options.advice)(name));
-  return [`ignored, since ${origin} has its workers already: ${names.join(", ")}`];
 }
 
 /** What workers say of the folder of a run, once they have been asked. */
@@ -290,10 +267,12 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   // A command has its own folder. A function needs a process to change it, since threads share theirs.
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
+  const share = shareOf(plan);
   const job: CallJob = {
     ...{ ...called, ...limits, context },
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),
+    ...(share && { share }),
   };
   const task =
     folder === undefined
@@ -326,10 +305,18 @@ async function calledOf(plan: MapPlan): Promise<Pick<CallJob, "fn" | "prepare" |
 
 /** Options of tasks among those of a map; it tries calls again by itself. */
 function taskOptions(options: ComputeMapOptions): TaskOptions {
-  const { priority, workers, allowOtherWorkers, resources, slots, ranks, ...rest } = options;
-  const { executor, maxDurationMs, memoryBytes } = rest;
-  const placed = { priority, workers, allowOtherWorkers, resources, slots, ranks };
-  return { ...placed, executor, maxDurationMs, memoryBytes };
+  const { priority, workers, allowOtherWorkers, ranks, executor, maxDurationMs } = options;
+  const placed = { priority, workers, allowOtherWorkers, ranks };
+  return { ...placed, executor, maxDurationMs, ...taskNeeds(options) };
+}
+
+/** Undefined: the calls keep the variables of their slot. */
+function shareOf({ fn, options }: MapPlan): CallShare | undefined {
+  const { cpusPerCall: cpus } = options;
+  const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
+  const gpus = taskNeeds(options).resources?.GPU;
+  if (cpus === undefined && !gpus) return undefined;
+  return { threads: cpus && Math.max(1, Math.floor(cpus / ranks)), gpus };
 }
 
 /** A call that is done, as it goes through the core. */

@@ -17,6 +17,7 @@ import {
   uncomparedText,
 } from "./advice.js";
 import { stackValues } from "./calls/stacked-arrays.js";
+import { clusterNotes, clusterWish, ownCluster } from "./cluster-options.js";
 import {
   type CallResult,
   leavesFiles,
@@ -35,7 +36,7 @@ import { isRestored } from "./folder/stored-code.js";
 import { callArguments } from "./inputs.js";
 import { handleInterrupts } from "./interrupts.js";
 import { checkLogfile, LogFile, logPath } from "./log-file.js";
-import { clusterWish, ignoredOptions, localRules, withClient } from "./map-cluster.js";
+import { localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
 import { MapReporter } from "./map-reporter.js";
 import { interpreterOf } from "./python-route.js";
@@ -342,7 +343,11 @@ export class MapRun<R, O extends Output = "files">
     const cluster = { ...options, wish, signal: stop };
     await withClient(cluster, async (client, origin, leave) => {
       const scheduler = client.schedulerAddress;
-      const odd = [...ignoredOptions(options, origin), ...commandNotes(fn, inputs.count)];
+      const { cluster: handle } = client.session;
+      // A cluster that stays may have work to come of which nobody knows yet.
+      const endsWithMap = origin.startsWith(ownCluster) && options.stopClient !== false;
+      if (endsWithMap) calls.onFirstSent = () => handle?.releaseIdleWorkers?.();
+      const odd = [...clusterNotes(options, origin, handle), ...commandNotes(fn, inputs.count)];
       const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd];
       const known = this.#folder?.found ?? 0;
       const where = `${origin} (${scheduler})`;

@@ -54,6 +54,8 @@ export class RunCalls {
   hasBegun = false;
   /** What the keys of its tasks have in common, once calls are made. */
   mapId: string | undefined;
+  /** Called once, when the scheduler has its first tasks. */
+  onFirstSent: (() => void) | undefined;
   readonly #plan: MapPlan;
   readonly #rules: MapRules;
   readonly #report: RunningReport;
@@ -147,6 +149,7 @@ export class RunCalls {
   ): CallSender {
     const onEvent = (event: MapEvent) => {
       if (event.type === "packed") {
+        if (!this.hasBegun) this.onFirstSent?.();
         this.hasBegun = true;
         this.#printer.log?.begin();
       }

@@ -84,3 +84,19 @@ describe("a worker that asks", () => {
     );
   });
 });
+
+describe("a job for one call", () => {
+  const partition = { ...node, defMemPerCpuMib: 1000, maxMemPerCpuMib: 8000 };
+  const call = (memPerWorker: string, coresPerWorker: number) =>
+    resolve({ memPerWorker, coresPerWorker, isForOneCall: true }, partition);
+
+  it("has only the cores that the call needs, or that SLURM demands for its memory", () => {
+    expect(call("6000 MiB", 1)).toEqual({ memoryMib: 6000, cores: 1, warnings: [] });
+    expect(call("20000 MiB", 1)).toEqual({ memoryMib: 20_000, cores: 3, warnings: [] });
+    expect(call("20000 MiB", 4)).toEqual({ memoryMib: 20_000, cores: 4, warnings: [] });
+  });
+
+  it("is refused instead of getting less memory", () => {
+    expect(() => call("70000 MiB", 1)).toThrow(/need 70000 MiB.* 63900 MiB/);
+  });
+});

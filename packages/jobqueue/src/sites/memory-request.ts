@@ -13,6 +13,8 @@ export interface RequestWish {
   readonly memPerWorker: string | number;
   /** Null: as many as go with the memory. */
   readonly coresPerWorker: number | null;
+  /** The memory is what one call needs: the job gets more cores for it, and never less of it. */
+  readonly isForOneCall?: boolean;
   /** What is left of a limit for all that is not the worker itself. */
   readonly cushionMib: number;
 }
@@ -38,13 +40,19 @@ const leastMemPerCpuMib = 1000;
 export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobRequest {
   const wished = parseMemory(wish.memPerWorker);
   const memoryMib = wished ?? shareOf(wish, limits);
-  const cores = wish.coresPerWorker ?? coresFor(memoryMib, limits);
+  const forced =
+    wish.isForOneCall && wished !== null ? forcedCores(wished + wish.cushionMib, limits) : 1;
+  const cores = Math.max(forced, wish.coresPerWorker ?? coresFor(memoryMib, limits));
   const limit = limitFor(cores, limits);
   const most = limit === null ? null : Math.max(1, limit - wish.cushionMib);
   if (memoryMib === null || most === null || memoryMib <= most) {
     return { memoryMib, cores, warnings: [] };
   }
   const where = `partition ${limits.partition.name}`;
+  if (wish.isForOneCall && wished !== null) {
+    const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
+    throw new JobOptionError("partition", `${why}: ask for less, or name another partition`);
+  }
   const warning = `${where} has no ${memoryMib} MiB for ${cores} cores: using ${most} MiB`;
   return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
 }
@@ -83,12 +91,16 @@ function perCoreMib({ defMemPerCpuMib, nodeMemoryMib, nodeCpus }: Partition): nu
 }
 
 // As many as SLURM would count for this memory, so that none lies idle beside its worker.
-function coresFor(memoryMib: number | null, { partition, qosMemoryMib }: PartitionLimits): number {
-  const perCore = perCoreMib(partition);
+function coresFor(memoryMib: number | null, limits: PartitionLimits): number {
+  const perCore = perCoreMib(limits.partition);
   if (memoryMib === null || perCore === null) return 1;
+  const filling = Math.min(Math.floor(memoryMib / perCore), limits.partition.nodeCpus ?? Infinity);
+  return Math.max(filling, forcedCores(memoryMib, limits));
+}
+
+/** The fewest that a job with so much memory may have. */
+function forcedCores(memoryMib: number, { partition, qosMemoryMib }: PartitionLimits): number {
   const { maxMemPerCpuMib, nodeCpus } = partition;
-  const forced =
-    maxMemPerCpuMib === null || qosMemoryMib !== null ? 1 : Math.ceil(memoryMib / maxMemPerCpuMib);
-  const cores = Math.max(1, Math.floor(memoryMib / perCore), forced);
-  return nodeCpus === null ? cores : Math.min(cores, nodeCpus);
+  if (maxMemPerCpuMib === null || qosMemoryMib !== null) return 1;
+  return Math.min(Math.ceil(memoryMib / maxMemPerCpuMib), nodeCpus ?? Infinity);
 }

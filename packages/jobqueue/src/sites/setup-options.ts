@@ -51,6 +51,8 @@ export interface Setup {
   readonly memPerWorker: string | number;
   readonly estimateMib: number | null;
   readonly coresPerWorker: number | null;
+  /** Cores and memory are what one call needs. */
+  readonly isForOneCall?: boolean;
   readonly processes: number;
   readonly atLeast: number;
   readonly timeoutMs: number;

@@ -137,13 +137,18 @@ async function startOn(
   for (const warning of request.warnings) line.say(`warning: ${warning}`);
   const cores = Math.max(request.cores, setup.processes);
   const memory = request.memoryMib === null ? "" : `, ${request.memoryMib} MiB`;
-  const each = `${counted(cores, "core")}${memory} each`;
+  const gpus = setup.cluster.gpus ? `, ${counted(setup.cluster.gpus, "GPU")}` : "";
+  const each = `${counted(cores, "core")}${memory}${gpus} each`;
+  // Cores that only come with the memory are no room for a second call.
+  const slots = setup.isForOneCall
+    ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
+    : { cores };
   line.say(`asking for ${counted(setup.nWorkers, "worker")} in ${partition.name}: ${each}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
     ...memoryOptions(request.memoryMib),
-    cores,
+    ...slots,
     processes: setup.processes,
     queue: partition.name,
     nWorkers: setup.nWorkers,

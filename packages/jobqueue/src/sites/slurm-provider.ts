@@ -10,21 +10,20 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
+import { jobOptionsFor, workersFor } from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
 
-/** More workers than that are not asked for unless somebody says so. */
-export const mostUnasked = 100;
-
 export const slurmProvider: ClusterProvider = {
   name: "slurm",
   title: "SLURM jobs",
 
-  async isAvailable({ isQuiet = false, partition }: ProvideOptions): Promise<boolean> {
+  async isAvailable({ isQuiet = false, partition, batchSystem }: ProvideOptions): Promise<boolean> {
     if (!isOnPath("sinfo")) return false;
-    const line = lineFor("acme", isQuiet);
+    // Who has named it gets an error, and not this machine.
+    const line = lineFor("acme", isQuiet || batchSystem !== undefined);
     const { SLURM_CONF: configuration = "" } = process.env;
     // For a minute sinfo would wait for the file to come.
     if (configuration !== "" && !existsSync(configuration)) {
@@ -58,9 +57,13 @@ export const slurmProvider: ClusterProvider = {
 
   async start({ isQuiet = false, signal, ...wish }: ProvideOptions) {
     const site = siteOf(hostname());
-    const isOpen = wish.partition === "auto" && wish.memPerWorker === undefined;
+    const options = setupFor(wish);
+    const isOpen = wish.partition === "auto" && options.memPerWorker === undefined;
     const memoryEstimate = isOpen ? await wish.estimateMemory?.() : undefined;
-    const setup = readSetup({ ...setupFor(wish), memoryEstimate }, site);
+    const setup = {
+      ...readSetup({ ...options, memoryEstimate }, site),
+      isForOneCall: wish.needs !== undefined,
+    };
     const line = lineFor(site.name, isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.
     const waitsOn = wish.setupTimeout === undefined;
@@ -72,9 +75,13 @@ export const slurmProvider: ClusterProvider = {
 
 /** As if the map had called the site's own setup function. */
 export function setupFor(wish: ProvideOptions): SetupOptions {
-  const { workers, calls, partition, memPerWorker, setupTimeout: timeout, interactive } = wish;
-  const unasked = calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked));
-  return { nWorkers: workers ?? unasked, partition, memPerWorker, timeout, interactive };
+  const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
+  return {
+    ...{ nWorkers: workersFor(wish), partition, timeout, interactive, ...jobOptionsFor(wish) },
+    memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,
+    ...(needs && { coresPerWorker: needs.cpus ?? 1 }),
+    ...(jobOptions !== undefined && { jobExtra: [jobOptions].flat() }),
+  };
 }
 
 /** The site whose machines are called so; else a plain one. */

@@ -31,6 +31,9 @@ export class SparkCluster extends JobQueueCluster {
     this.applicationId = parts.applicationId;
   }
 
+  /** @internal The application keeps its executors, whether workers run in them or not. */
+  override releaseIdleWorkers(): void {}
+
   /**
    * Starts the application and the scheduler, and asks for `nWorkers` if there are to be some at once.
    *

@@ -19,19 +19,28 @@ export type Spelling = (option: string, flag?: string) => string;
 export type Wording = string | ((spell: Spelling) => string);
 
 const flags: Readonly<Record<string, string>> = {
+  account: "--account",
+  batchSystem: "--batch-system",
   cleanupPayload: "--cleanup-payload",
   container: "--container",
+  cpusPerCall: "--cpus-per-call",
   exitCodes: "--exit-codes",
+  gpusPerCall: "--gpus-per-call",
   gracePeriodMs: "--grace-period",
+  jobOptions: "--job-option",
+  local: "--local",
+  memPerCall: "--mem-per-call",
   memPerWorker: "--mem",
   nWorkers: "--workers",
   outputDir: "--output-dir",
+  prologue: "--prologue",
   python: "--python",
   resultDims: "--result-dims",
   resultDtype: "--result-dtype",
   resultShape: "--result-shape",
   setupTimeout: "--setup-timeout",
   timeLimitMs: "--time-limit",
+  walltime: "--walltime",
 };
 
 export const spellingFor =

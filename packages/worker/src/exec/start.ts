@@ -87,5 +87,8 @@ export function slotEnvironments(
   slots: number,
 ): SlotEnvironment[] {
   if (devices === undefined || slots === 1) return new Array<SlotEnvironment>(slots);
-  return dealDevices(devices, slots).map((own) => ({ CUDA_VISIBLE_DEVICES: own.join(",") }));
+  return dealDevices(devices, slots).map((own) => ({
+    CUDA_VISIBLE_DEVICES: own.join(","),
+    ACME_WORKER_GPUS: devices.join(","),
+  }));
 }

@@ -16,6 +16,7 @@ import {
 import { CallInterruptedError } from "../../errors.js";
 import { pythonProcessLimits } from "../../limits.js";
 import { ResultValueError } from "../map-errors.js";
+import { type CallShare, setCallVariables } from "./call-variables.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type ResultLayout, resultArrays, tuple } from "./result-values.js";
 import { withTimeLimit } from "./time-limit.js";
@@ -66,6 +67,8 @@ export interface CallJob {
   readonly declared?: (DeclaredFiles & { readonly folder: string }) | undefined;
   /** The working directory for the calls, if the worker's own may be another. */
   readonly cwd?: string | undefined;
+  /** The CPUs and GPUs of each call, if the map has said. */
+  readonly share?: CallShare | undefined;
   /** `fn` gives a {@link PythonReport}: of a process of its own, or the one that it gets from Dask's worker. */
   readonly python?: "process" | "dask" | undefined;
   /** Gets ready for a call, outside of its time limit. */
@@ -137,10 +140,12 @@ export async function runEach(
 ): Promise<CallsReport> {
   const calls = new TaskCalls(job, shared, store);
   const before = job.cwd === undefined ? undefined : process.cwd();
+  const resetVariables = job.share && setCallVariables(job.share);
   try {
     if (job.cwd !== undefined) process.chdir(job.cwd);
     await calls.make(sent);
   } finally {
+    resetVariables?.();
     if (before !== undefined) process.chdir(before);
     // Also of a task that ends early: what it has done is not to be done again.
     await calls.flush();

@@ -7,12 +7,12 @@ import { inspect } from "node:util";
 import { spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
+import { ofOwnCluster } from "../cluster-options.js";
 import type { ComputeMapOptions } from "../compute-options.js";
 import type { RunPlace } from "../rerun/project-move.js";
 import type { RunPaths } from "./run-paths.js";
 
-/** They describe a cluster that the map starts by itself. */
-const ofCluster = ["nWorkers", "partition", "memPerWorker", "setupTimeout", "local"] as const;
+const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
 
 const ofCalls = [
   "retries",
@@ -20,6 +20,9 @@ const ofCalls = [
   "gracePeriodMs",
   "parallelism",
   "maxInFlight",
+  "cpusPerCall",
+  "memPerCall",
+  "gpusPerCall",
   "resources",
   "slots",
   "ranks",
@@ -33,6 +36,15 @@ const ofCalls = [
 ] as const;
 
 const kept = [...ofCluster, ...ofCalls, "container"] as const;
+
+/** An option that is given now, and the earlier ones that it would contradict. */
+const replacing = [
+  ["cleanupPayload", "container"],
+  ["memPerCall", "memPerWorker", "memoryBytes"],
+  ["memPerWorker", "memPerCall"],
+  ["memoryBytes", "memPerCall"],
+  ["slots", "cpusPerCall"],
+] as const;
 
 /** What earlier starts of the run were given; the latest wins. */
 export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
@@ -49,10 +61,11 @@ export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeM
 
 function override(earlier: ComputeMapOptions, given: ComputeMapOptions): ComputeMapOptions {
   // The size of batch jobs does not suit this machine, nor the other way round.
-  const isLocal = given.local ?? (given.partition === undefined && earlier.local === true);
+  const isLocal =
+    given.local ?? ((given.partition ?? given.batchSystem) === undefined && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
-  // Files that are to be removed cannot be linked.
-  return { ...without(base, given.cleanupPayload ? ["container"] : []), ...definedOnly(given) };
+  const replaced = replacing.flatMap(([name, ...others]) => (given[name] ? others : []));
+  return { ...without(base, replaced), ...definedOnly(given) };
 }
 
 const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>

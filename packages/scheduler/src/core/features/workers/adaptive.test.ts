@@ -34,6 +34,11 @@ it("counts what workers have as well as what waits", () => {
   expect(adaptiveTarget(state)).toBe(4);
 });
 
+it("counts the slots that tasks occupy", () => {
+  const state = after("worker w1 nthreads=4\nclient c1", `graph c1 ${names("inc", 6)} slots=4`);
+  expect(adaptiveTarget(state, { targetDurationMs: 1 })).toBe(6);
+});
+
 it("keeps who is busy, and lets the others go", () => {
   const state = after("worker w1\nworker w2\nworker w3\nclient c1", "graph c1 inc-1");
   expect(adaptiveTarget(state)).toBe(1);

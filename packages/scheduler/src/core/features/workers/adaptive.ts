@@ -151,8 +151,16 @@ function wantedForWork(
   const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetUs, lang));
   const threadsEach =
     own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
-  const wanted = Math.ceil(threads / Math.max(1, threadsEach));
+  const wanted = Math.ceil((threads * slotsPerTask(own)) / Math.max(1, threadsEach));
   return waiting.tasks > 0 && workers.length === 0 ? Math.max(1, wanted) : wanted;
+}
+
+/** Judged by one task of each worker, so that not all are looked at. */
+function slotsPerTask(workers: Workers): number {
+  const tasks = workers.flatMap(({ processing: [first] }) => first ?? []);
+  return tasks.length === 0
+    ? 1
+    : sum(tasks, (task) => task.constraint.spec.slots ?? 1) / tasks.length;
 }
 
 function threadsForRemaining(state: State, targetUs: number, asked: OwnWorkers["lang"]): number {

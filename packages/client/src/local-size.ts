@@ -1,0 +1,60 @@
+// How many workers this machine starts, so that only as many calls run at once as fit on it.
+import { readdirSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import type { LocalClusterOptions } from "@acme/cluster";
+import { machineMemoryBytes } from "@acme/runtime";
+import { counted, formatBytes } from "@acme/runtime/text";
+import { NoClusterError } from "./errors.js";
+import type { ProvideOptions } from "./provide-options.js";
+
+export interface Machine {
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  /** As `CUDA_VISIBLE_DEVICES` names them. */
+  readonly gpus: readonly string[];
+}
+
+export function thisMachine(): Machine {
+  const named = process.env.CUDA_VISIBLE_DEVICES?.split(",").map((name) => name.trim());
+  // CUDA counts the devices that it may open from 0, whatever their files are called.
+  const found = () => readdirSync("/dev").filter((name) => /^nvidia\d+$/.test(name));
+  const gpus = named?.filter((name) => !/^(-\d+)?$/.test(name)) ?? found().map((_, k) => `${k}`);
+  return { cpus: availableParallelism(), memoryBytes: machineMemoryBytes(), gpus };
+}
+
+/** @throws NoClusterError if not even one call fits */
+export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterOptions {
+  const { workers: wanted, memPerWorker, needs = {} } = wish;
+  const { cpus = 1, gpus = 0 } = needs;
+  const amounts = [
+    [needs.cpus, machine.cpus, (count: number) => counted(count, "CPU"), ""],
+    [needs.memoryBytes, machine.memoryBytes, formatBytes, ""],
+    [
+      needs.gpus,
+      machine.gpus.length,
+      (count: number) => counted(count, "GPU"),
+      ", name them in CUDA_VISIBLE_DEVICES,",
+    ],
+  ] as const;
+  let fit = Number.POSITIVE_INFINITY;
+  for (const [needed, there, text, others] of amounts) {
+    if (!needed) continue;
+    fit = Math.min(fit, Math.floor(there / needed));
+    if (fit > 0) continue;
+    throw new NoClusterError(
+      `a call needs ${text(needed)}, and this machine has ${text(there)}: ask for less${others} ` +
+        "or run the map where there is a batch system",
+    );
+  }
+  const calls = Math.min(fit, Math.max(wanted ?? 1, machine.cpus));
+  const nWorkers = Math.min(wanted ?? calls, calls);
+  // Calls in the threads of one worker would not keep to their own GPUs.
+  const callsEach = gpus > 0 ? 1 : Math.max(1, Math.floor(calls / Math.max(1, nWorkers)));
+  const devices = (k: number) => machine.gpus.slice(k * gpus, (k + 1) * gpus);
+  return {
+    nWorkers,
+    threadsPerWorker: cpus * callsEach,
+    memoryLimit: memPerWorker,
+    gpus: gpus === 0 ? undefined : Array.from({ length: nWorkers }, (_, k) => devices(k)),
+  };
+}

@@ -1,0 +1,28 @@
+// The variables that tell the libraries and programs of a call how many CPUs and which GPUs it has. Each
+// slot of a worker has variables of its own, which the processes that it starts inherit.
+
+/** What each call of a map was promised. */
+export interface CallShare {
+  readonly threads: number | undefined;
+  readonly gpus: number | undefined;
+}
+
+const threadVariables = ["OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"];
+
+/** @returns what puts them back, for the tasks that the slot runs next */
+export function setCallVariables({ threads, gpus = 0 }: CallShare): () => void {
+  const { env } = process;
+  const values = threads === undefined ? [] : threadVariables.map((name) => [name, `${threads}`]);
+  // A slot sees only its share of the worker's GPUs, also if its task has them all.
+  const all = env.ACME_WORKER_GPUS;
+  if (all && gpus >= all.split(",").length) values.push(["CUDA_VISIBLE_DEVICES", all]);
+  const wanted: Record<string, string> = Object.fromEntries(values);
+  const before = Object.keys(wanted).map((name) => [name, env[name]] as const);
+  Object.assign(env, wanted);
+  return () => {
+    for (const [name, value] of before) {
+      if (value === undefined) delete env[name];
+      else env[name] = value;
+    }
+  };
+}

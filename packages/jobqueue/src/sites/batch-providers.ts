@@ -1,0 +1,77 @@
+// The cluster that a map gets on a batch system that it names. Only SLURM is found without being named:
+// `qsub` alone is the command of four systems.
+import type { ClusterProvider, ProvideOptions } from "@acme/client";
+import { standardError } from "@acme/runtime";
+import { counted, formatBytes } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import * as clusters from "../batch-clusters.js";
+import type { JobQueueOptions } from "../cluster-options.js";
+import { awaitFirstWorker, jobOptionsFor, workersFor } from "./map-jobs.js";
+import { parseMemory } from "./memory-request.js";
+import { StatusLine } from "./status-line.js";
+
+const systems = [
+  ["pbs", "PBS", clusters.PBSCluster],
+  ["sge", "Grid Engine", clusters.SGECluster],
+  ["lsf", "LSF", clusters.LSFCluster],
+  ["moab", "Moab", clusters.MoabCluster],
+  ["htcondor", "HTCondor", clusters.HTCondorCluster],
+  ["oar", "OAR", clusters.OARCluster],
+] as const;
+
+export const batchProviders: readonly ClusterProvider[] = systems.map(([name, title, kind]) => ({
+  name,
+  title: `${title} jobs`,
+  isAvailable: ({ batchSystem }) => batchSystem === name,
+
+  async start(wish) {
+    const line = new StatusLine(
+      "acme",
+      wish.isQuiet ? { write: () => true } : standardError,
+      title,
+    );
+    const options = batchOptionsFor(name, wish);
+    line.say(
+      `asking ${title} for ${counted(options.nWorkers, "worker")}: ${sizeText(options)} each`,
+    );
+    return awaitFirstWorker(await kind.start(options), line, wish);
+  },
+}));
+
+/** One call runs in each job. What the map does not say comes from the configuration. */
+export function batchOptionsFor(system: string, wish: ProvideOptions) {
+  const { cpus = 1, memoryBytes = wish.memPerWorker } = wish.needs ?? {};
+  const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
+  const given = [wish.jobOptions ?? []].flat();
+  const directives = system === "sge" ? forGridEngine(given, cpus, memoryMib) : given;
+  return {
+    ...jobOptionsFor(wish),
+    ...definedOnly({
+      queue: wish.partition,
+      memory: memoryMib === null ? undefined : memoryMib * 1024 ** 2,
+      jobExtraDirectives: directives.length === 0 ? undefined : directives,
+    }),
+    cores: cpus,
+    processes: 1,
+    nWorkers: workersFor(wish) ?? 1,
+  } satisfies JobQueueOptions;
+}
+
+/** Each site names these itself: the usual names count unless the user has given the site's. */
+function forGridEngine(given: readonly string[], cpus: number, memoryMib: number | null): string[] {
+  const lacks = (pattern: RegExp) => !given.some((line) => pattern.test(line));
+  return [
+    ...(cpus > 1 && lacks(/(^|\s)-pe\s/) ? [`-pe smp ${cpus}`] : []),
+    ...(memoryMib !== null && lacks(/mem\w*=/) ? [`-l mem_free=${memoryMib}M`] : []),
+    ...given,
+  ];
+}
+
+function sizeText({ cores, memory, gpus }: ReturnType<typeof batchOptionsFor>): string {
+  const sizes = [
+    counted(cores, "core"),
+    memory && formatBytes(memory),
+    gpus && counted(gpus, "GPU"),
+  ];
+  return sizes.filter(Boolean).join(", ");
+}

@@ -1,0 +1,42 @@
+// What all clusters have in common that a map starts by itself: how many jobs there are, what they ask
+// for besides cores and memory, and the wait for the first one.
+import type { ProvideOptions } from "@acme/client";
+import { definedOnly } from "@acme/runtime/values";
+import type { JobQueueCluster } from "../job-queue-cluster.js";
+import { awaitWorkers } from "./await-workers.js";
+import type { StatusLine } from "./status-line.js";
+
+/** More workers than that are not asked for unless somebody says so. */
+const mostUnasked = 100;
+
+/** Until it is said that it goes on with those that are there. */
+const waitMs = 60_000;
+
+export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
+  workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
+
+/** Only those that are given, so that the site's own hold otherwise. */
+export function jobOptionsFor({ walltime, account, prologue, needs }: ProvideOptions) {
+  const jobScriptPrologue = prologue === undefined ? undefined : [prologue].flat();
+  return definedOnly({ walltime, account, jobScriptPrologue, gpus: needs?.gpus });
+}
+
+/** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */
+export async function awaitFirstWorker<C extends JobQueueCluster>(
+  cluster: C,
+  line: StatusLine,
+  { setupTimeout, signal, calls = 2 }: ProvideOptions,
+): Promise<C> {
+  try {
+    // Neither the program nor spark-submit has said how many.
+    if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);
+    const timeoutMs = setupTimeout === undefined ? waitMs : setupTimeout * 1_000;
+    const waitsOn = setupTimeout === undefined;
+    const asksNobody = { atLeast: 1, answerMs: 0, ask: null };
+    await awaitWorkers(cluster, line, { ...asksNobody, timeoutMs, waitsOn, signal });
+    return cluster;
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
