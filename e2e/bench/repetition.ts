@@ -14,7 +14,8 @@ export const workMs = 900_000;
  * `before` is acme from another checkout; `dask-inf` is Dask with `worker-saturation: inf`; `node` is
  * no scheduler, but the same work in plain Node.
  */
-export type SystemName = "acme" | "before" | "dask-inf" | "node" | "piscina" | EnvironmentName;
+export type SystemName =
+  "acme" | "before" | "dask-inf" | "node" | "piscina" | "sbatch" | EnvironmentName;
 
 export interface RepetitionSettings {
   readonly system: SystemName;
@@ -94,6 +95,7 @@ export class Repetition extends ProcessCluster {
   commandFor(program: string, parameters: object = {}): Command {
     const files: Partial<Record<SystemName, string>> = {
       node: "with-node.js",
+      sbatch: `${program}.js`,
       ray: "with-ray.py",
       hyperqueue: "with-hyperqueue.py",
     };

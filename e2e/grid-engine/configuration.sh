@@ -94,6 +94,8 @@ tell_master() {
   done
   group_text >"$told/group"
   "$qconf" -Ahgrp "$told/group"
+  smp_text >"$told/smp"
+  "$qconf" -Ap "$told/smp"
   queue_text >"$told/queue"
   "$qconf" -Aq "$told/queue"
   "$qconf" -ssconf | sed -e 's|^schedule_interval.*|schedule_interval 0:0:2|' \
@@ -102,6 +104,13 @@ tell_master() {
   "$qconf" -Msconf "$told/scheduler"
   touch "$grid_dir/complete"
 } >>"$grid_dir/log/qconf" 2>&1
+
+# The parallel environment that most sites have for several cores of one node.
+smp_text() {
+  printf '%s\n' "pe_name smp" "slots 999" "user_lists NONE" "xuser_lists NONE" "start_proc_args NONE" \
+    "stop_proc_args NONE" 'allocation_rule $pe_slots' "control_slaves FALSE" "job_is_first_task TRUE" \
+    "urgency_slots min" "accounting_summary FALSE" "qsort_args NONE"
+}
 
 host_text() {
   printf '%s\n' "hostname $1" "load_scaling NONE" "complex_values NONE" "user_lists NONE" \
@@ -125,7 +134,7 @@ min_cpu_interval 00:05:00
 processors UNDEFINED
 qtype BATCH INTERACTIVE
 ckpt_list NONE
-pe_list make
+pe_list smp
 rerun FALSE
 slots $node_slots
 tmpdir /tmp

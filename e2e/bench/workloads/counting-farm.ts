@@ -3,6 +3,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { repository } from "#e2e/harness/circumstances.js";
 import { atExit } from "#e2e/harness/process.js";
 
@@ -28,6 +29,8 @@ interface CountingFarm extends Disposable {
   readonly hostAddress: string;
   /** The names of the commands sent between two times, in seconds since 1970. */
   sentBetween(from: number, to: number): string[];
+  /** Core-seconds of all jobs so far, by SLURM's record in whole seconds; waits until none is left. */
+  allocatedSeconds(): Promise<number>;
 }
 
 export function startFarm(): CountingFarm {
@@ -38,6 +41,8 @@ export function startFarm(): CountingFarm {
   ) as Record<string, string>;
   const shared = found.ACME_FARM_SHARED as string;
   const log = join(shared, "commands");
+  const completions = join(shared, "../log/jobcomp.txt");
+  const recordedBefore = readFileSync(completions, "utf8").length;
   const bin = join(shared, "bin");
   mkdirSync(bin, { recursive: true });
   for (const command of commands) writeShim(join(bin, command), command, log);
@@ -59,11 +64,25 @@ export function startFarm(): CountingFarm {
       const sent = readFileSync(log, "utf8").matchAll(/^(\S+) (\w+)$/gm);
       return [...sent].flatMap(([, at, name]) => (+at! >= from && +at! <= to ? [name!] : []));
     },
+    async allocatedSeconds() {
+      const there = { env: { ...env, ...found }, encoding: "utf8" } as const;
+      while (execFileSync("squeue", ["--noheader"], there) !== "") await sleep(500);
+      const jobs = readFileSync(completions, "utf8").slice(recordedBefore).split("\n");
+      return jobs.reduce((sum, line) => sum + coreSeconds(line), 0);
+    },
     [Symbol.dispose]() {
       process.off("exit", end);
       end();
     },
   };
+}
+
+/** A job that was cancelled while it waited has no nodes. */
+function coreSeconds(record: string): number {
+  const field = (name: string) => new RegExp(`\\b${name}=(\\S*)`).exec(record)?.[1] ?? "";
+  if (!field("NodeList").startsWith("node")) return 0;
+  const ms = Date.parse(field("EndTime")) - Date.parse(field("StartTime"));
+  return (Number(field("ProcCnt")) * ms) / 1_000;
 }
 
 function writeShim(path: string, command: string, log: string): void {

@@ -1,5 +1,6 @@
 // All workloads by suite, in the order in which they run.
 import type { Workload } from "../workload.js";
+import { allocations } from "./allocation.js";
 import { data } from "./data.js";
 import { graphs } from "./graphs.js";
 import { latency } from "./latency.js";
@@ -28,5 +29,6 @@ export const suites: Readonly<Record<string, readonly Workload[]>> = {
   rerun,
   pages,
   queue,
+  allocation: allocations,
   launchers,
 };

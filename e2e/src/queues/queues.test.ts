@@ -43,7 +43,7 @@ it("acme map starts jobs of Grid Engine if it is named", async (context) => {
   const queue = await enterGrid(context);
   const acme = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
   const call = ["-c", "sh -c 'echo $0 $NSLOTS $OMP_NUM_THREADS $FSLDIR'", "--times", "1"];
-  const needs = ["--cpus-per-call", "2", "--mem-per-call", "100MB", "--job-option", "-pe make 2"];
+  const needs = ["--cpus-per-call", "2", "--mem-per-call", "100MB"];
   const jobs = [
     "--batch-system",
     "sge",

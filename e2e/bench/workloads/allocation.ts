@@ -1,0 +1,39 @@
+// What a map costs on SLURM: the core-seconds that its jobs were allocated, over those that its calls
+// needed. The calls sleep, so that two cores can stand for a cluster.
+import type { Workload } from "../workload.js";
+import { startFarm } from "./counting-farm.js";
+
+const workers = 8;
+
+const allocation = (name: string, calls: string, durations: readonly number[]): Workload => ({
+  name: `allocation-${name}`,
+  measures:
+    `${calls} as programs on SLURM, in at most ${workers} jobs of one core at a time: a map that ` +
+    "starts its own jobs, dask-jobqueue with adapt(), and sbatch --array with a job for each call",
+  others: ["dask-jobqueue", "sbatch"],
+  slow: true,
+  async run(repetition) {
+    const seconds = repetition.quick ? durations.slice(-4) : durations;
+    using farm = startFarm();
+    const given = { workers, seconds, host: farm.hostAddress };
+    const command = repetition.commandFor("allocation", given);
+    const { elapsed = 0 } = await repetition.figuresOf({
+      ...command,
+      env: farm.env,
+      cwd: farm.shared,
+    });
+    const useful = seconds.reduce((sum, one) => sum + one, 0);
+    return {
+      "allocated over useful (core-seconds per core-second)":
+        (await farm.allocatedSeconds()) / useful,
+      "time to completion (s)": elapsed,
+    };
+  },
+});
+
+const tail = Array.from({ length: 30 }, (_, k) => (k % 15 === 7 ? 60 : k % 6 === 2 ? 20 : 5));
+
+export const allocations = [
+  allocation("short", "200 calls of 2 s", new Array<number>(200).fill(2)),
+  allocation("tail", "23 calls of 5 s, five of 20 s and two of 60 s", tail),
+];
