@@ -25,7 +25,7 @@ const acme = (words: string[], CUDA_VISIBLE_DEVICES = "") =>
   execa(process.execPath, [program, ...words], {
     cwd,
     reject: false,
-    env: { CUDA_VISIBLE_DEVICES },
+    env: { CUDA_VISIBLE_DEVICES, OMP_NUM_THREADS: "1" },
   });
 const map = ["map", "-c", "sh call.sh {0}", "-i", "0:3", "--local", "-o", "out"];
 const linesOf = (file: string) => readFileSync(join(cwd, file), "utf8").trim().split(/ *\n/);
@@ -41,6 +41,14 @@ it("runs one call at a time if each needs all CPUs, with all its GPUs, also when
   expect([second.exitCode, second.stderr]).toEqual([0, expect.stringContaining("--mem-per-call")]);
   expect(linesOf("events").join("")).toBe("+-+-+-+-");
   expect(linesOf("seen")).toEqual(new Array(3).fill(`${cpus} 3,5`));
+});
+
+it("goes on without GPUs if told so", async () => {
+  writeFileSync(join(cwd, "fails.1"), "");
+  await acme([...map, "--gpus-per-call", "1"], "3");
+  rmSync(join(cwd, "fails.1"));
+  expect((await acme(["resume", "out", "--gpus-per-call", "0"])).exitCode).toBe(0);
+  expect(linesOf("seen")).toEqual(["1 3", "1 3", "1"]);
 });
 
 it("says how many calls share --mem", async () => {

@@ -52,6 +52,17 @@ it.each([
   expect(await queued(farm)).toEqual([]);
 });
 
+it("asks for jobs only for the calls that a resumed run has left", async () => {
+  const { stderr } = await runUserProgram(
+    farm,
+    "ParallelMap, command",
+    `const map = new ParallelMap(command("test", ["{0}", "=", "1"], { output: "none" }), [1, 1, 0]);
+     await map.compute({ outputDir: "out", onError: "continue", local: true });
+     await map.compute({ outputDir: "out", onError: "continue" });`,
+  );
+  expect(stderr).toContain("asking for 1 worker in");
+});
+
 it("keeps a job for each call that is left, and no other", async () => {
   // The farm runs four such jobs at once, so two wait in the queue.
   using program = programFolder(

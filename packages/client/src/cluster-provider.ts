@@ -1,7 +1,7 @@
 // Where a cluster comes from when nobody names one: providers are asked in order, the local
 // machine last. Packages for batch systems register theirs when they are imported.
 import { LocalCluster } from "@acme/cluster";
-import { checkOptions, expectKind } from "@acme/protocol";
+import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
 import { clientLimits } from "./limits.js";
 import { localSize, thisMachine } from "./local-size.js";
@@ -126,7 +126,11 @@ async function firstOf(
     } catch (cause) {
       options.signal?.throwIfAborted();
       const why = cause instanceof Error ? cause.message : String(cause);
-      throw new NoClusterError(`no cluster of ${title} was started: ${why}`, { cause });
+      const forShell = isAcmeError(cause) ? cause.shellMessage : undefined;
+      throw new NoClusterError(
+        (spell) => `no cluster of ${title} was started: ${spell(why, forShell ?? why)}`,
+        { cause },
+      );
     }
   }
   return undefined;

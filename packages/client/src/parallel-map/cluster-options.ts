@@ -101,11 +101,14 @@ export function refuseContradictions(options: MapClusterOptions): void {
 
 /** The options of tasks that say what a call needs. */
 export function taskNeeds(options: Options) {
-  const { cpusPerCall, memPerCall, gpusPerCall: GPU, resources } = options;
+  const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
+  // A task that asks for 0 GPUs would still wait for a worker that has the resource.
+  const { GPU, ...others } = resources ?? {};
+  const withGpus: Options["resources"] = gpusPerCall ? { ...others, GPU: gpusPerCall } : others;
   return {
     slots: cpusPerCall ?? options.slots,
     memoryBytes: memPerCall === undefined ? options.memoryBytes : parseBytes(memPerCall),
-    resources: GPU === undefined ? resources : { ...resources, GPU },
+    resources: gpusPerCall === undefined ? resources : withGpus,
   } satisfies TaskOptions;
 }
 
@@ -159,6 +162,13 @@ export function clusterNotes(
   if (!origin.startsWith(ownCluster))
     return ignored(ofOwnCluster, `${origin} has its workers already`);
   const notes = origin.endsWith(thisMachineTitle) ? ignored(ofJobs, "there are no batch jobs") : [];
+  const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
+  if (lacking.length > 0) {
+    notes.push(
+      `the calls wait for workers with ${lacking.join(", ")}, which those that a map starts have only if ` +
+        "the configuration says so: otherwise start a cluster with these resources, and give its client",
+    );
+  }
   const { memPerWorker = "auto", parallelism = Number.POSITIVE_INFINITY } = options;
   const fit = Math.floor((cluster?.threadsPerWorker ?? 1) / (taskNeeds(options).slots ?? 1));
   const sharing = Math.min(fit, parallelism);

@@ -339,7 +339,12 @@ export class MapRun<R, O extends Output = "files">
     const { fn, inputs, options, estimateMemory, note } = this.#plan;
     if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
-    const wish = clusterWish(options, inputs.count, estimate && this.#printer.estimated(estimate));
+    const known = this.#folder?.found ?? 0;
+    const wish = clusterWish(
+      options,
+      inputs.count - known,
+      estimate && this.#printer.estimated(estimate),
+    );
     const cluster = { ...options, wish, signal: stop };
     await withClient(cluster, async (client, origin, leave) => {
       const scheduler = client.schedulerAddress;
@@ -349,7 +354,6 @@ export class MapRun<R, O extends Output = "files">
       if (endsWithMap) calls.onFirstSent = () => handle?.releaseIdleWorkers?.();
       const odd = [...clusterNotes(options, origin, handle), ...commandNotes(fn, inputs.count)];
       const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd];
-      const known = this.#folder?.found ?? 0;
       const where = `${origin} (${scheduler})`;
       this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
       await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);

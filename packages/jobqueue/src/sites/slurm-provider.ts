@@ -20,7 +20,8 @@ export const slurmProvider: ClusterProvider = {
   name: "slurm",
   title: "SLURM jobs",
 
-  async isAvailable({ isQuiet = false, partition, batchSystem }: ProvideOptions): Promise<boolean> {
+  async isAvailable(wish: ProvideOptions): Promise<boolean> {
+    const { isQuiet = false, partition, batchSystem, walltime, account, jobOptions } = wish;
     if (!isOnPath("sinfo")) return false;
     // Who has named it gets an error, and not this machine.
     const line = lineFor("acme", isQuiet || batchSystem !== undefined);
@@ -41,10 +42,10 @@ export const slurmProvider: ClusterProvider = {
       // It is there, and too busy: if it stays so, the start fails with its words.
       if (error.timedOut) return true;
       const [why] = error.message.split("\n");
-      // Whoever names a partition wants compute nodes, and this machine is probably a login node.
-      if (partition !== undefined && !hasNoSystem(error)) {
+      // Whoever describes jobs wants compute nodes, and this machine is probably a login node.
+      if ((partition ?? walltime ?? account ?? jobOptions) !== undefined && !hasNoSystem(error)) {
         const text: Wording = (spell) =>
-          `SLURM does not answer (${why}), so no job can go to ${partition}: try again later, or ` +
+          `SLURM does not answer (${why}), so no job can go to ${partition ?? "its queue"}: try again later, or ` +
           `give ${spell("local: true", "--local")} to compute on this machine`;
         throw new JobClusterError(text, { cause: error });
       }

@@ -27,6 +27,7 @@ const flags: Readonly<Record<string, string>> = {
   exitCodes: "--exit-codes",
   gpusPerCall: "--gpus-per-call",
   gracePeriodMs: "--grace-period",
+  jobExtra: "--job-option",
   jobOptions: "--job-option",
   local: "--local",
   memPerCall: "--mem-per-call",
