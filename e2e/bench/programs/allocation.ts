@@ -1,4 +1,5 @@
 // Runs `sleep` once for each duration on SLURM: as a map that starts its own jobs, or as an array job.
+// The Python program of the same name does it with dask-jobqueue.
 import { execFileSync } from "node:child_process";
 import { command, ParallelMap } from "@acme/client";
 import "@acme/jobqueue";

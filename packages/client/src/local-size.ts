@@ -1,4 +1,5 @@
 // How many workers this machine starts, so that only as many calls run at once as fit on it.
+// Must not know how they are started.
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import type { LocalClusterOptions } from "@acme/cluster";

@@ -1,4 +1,5 @@
 // What is asked of a cluster that is started for somebody who names none.
+// Must not know which providers there are.
 import type { All } from "./known-options.js";
 
 /** What one call needs of its worker. */
