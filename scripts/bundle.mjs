@@ -23,6 +23,7 @@ const packages = fileURLToPath(new URL("../packages", import.meta.url));
 /** Started rather than imported, each alone in its thread or process. */
 const programs = {
   acme: ["src/cli.ts"],
+  client: ["src/parallel-map/detached/coordinator-main.ts"],
   jobqueue: ["src/shell/watchdog-main.ts"],
   mpi: ["src/team/member-main.ts", "src/team/member-thread.ts"],
   scheduler: ["src/cli.ts"],

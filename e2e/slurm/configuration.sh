@@ -40,7 +40,7 @@ MinJobAge=$remember_s
 MaxArraySize=$max_array_size
 JobRequeue=1
 JobAcctGatherType=jobacct_gather/linux
-JobAcctGatherFrequency=5
+JobAcctGatherFrequency=$([ "$enforces_memory" = 1 ] && printf "1\nJobAcctGatherParams=OverMemoryKill" || echo 5)
 $(accounting_lines)
 JobCompType=jobcomp/filetxt
 JobCompLoc=$farm_dir/log/jobcomp.txt

@@ -23,6 +23,7 @@ readonly kill_wait_s=${ACME_FARM_KILL_WAIT_S:-5}        # between TERM and KILL
 readonly remember_s=${ACME_FARM_REMEMBER_S:-300}        # how long jobs that are over can be seen
 readonly launch_s=${ACME_FARM_LAUNCH_S:-5}              # for a node to say that it has started a job
 readonly max_array_size=${ACME_FARM_MAX_ARRAY_SIZE:-1001}
+readonly enforces_memory=${ACME_FARM_ENFORCE_MEMORY:-0} # 1: jobs over their memory are killed
 
 # Folders that all nodes see at the same place although they lie in the temporary folder, of which
 # each node has its own; what jobs and their submitters share belongs into `shared`.

@@ -2,6 +2,7 @@
 // read. The only file of this package that may use signals and process exit.
 
 import { createRequire } from "node:module";
+import { cancelRun } from "@acme/client";
 import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
@@ -16,7 +17,7 @@ import { jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
-import { printTable, resultsCommand } from "./results-report.js";
+import { exitCodeAtEnd, printTable, resultsCommand } from "./results-report.js";
 import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
@@ -54,8 +55,17 @@ const actions: Actions = {
   },
 
   async results(folder, flags) {
+    const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if (flags.table === undefined) give(await resultsCommand(folder, flags, tell));
     else await printTable(folder, flags, tell);
+    process.exitCode ||= waited;
+  },
+
+  async cancel(folder, { name }) {
+    const { detached, done, calls } = await cancelRun(folder, { name });
+    tell(
+      `acme: the run is ${detached?.state} and has no jobs; ${done} of ${calls} calls are done\n`,
+    );
   },
 
   async env(name) {

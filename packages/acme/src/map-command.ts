@@ -35,7 +35,7 @@ type WhichMap = NonNullable<Parameters<typeof ParallelMap.open>[1]>;
 export interface MapOutcome {
   /** For standard output, a line each. */
   readonly lines: readonly string[];
-  readonly exitCode: 0 | 1;
+  readonly exitCode: number;
 }
 
 /** @throws MapUsageError, ArgumentError for words that make no sense; FunctionShipError, … */
@@ -184,34 +184,25 @@ async function compute(
   flags: ClusterFlags,
   options: ComputeMapOptions,
 ): Promise<MapOutcome> {
+  const { detach, then: thenCommand, coordinator, coordinatorOption: coordinatorOptions } = flags;
+  const ofDetached = definedOnly({ thenCommand, coordinator, coordinatorOptions });
+  if (!detach && Object.keys(ofDetached).length > 0) {
+    throw new MapUsageError("--then, --coordinator and --coordinator-option need --detach");
+  }
   const client = await connected(flags);
-  const { workers: nWorkers, partition, mem: memPerWorker, onError, retries } = flags;
-  const { timeLimit, acceptNewCode, quiet, setupTimeout, interactive, local } = flags;
-  const { cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account, prologue } = flags;
-  const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
   let failed = 0;
-  const note = (progress: { readonly failed: number }) => {
+  const onProgress = (progress: { readonly failed: number }) => {
     failed = progress.failed;
   };
   const isValues = options.output === "memory" || options.output === "none";
   const linesOf = (results: readonly unknown[] | StackedResults) =>
     isValues ? values(results, options.output) : places(pmap, flags, results);
+  // Options that are undefined count as given, where some make no sense together.
+  const all = { ...definedOnly({ ...options, client }), ...optionsOf(flags) };
   try {
-    const computed = await pmap.compute<Output, OnError>({
-      // Options that are undefined count as given, where some make no sense together.
-      ...definedOnly({ ...options, nWorkers, partition, memPerWorker, client, retries }),
-      ...definedOnly({ setupTimeout, local, container: flags.container, python: flags.python }),
-      ...definedOnly({ cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account }),
-      ...definedOnly({ prologue, jobOptions: flags.jobOption }),
-      interactive,
-      advice: "shell",
-      ...(timeLimit === undefined ? {} : { timeLimitMs: timeLimit * 1_000 }),
-      ...(flags.gracePeriod === undefined ? {} : { gracePeriodMs: flags.gracePeriod * 1_000 }),
-      ...(Object.values(resume).some(Boolean) ? { resume } : {}),
-      progress: quiet !== true,
-      onError,
-      onProgress: note,
-    });
+    if (detach)
+      return { lines: [(await pmap.detach({ ...all, ...ofDetached })).folder], exitCode: 0 };
+    const computed = await pmap.compute<Output, OnError>({ ...all, onProgress });
     return { lines: linesOf(computed ?? []), exitCode: failed === 0 ? 0 : 1 };
   } catch (error) {
     if (!(error instanceof MapError) && !isAcmeError(error, "MAP_FAILED")) throw error;
@@ -220,6 +211,24 @@ async function compute(
   } finally {
     await client?.close();
   }
+}
+
+function optionsOf(flags: ClusterFlags): ComputeMapOptions {
+  const { workers: nWorkers, partition, mem: memPerWorker, onError, retries, container } = flags;
+  const { timeLimit, gracePeriod, acceptNewCode, setupTimeout, interactive, local, python } = flags;
+  const { cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account, prologue } = flags;
+  const { maxMem, maxWalltime, jobOption: jobOptions } = flags;
+  const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
+  return definedOnly({
+    ...{ nWorkers, partition, memPerWorker, retries, setupTimeout, local, container, python },
+    ...{ cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account, prologue },
+    ...{ jobOptions, maxMem, maxWalltime, interactive, onError },
+    timeLimitMs: timeLimit && timeLimit * 1_000,
+    gracePeriodMs: gracePeriod && gracePeriod * 1_000,
+    resume: Object.values(resume).some(Boolean) ? resume : undefined,
+    advice: "shell" as const,
+    progress: flags.quiet !== true,
+  });
 }
 
 async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client | undefined> {

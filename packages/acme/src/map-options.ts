@@ -15,6 +15,12 @@ export interface ClusterFlags {
   gpusPerCall?: number;
   batchSystem?: string;
   walltime?: string;
+  maxMem?: string;
+  maxWalltime?: string;
+  detach?: boolean;
+  then?: string;
+  coordinator?: "job" | "here";
+  coordinatorOption?: readonly string[];
   account?: string;
   prologue?: readonly string[];
   jobOption?: readonly string[];
@@ -69,6 +75,7 @@ export interface ResumeFlags extends ClusterFlags {
 
 export interface ResultsFlags {
   name?: string;
+  wait?: boolean;
   json?: boolean;
   paths?: boolean;
   verify?: boolean;
@@ -82,6 +89,7 @@ export interface MapActions {
   map(target: string | undefined, flags: MapFlags): Promise<void>;
   resume(folder: string, flags: ResumeFlags): Promise<void>;
   results(folder: string, flags: ResultsFlags): Promise<void>;
+  cancel(folder: string, flags: { name?: string }): Promise<void>;
 }
 
 const mapHelp = `
@@ -115,6 +123,12 @@ export function addMapCommands(acme: Command, actions: MapActions): void {
   addMap(acme, actions);
   addResume(acme, actions);
   addResults(acme, actions);
+  acme
+    .command("cancel")
+    .description("end a detached run and all its jobs; finished results stay")
+    .argument("<folder>", "of the run")
+    .option("--name <function>", "where the folder holds runs of several")
+    .action((folder: string, options) => actions.cancel(folder, options));
 }
 
 function addMap(acme: Command, actions: MapActions): void {
@@ -260,6 +274,7 @@ function addResults(acme: Command, actions: MapActions): void {
         .preset("csv")
         .conflicts(["json", "paths", "verify", "consolidate", "tidy"]),
     )
+    .option("--wait", "first wait until the run has ended; the exit code is that of acme map")
     .option("--json", "print it for programs, to stdout")
     .option("--paths", "print the paths of result files, to stdout")
     .option("--verify", "read all files and compare checksums; exit code 1 if one is not whole")
@@ -281,9 +296,24 @@ function addCluster(command: Command): void {
       "slurm (default if it answers), pbs, sge, lsf, moab, htcondor, oar",
     )
     .option("--walltime <time>", "time limit of each job, as 2:00:00")
+    .option("--max-mem <size>", "calls killed for memory run again with twice as much, up to this")
+    .option("--max-walltime <time>", "likewise for calls killed at the time limit of their job")
     .option("--account <name>", "that the jobs are charged to")
     .option("--prologue <line>", "run first in each job, as 'module load fsl'; repeatable", more)
     .option("--job-option <option>", "for each job, as --constraint=avx512; repeatable", more)
+    .option("--detach", "submit the run and return; see acme results and acme cancel")
+    .option("--then <command>", "run once when a detached run has ended; a summary is on its stdin")
+    .addOption(
+      new Option("--coordinator <where>", "of a detached run (default: job)").choices([
+        "job",
+        "here",
+      ]),
+    )
+    .option(
+      "--coordinator-option <option>",
+      "for its job, in place of --job-option; repeatable",
+      more,
+    )
     .option("--local", "start them on this machine, also where there is a batch system")
     .option("--python <interpreter>", "for a Python function (default: of the active environment)")
     .option("--setup-timeout <seconds>", "that its first worker may take", seconds)

@@ -15,6 +15,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     map: note("map"),
     resume: note("resume"),
     results: note("results"),
+    cancel: note("cancel"),
     env: note("env"),
     list: note("list"),
     status: note("status"),

@@ -11,8 +11,10 @@ import {
   tidy,
   updateContainer,
   verify,
+  waitForRun,
 } from "@acme/client";
-import { formatBytes, shortenEnd } from "@acme/runtime/text";
+import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { formatBytes, formatClock, shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
@@ -51,6 +53,13 @@ export async function resultsCommand(
   return { lines: paths ? run.paths : [], exitCode };
 }
 
+/** Waits for the end of a run. @returns what `acme map` would have exited with */
+export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Promise<number> {
+  const { detached, failed, missing } = await waitForRun(folder, { name });
+  if (detached?.state === "cancelled") return 130;
+  return failed > 0 || missing || detached?.state === "died" ? 1 : 0;
+}
+
 /** Prints a row per call to standard output. @throws NoRunError, NoResultError */
 export async function printTable(
   folder: string,
@@ -72,6 +81,7 @@ function runText(run: RunDescription, name: string | undefined): string {
   const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
     ["function", run.function],
+    ...detachedRows(run),
     ["begun", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
     ["calls", calls === null ? "as many as came" : String(calls)],
     ...inputRows(run),
@@ -83,6 +93,22 @@ function runText(run: RunDescription, name: string | undefined): string {
     ...resultRows(run),
   ];
   return linesText(rows) + failuresText(run) + adviceText(run, name);
+}
+
+function detachedRows({ detached }: RunDescription): [string, string][] {
+  if (detached === null) return [];
+  const { state, coordinator, jobs = [], secondsLeft, dashboard, log } = detached;
+  const alike = [...groupBy(jobs, (text) => text)].map(([text, all]) => `${all.length} ${text}`);
+  const rows = [
+    ["state", state],
+    ["time left", secondsLeft !== undefined && `about ${formatClock(secondsLeft)}`],
+    ["coordinator", coordinator],
+    ["worker jobs", alike.join(", ")],
+    ["dashboard", dashboard?.link],
+    ["", dashboard && wayToDashboard(dashboard)],
+    ["log", log],
+  ];
+  return rows.filter((row): row is [string, string] => Boolean(row[1]));
 }
 
 function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, string][] {
@@ -137,7 +163,12 @@ function failuresText({ failures, failuresFile, inputs }: RunDescription): strin
 }
 
 const adviceText = (run: RunDescription, name?: string): string =>
-  apartText(run) + linksText(run) + goOnText(run, name);
+  (run.advice === null ? "" : `${run.advice}\n`) +
+  (run.detached?.cause === undefined ? "" : `${run.detached.state}: ${run.detached.cause}\n`) +
+  (isUnderWay(run) ? "" : apartText(run) + linksText(run) + goOnText(run, name));
+
+const isUnderWay = ({ detached }: RunDescription): boolean =>
+  detached?.state === "waiting" || detached?.state === "running";
 
 function linksText({ folder, holdsResults, lost }: RunDescription): string {
   if (holdsResults !== false) return "";

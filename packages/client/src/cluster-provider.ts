@@ -5,7 +5,7 @@ import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
 import { clientLimits } from "./limits.js";
 import { localSize, thisMachine } from "./local-size.js";
-import { type ProvideOptions, provideNames } from "./provide-options.js";
+import { type KeptCluster, type ProvideOptions, provideNames } from "./provide-options.js";
 import type { ClusterHandle } from "./target.js";
 
 /** Makes clusters of one kind. */
@@ -24,10 +24,43 @@ export interface ClusterProvider {
   startedProgram?(): boolean;
   /** Starts a cluster for about that many workers. The client that asked closes it. */
   start(options: ProvideOptions): Promise<ClusterHandle>;
+  /** @internal Without it, runs cannot be detached. `module`: the URL of one that registers this provider. */
+  readonly detaching?: { readonly module: string; jobsOf(run: KeptCluster): RunJobs } | undefined;
+}
+
+/** @internal One batch job of a detached run. */
+export interface RunJob {
+  readonly name: string;
+  readonly isCoordinator: boolean;
+  readonly isOver: boolean;
+  readonly isWaiting: boolean;
+  /** It waits for something that will not come. */
+  readonly isHopeless: boolean;
+  /** Its state, and why it waits or ended. */
+  readonly text: string;
+}
+
+/** @internal The batch jobs of one detached run. */
+export interface RunJobs {
+  /** A job can wait for the end of another. */
+  readonly hasSuccessors: boolean;
+  /** Runs Node with these arguments and the name of the job, after the job `after`. @returns its name */
+  submit(job: {
+    readonly argv: readonly string[];
+    readonly log: string;
+    readonly wish: Pick<ProvideOptions, "partition" | "walltime" | "account" | "jobOptions">;
+    readonly after: string | undefined;
+  }): Promise<string>;
+  /** Those that the queue knows. */
+  list(): Promise<readonly RunJob[]>;
+  /** Resolves when they have left the queue. */
+  cancel(which: (job: RunJob) => boolean): Promise<void>;
 }
 
 /** A cluster, and what kind it is of. */
 export interface ProvidedCluster {
+  /** Of its provider; undefined for this machine. */
+  readonly name?: string | undefined;
   readonly cluster: ClusterHandle;
   /** In words, such as `"SLURM jobs"` or `"this machine"`. */
   readonly title: string;
@@ -43,6 +76,9 @@ function registry(): ClusterProvider[] {
   shared[registryKey] ??= [];
   return shared[registryKey];
 }
+
+export const providerNamed = (name: string | undefined): ClusterProvider | undefined =>
+  registry().find((provider) => provider.name === name);
 
 /**
  * Adds a provider; it is asked before those added earlier are. One of the same name is replaced.
@@ -122,7 +158,7 @@ async function firstOf(
     if (!(await provider.isAvailable(options))) continue;
     const { name, title = name } = provider;
     try {
-      return { cluster: await provider.start(options), title };
+      return { cluster: await provider.start(options), title, name };
     } catch (cause) {
       options.signal?.throwIfAborted();
       const why = cause instanceof Error ? cause.message : String(cause);

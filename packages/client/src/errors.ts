@@ -107,13 +107,18 @@ export class CallTimeoutError extends AcmeError {
 export class CallInterruptedError extends AcmeError {
   readonly code = "CALL_INTERRUPTED";
   readonly signal: string;
+  /** Address of the worker. */
+  readonly worker: string;
+  readonly ranMs: number;
 
-  constructor(signal: string) {
+  constructor(signal: string, worker = "", ranMs = 0) {
     super(
       `the call was interrupted by ${signal} to its job, which was cancelled, preempted or at its ` +
         "time limit: if the call takes longer than a job may run, ask for a longer walltime",
     );
     this.signal = signal;
+    this.worker = worker;
+    this.ranMs = ranMs;
   }
 }
 

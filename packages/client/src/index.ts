@@ -34,6 +34,8 @@ export {
   clusterOfStarter,
   type ProvidedCluster,
   provideCluster,
+  type RunJob,
+  type RunJobs,
   registerClusterProvider,
 } from "./cluster-provider.js";
 export * from "./command/index.js";
@@ -86,7 +88,7 @@ export type {
 } from "./inspection.js";
 export { clientLimits } from "./limits.js";
 export * from "./parallel-map/index.js";
-export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
+export type { CallNeeds, JobWish, KeptCluster, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";
@@ -95,7 +97,7 @@ export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
 export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
 export { TableError } from "./table/table-file.js";
-export type { ClusterHandle, ConnectOptions, ConnectTarget } from "./target.js";
+export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 
 export {

@@ -151,6 +151,15 @@ export const mapLimits = Object.freeze({
   backoffMaxMs: 60_000,
   /** How much more memory is asked for after an attempt died for want of it. */
   memoryFactor: 2,
+  /** The memory that is advised, over the most that a call used. */
+  memoryMargin: 1.2,
+  /** A local map that asked for no resources gets advice only if a call took this long. */
+  advisedMs: 1_000,
+  /** Jobs of one larger size for calls that were killed, unless the map says how many workers it has. */
+  largerJobs: 100,
+  /** A call has had all the time of its job if it began within this time plus this share of the limit. */
+  jobStartMs: 10_000,
+  jobStartShare: 0.1,
   /** What a worker and its nanny take beside the memory of a call. */
   workerBytes: 200 * 1024 ** 2,
   /** Less memory for a call is a size whose unit was forgotten. */
@@ -348,4 +357,17 @@ export const recordLimits = Object.freeze({
   errorFiles: 1_000,
   /** How long git may take to tell the commit. */
   gitMs: 3_000,
+});
+
+/** Bounds of detached runs. */
+export const detachLimits = Object.freeze({
+  /** Coordinator crashes in a row, without a call that ended, after which a run is given up. */
+  crashes: 3,
+  /** Between two looks at the records of the run, and at most between two questions to the queue. */
+  lookMs: 500,
+  queueMs: 60_000,
+  /** A coordinator has this long to end a cancelled run, before its job is cancelled. */
+  cancelMs: 60_000,
+  /** Of the coordinator's output, for the cause of a death. */
+  logLines: 5,
 });

@@ -19,12 +19,21 @@ export interface JobWish {
   readonly batchSystem?: string | undefined;
   /** Time limit of each job, such as `"2:00:00"` or `"90 min"`, or seconds; default: the queue's own. */
   readonly walltime?: string | number | undefined;
+  /** Calls that are killed at that limit run again in jobs of twice the time, up to this much. */
+  readonly maxWalltime?: string | number | undefined;
   /** That the jobs are charged to. */
   readonly account?: string | undefined;
   /** Shell lines that run in each job before its worker, such as `"module load fsl"`. */
   readonly prologue?: string | readonly string[] | undefined;
   /** Further directives of the jobs, such as `"--constraint=avx512"`. */
   readonly jobOptions?: string | readonly string[] | undefined;
+}
+
+/** @internal A cluster whose jobs outlive this process, for the next one that starts it under this name. */
+export interface KeptCluster {
+  readonly name: string;
+  /** Where its jobs are recorded. */
+  readonly folder: string;
 }
 
 /** What a provider is asked for. */
@@ -49,6 +58,10 @@ export interface ProvideOptions extends JobWish {
   readonly interactive?: boolean | undefined;
   /** Finds out what memory a worker needs, by a few calls here; undefined: nobody can tell. */
   readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
+  /** @internal */
+  readonly kept?: KeptCluster | undefined;
+  /** The cluster is closed at once: its jobs are submitted, and not waited for. */
+  readonly isTrial?: boolean | undefined;
   /** Print nothing about the start. */
   readonly isQuiet?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -58,6 +71,9 @@ export const provideNames = Object.keys({
   needs: true,
   batchSystem: true,
   walltime: true,
+  maxWalltime: true,
+  kept: true,
+  isTrial: true,
   account: true,
   prologue: true,
   jobOptions: true,

@@ -24,11 +24,28 @@ export interface ClusterHandle {
   readonly pythonFailure?: string | undefined;
   /** Tasks that each of its workers runs at once; undefined: it does not say. */
   readonly threadsPerWorker?: number | undefined;
-  /** From now on, gives back the workers for which there is no work; undefined: they cost nothing. */
-  releaseIdleWorkers?(): void;
+  /** @internal Undefined unless its workers are batch jobs. */
+  readonly batchJobs?: BatchJobs | undefined;
   /** Lets the process end although the cluster is there; undefined: it cannot. */
   unref?(): void;
   close(): Promise<unknown>;
+}
+
+/** @internal Why a batch job was killed. */
+export type JobEnd =
+  | { readonly limit: "memory" }
+  | { readonly limit: "time"; readonly startMs: number; readonly walltimeMs: number };
+
+/** @internal What a map needs of the batch jobs that it has started. */
+export interface BatchJobs {
+  /** Of each job; undefined if none is asked for. */
+  readonly memoryBytes: number | undefined;
+  /** From now on keeps a job for each task that is left; by default at least one, at most as many as at first. */
+  releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
+  /** Whether the job of a lost worker was killed at one of its limits. */
+  endOf(worker: string): Promise<JobEnd | undefined>;
+  /** Reads a time limit as this batch system does. */
+  walltimeMs(limit: string | number): number;
 }
 
 /**

@@ -26,6 +26,14 @@ export interface TaskContext {
   log(...values: readonly unknown[]): void;
 }
 
+/** What one call used; undefined where that is not known. */
+export interface CallUsage {
+  readonly cpuMs?: number | undefined;
+  readonly peakBytes?: number | undefined;
+  /** Of a JavaScript function: the CPU time of its thread, and the peak of the whole worker so far. */
+  readonly inThread?: true | undefined;
+}
+
 /** What programs are told besides; members of an MPI team have none of it. */
 export interface ProgramContext extends TaskContext {
   /** As `seed`, but below 2^31. */
@@ -38,6 +46,8 @@ export interface ProgramContext extends TaskContext {
   warn?(text: string): void;
   /** Milliseconds of the call that went into starting a process for many calls, and do not count. */
   setUpMs?: number;
+  /** What the programs and Python processes of the call have used. */
+  usage?: CallUsage | undefined;
   /** A call whose time is over waits for this. */
   stopsWith?(programEnded: Promise<unknown>): void;
 }

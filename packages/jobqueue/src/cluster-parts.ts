@@ -20,6 +20,8 @@ export interface ClusterPlace {
 export interface Adopted {
   readonly wantedJobs: number;
   readonly refs: readonly JobRef[];
+  /** How many of them have workers that are looking for this scheduler. */
+  readonly running?: number;
 }
 
 export interface ClusterParts {

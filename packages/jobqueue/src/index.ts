@@ -1,6 +1,10 @@
 // Public API of this package: clusters whose workers are jobs of a batch system. Nothing else is
 // reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
 import { registerClusterProvider } from "@acme/client";
+import { BatchRunJobs } from "./detached/run-jobs.js";
+import type { BatchSystem } from "./drivers/driver.js";
+import { drivers } from "./drivers/drivers.js";
+import { readWalltime } from "./options/walltime.js";
 import { batchProviders } from "./sites/batch-providers.js";
 import { slurmProvider } from "./sites/slurm-provider.js";
 import { sparkProvider } from "./spark/spark-provider.js";
@@ -61,6 +65,20 @@ export { sparkLauncherPath } from "./spark/launch-spark.js";
 export { SparkCluster } from "./spark/spark-cluster.js";
 export type { SparkOptions } from "./spark/spark-options.js";
 
-for (const provider of [...batchProviders, slurmProvider]) registerClusterProvider(provider);
+for (const provider of [...batchProviders, slurmProvider]) {
+  const system = provider.name as BatchSystem;
+  registerClusterProvider({
+    ...provider,
+    start(wish) {
+      // Checked now, and not when the first call has been killed.
+      readWalltime(
+        { name: "maxWalltime", value: wish.maxWalltime ?? null },
+        drivers[system].timeForm,
+      );
+      return provider.start(wish);
+    },
+    detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },
+  });
+}
 // Asked first: who hands a program to Spark wants it to compute there.
 registerClusterProvider(sparkProvider);

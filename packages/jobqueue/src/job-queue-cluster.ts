@@ -2,6 +2,7 @@
 // there are, and what becomes of each, is decided in the core.
 import { EventEmitter } from "node:events";
 import { rmSync } from "node:fs";
+import type { BatchJobs } from "@acme/client";
 import { type Cluster, displayAs } from "@acme/cluster";
 import type { Security } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
@@ -16,6 +17,7 @@ import {
 import type { ClusterParts } from "./cluster-parts.js";
 import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js";
 import { ClusterClosedError, JobClusterError } from "./errors.js";
+import { JobsOfMap } from "./jobs-of-map.js";
 import { threadsPerWorker } from "./options/job-options.js";
 import { prologueFailures, prologueNotes } from "./prologue.js";
 import {
@@ -61,14 +63,10 @@ const pollsEach = (pollMs: number) => ({
   pollSoonMs: pollMs,
 });
 
-/**
- * However short the tasks seem, each may have a job. Jobs that nothing is left for soon leave the queue, and
- * one stays for calls that are tried again.
- */
-const whileTasksAreLeft: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
-
 /** What a cluster of jobs has in common, whatever the batch system. */
 export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> implements Cluster {
+  /** @internal For a map that has started it. */
+  readonly batchJobs: BatchJobs | undefined;
   readonly #parts: ClusterParts;
   readonly #feed: WorkerFeed;
   readonly #watchdog: JobWatch;
@@ -93,6 +91,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const { driver, job, script, commands, scheduler, options } = parts;
     this.#feed = new WorkerFeed(() => scheduler.address, parts.security);
     this.#watchdog = parts.watchdog;
+    this.batchJobs = new JobsOfMap(this, parts);
     const { startTimeoutMs: startMs, drainTimeoutMs: drainMs } = options;
     this.#reconciler = new Reconciler({
       driver,
@@ -239,15 +238,6 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     };
     this.#adaptive = adaptive;
     return adaptive;
-  }
-
-  /** @internal For a map that has started it: a job for each task that is left, at most as many as now. */
-  releaseIdleWorkers(): void {
-    if (this.#closing !== undefined) return;
-    this.adapt({
-      ...whileTasksAreLeft,
-      maximum: Math.max(this.nWorkers, this.#parts.job.processes),
-    });
   }
 
   /**

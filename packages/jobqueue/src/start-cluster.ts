@@ -7,6 +7,7 @@ import type { BatchSystem } from "./drivers/driver.js";
 import type { JobQueueCluster } from "./job-queue-cluster.js";
 import { checkClusterOptions } from "./options/check-cluster-options.js";
 import { type ClusterContact, expectContact } from "./scheduler/detached-file.js";
+import { shellLimits } from "./shell/limits.js";
 
 export async function startCluster<C extends JobQueueCluster>(
   system: BatchSystem,
@@ -17,8 +18,13 @@ export async function startCluster<C extends JobQueueCluster>(
   warnInTask(`a cluster of ${system.toUpperCase()} jobs`);
   // Not before they are needed: programs import this package for other reasons too.
   const { startParts } = await import("./start-parts.js");
-  const cluster = make(await startParts(system, options));
+  const parts = await startParts(system, options);
+  const cluster = make(parts);
   try {
+    // Until they are back, the calls that they run would be started again elsewhere.
+    const { running } = parts.adopted ?? {};
+    const timeoutMs = shellLimits.comeBackMs;
+    if (running) await cluster.waitForWorkers(running, { timeoutMs }).catch(() => {});
     if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
     return cluster;
   } catch (error) {

@@ -7,7 +7,9 @@ import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
 import { standardError } from "@acme/runtime";
 import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
-import type { ClusterParts } from "./cluster-parts.js";
+import type { Adopted, ClusterParts } from "./cluster-parts.js";
+import { slotName } from "./core/index.js";
+import { recordedJobs, recordingWatch } from "./detached/job-records.js";
 import type { BatchDriver, BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
@@ -22,7 +24,7 @@ import {
   schedulerElsewhere,
 } from "./scheduler/elsewhere.js";
 import { schedulerInJob } from "./scheduler/in-job.js";
-import { type OwnDirectory, ownDirectory } from "./scheduler/own-directory.js";
+import { keptBy, type OwnDirectory, ownDirectory } from "./scheduler/own-directory.js";
 import { schedulerInProcess } from "./scheduler/own-scheduler.js";
 import {
   forScheduler,
@@ -35,7 +37,8 @@ import { Commands } from "./shell/commands.js";
 import { removeOldLogs } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
 import { localDriver, siteDriver } from "./shell/local-driver.js";
-import { Watchdog } from "./shell/watchdog.js";
+import { QueuePoll } from "./shell/queue-poll.js";
+import { type JobWatch, Watchdog } from "./shell/watchdog.js";
 import { pythonCommand, workerCommand } from "./worker-command.js";
 
 const require = createRequire(import.meta.url);
@@ -57,20 +60,29 @@ export async function startParts(
   const security = options.security === false ? undefined : directory.security;
   const lasts = place.in === "job";
   const tag = `acme:${directory.name}`;
-  let watchdog: Watchdog | undefined;
+  const kept = keptBy(options);
+  let watchdog = kept && recordingWatch(kept.folder, tag);
   try {
     const { job, ownLogs } = jobOf(system, options, directory.name);
     const driver = siteDriver(found, job);
-    watchdog = new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
+    watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
     // Some options make no sense to a system alone: that shows before there is a scheduler.
-    const script = scriptOf(driver, job, { tag, ...directory, address: null });
+    const workerExtraArgs = [...job.workerExtraArgs, ...(kept ? ["--finish-tasks"] : [])];
+    const script = scriptOf(
+      driver,
+      { ...job, workerExtraArgs },
+      { tag, ...directory, address: null },
+    );
+    const adopted = kept
+      ? await leftInQueue(new QueuePoll(driver, commands), kept.folder, tag)
+      : null;
     const scheduler = await (place.in === "job" ? inJob(system, making, place) : inProcess(making));
-    return { ...making, job, ownLogs, scheduler, script, adopted: null };
+    return { ...making, job, ownLogs, scheduler, script, adopted };
   } catch (error) {
     // What was submitted so far is cancelled.
     watchdog?.takeOver();
-    directory.remove();
+    if (kept === undefined) directory.remove();
     throw error;
   }
 }
@@ -78,7 +90,18 @@ export async function startParts(
 interface Making extends Pick<ClusterParts, "driver" | "security" | "tag" | "options"> {
   readonly commands: Commands;
   readonly directory: OwnDirectory;
-  readonly watchdog: Watchdog;
+  readonly watchdog: JobWatch;
+}
+
+/** The jobs of earlier coordinators. */
+async function leftInQueue(poll: QueuePoll, folder: string, tag: string): Promise<Adopted> {
+  const recorded = recordedJobs(folder).flatMap((job) => (job.tag === tag ? job.ref : []));
+  const names = new Set(recorded.map(slotName));
+  const left = (await poll.ask(recorded)).filter(
+    ({ ref, comment, state }) => state !== "ended" && (comment === tag || names.has(slotName(ref))),
+  );
+  const running = left.filter(({ state }) => state === "running").length;
+  return { wantedJobs: left.length, refs: left.map(({ ref }) => ref), running };
 }
 
 async function inProcess({ options, driver, commands, directory }: Making): Promise<HeldScheduler> {

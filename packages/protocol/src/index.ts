@@ -51,7 +51,14 @@ export {
   type WireLimits,
   wireLimits,
 } from "./limits.js";
-export { callOfKey, internalKey, isInternalKey, mapKeyPrefix, mapOfKey } from "./map-keys.js";
+export {
+  callOfKey,
+  internalKey,
+  interruptionsTopic,
+  isInternalKey,
+  mapKeyPrefix,
+  mapOfKey,
+} from "./map-keys.js";
 export {
   type Columns,
   computeTasks,

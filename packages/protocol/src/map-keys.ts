@@ -21,3 +21,6 @@ export const internalKey = (key: string): string => `${internal}${key}`;
 
 /** Whether a key, or the name of its function, is that of an internal task. */
 export const isInternalKey = (key: string): boolean => key.startsWith(internal);
+
+/** Of the events that name running tasks which were cut short: `key`, `worker`, and `death` or `ran_ms`. */
+export const interruptionsTopic = "acme-interruptions";

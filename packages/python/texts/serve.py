@@ -34,6 +34,7 @@ def serve(wire: Any, source: Any, results: Any) -> None:
     flush = _output_flusher()
     pid = os.getpid()
     calls = Calls(source, results)
+    usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
     while (request := _next_request(wire)) is not None:
         buffers: list[memoryview] = []
@@ -47,7 +48,7 @@ def serve(wire: Any, source: Any, results: Any) -> None:
         if os.getpid() != pid:
             # The function has forked, and the copy has come back here.
             os._exit(0)
-        head = {"outcome": outcome[0], "buffers": len(buffers), "peakBytes": _peak_bytes()}
+        head = {"outcome": outcome[0], "buffers": len(buffers), "usage": usage.take()}
         wire.answer(json.dumps(head).encode(), outcome[1])
         while buffers:
             wire.write(buffers.pop(0))
@@ -187,6 +188,27 @@ def _output_flusher() -> Callable[[], None]:
     return flush
 
 
-def _peak_bytes() -> int:
-    peak = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
-    return peak if sys.platform == "darwin" else peak * 1024
+class Usage:
+    """The CPU time of this process and its ended children, and their peak memory in each call."""
+
+    def __init__(self) -> None:
+        self._children_peak = 0
+        self._status = self._reset = -1
+        # Only Linux can reset the peak; elsewhere it is that of all calls so far.
+        with contextlib.suppress(OSError):
+            self._status = os.open("/proc/self/status", os.O_RDONLY)
+            self._reset = os.open("/proc/self/clear_refs", os.O_WRONLY)
+
+    def take(self) -> dict[str, float]:
+        own = resource.getrusage(resource.RUSAGE_SELF)
+        children = resource.getrusage(resource.RUSAGE_CHILDREN)
+        peak = own.ru_maxrss
+        with contextlib.suppress(OSError, IndexError):
+            peak = int(os.pread(self._status, 4096, 0).split(b"VmHWM:")[1].split(None, 1)[0])
+            os.write(self._reset, b"5")
+        if children.ru_maxrss > self._children_peak:
+            self._children_peak = children.ru_maxrss
+            peak = max(peak, children.ru_maxrss)
+        seconds = own.ru_utime + own.ru_stime + children.ru_utime + children.ru_stime
+        unit = 1 if sys.platform == "darwin" else 1024
+        return {"cpuMs": seconds * 1000, "peakBytes": peak * unit}

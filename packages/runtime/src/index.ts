@@ -6,6 +6,7 @@ export { leaveLostFolder } from "./lost-folder.js";
 export { machineMemoryBytes } from "./machine-memory.js";
 export { isUnderNohup } from "./nohup.js";
 export { onAbort } from "./on-abort.js";
+export { type DescendantMemory, ProcessTree } from "./process-tree.js";
 export { processExists, processStat, signalGroup } from "./processes.js";
 export { standardError } from "./standard-error.js";
 export { terminalLines } from "./terminal-lines.js";

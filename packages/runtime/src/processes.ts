@@ -10,6 +10,8 @@ interface ProcessStat {
   readonly hasTerminal: boolean;
   /** Clock ticks from the boot of the machine to the start of the process. */
   readonly startTicks: number;
+  /** With that of the children that it has waited for. */
+  readonly cpuMs: number;
 }
 
 /** Undefined if the process has ended or is hidden, and on systems without /proc. */
@@ -25,6 +27,8 @@ export function processStat(pid: number | string): ProcessStat | undefined {
       group: Number(fields[2]),
       hasTerminal: fields[4] !== "0",
       startTicks: Number(fields[19]),
+      // Linux shows programs a hundred ticks per second, whatever its own rate is.
+      cpuMs: fields.slice(11, 15).reduce((sum, ticks) => sum + 10 * Number(ticks), 0),
     };
   } catch {
     return undefined;

@@ -25,6 +25,7 @@ export interface Flags extends SecurityFiles {
   schedulerFile?: string;
   cluster?: string;
   deathTimeout?: string;
+  finishTasks?: boolean;
   lifetime?: string;
   lifetimeStagger: string;
   logLevel: "debug" | "info" | "warn" | "error";
@@ -63,6 +64,7 @@ export function command(): Command {
     .option("--cluster <name>", "name or directory of the cluster (default: ACME_CLUSTER)")
     .option("--scheduler-file <file>", "find the scheduler through its contact file")
     .option("--death-timeout <time>", "give up when there is no scheduler for this long")
+    .option("--finish-tasks", "without a scheduler, do not give up while tasks are running")
     .option("--lifetime <time>", "leave after this long, handing over what is held")
     .option("--lifetime-stagger <time>", "vary the lifetime by up to this much", "0 s")
     .addOption(

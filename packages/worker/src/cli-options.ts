@@ -51,6 +51,7 @@ export function workersOf(
     logLevel: flags.logLevel,
     validate: here.validate,
     deathTimeoutMs: deathTimeoutMs(flags),
+    finishesTasks: flags.finishTasks,
     leaveGraceMs: flags.lifetime === undefined ? undefined : shellLimits.lifetimeGraceMs,
   };
   const place = listenPlace(flags, scheduler);

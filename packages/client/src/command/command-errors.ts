@@ -25,7 +25,7 @@ interface ProgramEnd {
 }
 
 const killedAdvice = (spell: Spelling): string =>
-  ` (if nobody killed it, it took too much memory: raise ${spell("memoryLimit or memPerWorker", "--mem")})`;
+  ` (if nobody killed it, it took too much memory: raise ${spell("memPerCall")})`;
 
 /** A program ended with an exit code that is not accepted, or by a signal. */
 export class CommandFailedError extends AcmeError {
@@ -136,6 +136,9 @@ export const programLimits = Object.freeze({
   leftoverMs: 5_000,
   /** Between two looks whether they have ended. */
   pollMs: 100,
+  /** Until their memory is first sampled; the pause doubles up to `sampleMs`. */
+  firstSampleMs: 25,
+  sampleMs: 200,
   /** A daemon that a program has started may go on writing to its streams this long. */
   daemonMs: 2_000,
   /** Lists and objects inside each other in an input that becomes text; more are a circle. */

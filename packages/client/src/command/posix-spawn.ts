@@ -36,7 +36,7 @@ interface Libc {
   readonly close: Call<[fd: number]>;
   readonly poll: Call<[fds: Memory, count: number, timeoutMs: number]>;
   readonly pipe2: Call<[fds: Memory, flags: number]>;
-  readonly waitpid: Call<[pid: number, status: Memory, options: number]>;
+  readonly wait4: Call<[pid: number, status: Memory, options: number, usage: Memory]>;
   readonly posix_spawn: Call<
     [pid: Memory, path: string, actions: Memory, attributes: Memory, argv: Words, envp: Words]
   >;
@@ -54,7 +54,7 @@ const parameters: Readonly<Record<keyof Libc, string>> = {
   close: "int fd",
   poll: "void *fds, unsigned long count, int timeout",
   pipe2: "void *fds, int flags",
-  waitpid: "int pid, void *status, int options",
+  wait4: "int pid, void *status, int options, void *usage",
   posix_spawn: "void *pid, str path, void *actions, void *attributes, str *argv, str *envp",
   posix_spawnattr_init: "void *attributes",
   posix_spawnattr_setflags: "void *attributes, short flags",
@@ -267,13 +267,23 @@ function lookSoon(libc: Libc, pid: number): ProgramEnd | undefined {
   return end;
 }
 
+/** `struct rusage`, whose fields are all of the type `long`. */
+const rusage = /64|390x/.test(process.arch) ? new BigInt64Array(18) : new Int32Array(18);
+
 function look(libc: Libc, pid: number): ProgramEnd | undefined {
   const status = new Int32Array(1);
-  const found = libc.waitpid(pid, status, noHang);
+  const found = libc.wait4(pid, status, noHang, rusage);
   if (found === 0) return undefined;
   // Somebody else in this process has asked before us.
   if (found !== pid) return { exitCode: undefined, signal: undefined };
-  return endFrom(status[0] as number);
+  const [userS = 0, userUs = 0, systemS = 0, systemUs = 0, peakKiB = 0] = Array.from(
+    rusage,
+    Number,
+  );
+  // A program inherits the peak of the process that starts it, so only a higher one is its own.
+  const peakBytes = peakKiB > process.resourceUsage().maxRSS ? peakKiB * 1_024 : undefined;
+  const cpuMs = (userS + systemS) * 1e3 + (userUs + systemUs) / 1e3;
+  return { ...endFrom(status[0] as number), usage: { cpuMs, peakBytes } };
 }
 
 function endFrom(status: number): ProgramEnd {

@@ -7,7 +7,7 @@ import { resolve } from "node:path";
 import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
-import { type ProgramContext, programContext } from "../task-context.js";
+import { type CallUsage, type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
 import { programStarter } from "./posix-spawn.js";
@@ -22,6 +22,7 @@ import {
 } from "./program-result.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
 import { type CallFacts, fillText, fillWords, type Template } from "./template.js";
+import { UsageMeter } from "./usage-meter.js";
 
 /**
  * Runs the program with these inputs.
@@ -66,7 +67,9 @@ async function runProgram(
     output.whenUseless(() => void group.stop());
     const { timeLimitMs } = spec;
     const rules = { timeLimitMs, graceMs, signal };
-    const { isTimeUp, stopped, ...end } = await overseeEnd(program, group, rules);
+    const meter = new UsageMeter(program.pid).start();
+    const { isTimeUp, stopped, usage, ...end } = await overseeEnd(program, group, rules);
+    context.usage = together(await meter.stop(usage), context.usage);
     signal.throwIfAborted();
     if (isTimeUp) throw new CommandTimeoutError(call, timeLimitMs as number, output.errorTail);
     if (stopped.length > 0) warn(context, leftBehindText(call, stopped, graceMs));
@@ -81,6 +84,12 @@ async function runProgram(
     output.close();
   }
 }
+
+/** A function may call several programs. */
+const together = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
+  cpuMs: one.cpuMs && one.cpuMs + (other.cpuMs ?? 0),
+  peakBytes: Math.max(one.peakBytes ?? 0, other.peakBytes ?? 0) || undefined,
+});
 
 /** Only the calls of a map on workers have a way to its terminal. */
 function warn(context: ProgramContext, text: string): void {

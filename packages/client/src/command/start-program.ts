@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
+import type { CallUsage } from "../task-context.js";
 
 /** What is to be started, where, and with what. */
 export interface ProgramStart {
@@ -24,6 +25,8 @@ export type Listener = (chunk: Uint8Array) => void;
 export interface ProgramEnd {
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
+  /** As the system has counted it, with the children that it has waited for. */
+  readonly usage?: CallUsage | undefined;
 }
 
 export interface RunningProgram {

@@ -222,6 +222,8 @@ export class ClientOutbox {
   settled: Settled[] = [];
   values: Delivered[] = [];
   log: ClientLogEntry[] = [];
+  /** Of the topics that were subscribed to. */
+  events: (readonly [topic: string, event: unknown])[] = [];
   /** Call `step` again no later than this; Infinity: never. */
   wakeAtMs = Number.POSITIVE_INFINITY;
 }

@@ -350,6 +350,7 @@ function reported(turn: Turn, message: SchedulerToClient): void {
       return;
     case "event":
       if (message.topic === "warn") log(turn, "warn", "no-worker", textOf(message.event));
+      else turn.out.events.push([message.topic, message.event]);
       return;
     case "stream-closed":
     case "close":

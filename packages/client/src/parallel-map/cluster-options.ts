@@ -1,9 +1,9 @@
 // The options of a map that say what a call needs and which cluster is started for it, and what they
 // come to for that cluster and for each task.
+import { LocalCluster } from "@acme/cluster";
 import { parseBytes } from "@acme/config";
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
-import { thisMachineTitle } from "../cluster-provider.js";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
 import type { CallNeeds, JobWish, ProvideOptions } from "../provide-options.js";
@@ -23,6 +23,8 @@ export interface MapClusterOptions extends JobWish {
   readonly cpusPerCall?: number | undefined;
   /** Memory of each call, such as `"8 GB"`, or bytes; it sets `memoryBytes`. */
   readonly memPerCall?: string | number | undefined;
+  /** Calls that are killed for memory run again in batch jobs with twice as much, up to this much. */
+  readonly maxMem?: string | number | undefined;
   /** GPUs of each call, which it finds in `CUDA_VISIBLE_DEVICES`; it sets `resources.GPU`. */
   readonly gpusPerCall?: number | undefined;
   /**
@@ -41,7 +43,7 @@ export interface MapClusterOptions extends JobWish {
 }
 
 /** With the other options of a map that bear on its cluster. */
-interface Options
+export interface SizedOptions
   extends MapClusterOptions,
     Pick<TaskOptions, "slots" | "memoryBytes" | "resources"> {
   readonly parallelism?: number | undefined;
@@ -58,6 +60,7 @@ const wholeFrom = (least: number): Rule => [
   (value) => Number.isSafeInteger(value) && Number(value) >= least,
   `a whole number from ${least} on`,
 ];
+const time: Rule = [(value) => isText(value) || Number(value) > 0, 'a time such as "2:00:00"'];
 const lines: Rule = [(value) => [value].flat().every(isText), "a text, or a list of texts"];
 
 /** For sbatch a number alone means megabytes; here it is bytes, so small ones are mistakes. */
@@ -72,6 +75,7 @@ function isMemory(value: unknown): boolean {
 export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>> = {
   cpusPerCall: wholeFrom(1),
   memPerCall: [isMemory, 'a size with its unit, such as "4 GB"'],
+  maxMem: [isMemory, 'a size with its unit, such as "64 GB"'],
   gpusPerCall: wholeFrom(0),
   nWorkers: true,
   local: [(value) => typeof value === "boolean", "true or false"],
@@ -79,7 +83,8 @@ export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>
   memPerWorker: true,
   setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds from 0 on"],
   batchSystem: [isText, 'a name such as "slurm" or "sge"'],
-  walltime: [(value) => isText(value) || Number(value) > 0, 'a time such as "2:00:00"'],
+  walltime: time,
+  maxWalltime: time,
   account: [isText, "a name"],
   prologue: lines,
   jobOptions: lines,
@@ -100,11 +105,13 @@ export function refuseContradictions(options: MapClusterOptions): void {
 }
 
 /** The options of tasks that say what a call needs. */
-export function taskNeeds(options: Options) {
+export function taskNeeds(options: SizedOptions) {
   const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
   // A task that asks for 0 GPUs would still wait for a worker that has the resource.
   const { GPU, ...others } = resources ?? {};
-  const withGpus: Options["resources"] = gpusPerCall ? { ...others, GPU: gpusPerCall } : others;
+  const withGpus: SizedOptions["resources"] = gpusPerCall
+    ? { ...others, GPU: gpusPerCall }
+    : others;
   return {
     slots: cpusPerCall ?? options.slots,
     memoryBytes: memPerCall === undefined ? options.memoryBytes : parseBytes(memPerCall),
@@ -113,7 +120,7 @@ export function taskNeeds(options: Options) {
 }
 
 /** Undefined: any worker will do. */
-function callNeeds(options: Options): CallNeeds | undefined {
+function callNeeds(options: SizedOptions): CallNeeds | undefined {
   const { slots, memoryBytes, resources } = taskNeeds(options);
   // Who says how large workers are has sized them for `slots` and `memoryBytes`.
   const isSized = options.memPerWorker !== undefined;
@@ -127,41 +134,44 @@ function callNeeds(options: Options): CallNeeds | undefined {
 
 /** What a cluster of its own is to be like for so many calls. */
 export function clusterWish(
-  options: Options,
+  options: SizedOptions,
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
   const { nWorkers: workers, partition, memPerWorker, setupTimeout, interactive } = options;
-  const { batchSystem, walltime, account, prologue, jobOptions } = options;
+  const { batchSystem, walltime, maxWalltime, account, prologue, jobOptions } = options;
   return {
     ...{ workers, calls, partition, memPerWorker, needs: callNeeds(options), estimateMemory },
-    ...{ batchSystem, walltime, account, prologue, jobOptions },
+    ...{ batchSystem, walltime, maxWalltime, account, prologue, jobOptions },
     ...{ setupTimeout, interactive, isQuiet: options.progress === false },
   };
 }
 
-/** How the origin of a client begins whose cluster was started for the map. */
-export const ownCluster = "a cluster of its own";
-
-const ofJobs = ["batchSystem", "walltime", "account", "prologue", "jobOptions"] as const;
+const ofJobs = [
+  ...["batchSystem", "walltime", "account", "prologue", "jobOptions"],
+  ...["maxMem", "maxWalltime"],
+] as const;
 
 /** They describe a cluster that the map starts by itself. */
 export const ofOwnCluster = ["nWorkers", "partition", "memPerWorker", ...ofJobs] as const;
 
-/** What there is to say of options that do nothing on this cluster, or less than one may think. */
+/**
+ * What there is to say of options that do nothing on this cluster, or less than one may think.
+ *
+ * @param found - the cluster in words, unless it was started for the map
+ */
 export function clusterNotes(
-  options: Options,
-  origin: string,
+  options: SizedOptions,
   cluster: ClusterHandle | undefined,
+  found?: string,
 ): string[] {
   const spell = spellingFor(options.advice);
   const ignored = (names: readonly (keyof MapClusterOptions)[], why: string) => {
     const given = names.filter((name) => options[name] !== undefined).map((name) => spell(name));
     return given.length === 0 ? [] : [`ignored, since ${why}: ${given.join(", ")}`];
   };
-  if (!origin.startsWith(ownCluster))
-    return ignored(ofOwnCluster, `${origin} has its workers already`);
-  const notes = origin.endsWith(thisMachineTitle) ? ignored(ofJobs, "there are no batch jobs") : [];
+  if (found !== undefined) return ignored(ofOwnCluster, `${found} has its workers already`);
+  const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];
   const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
   if (lacking.length > 0) {
     notes.push(

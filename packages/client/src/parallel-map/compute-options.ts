@@ -29,6 +29,7 @@ import {
   taskNeeds,
 } from "./cluster-options.js";
 import type { MapRules, RetryRules } from "./core/state.js";
+import type { Coordinator } from "./detached/coordinator-facts.js";
 import type { Inputs } from "./inputs.js";
 import type { MapFailure } from "./map-errors.js";
 
@@ -212,7 +213,9 @@ export interface MapPlan {
   /** The calls are made in this process: by the function itself, and what one throws is thrown. */
   readonly isHere?: boolean;
   /** Bytes that a worker needs, by a few calls on this machine. */
-  readonly estimateMemory?: () => Promise<number>;
+  readonly estimateMemory?: () => Promise<number | undefined>;
+  /** This process coordinates a detached run. */
+  readonly coordinator?: Coordinator | undefined;
   /** Told the path of the container as soon as it is there. */
   readonly onContainer?: (path: string | undefined) => void;
 }

@@ -21,6 +21,10 @@ export type {
   ResumeOptions,
   RetryOptions,
 } from "./compute-options.js";
+export { coordinate } from "./detached/coordinator.js";
+export { cancelRun, waitForRun } from "./detached/end-run.js";
+export type { DetachedStatus } from "./detached/status.js";
+export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export type { FailureRecord } from "./failure-text.js";
 export type { ContainerFields } from "./folder/container.js";
 export type { RunTarget, WhichMap, WhichRun } from "./folder/describe-run.js";
@@ -42,6 +46,7 @@ export {
   updateContainer,
 } from "./folder/maintenance.js";
 export {
+  CallKilledError,
   ClosedRunError,
   CodeChangedError,
   DryRunDeclinedError,
@@ -55,8 +60,10 @@ export {
   OutputFolderError,
   ResultShapeError,
   ResultValueError,
+  RunDetachedError,
   RunFolderLostError,
   RunInUseError,
+  ScriptEditedError,
   SerializedFileError,
 } from "./map-errors.js";
 export { MapRun } from "./map-run.js";

@@ -18,6 +18,7 @@ import { mapCoreLimits, mapLimits, recordLimits } from "../limits.js";
 import { onTeam } from "../mpi/pack-for-team.js";
 import type { ProvideOptions } from "../provide-options.js";
 import { pythonFacts } from "../python/python-function.js";
+import type { CallUsage } from "../task-context.js";
 import type { TaskOptions } from "../task-options.js";
 import type { OwnArgs } from "./call-source.js";
 import type { CallShare } from "./calls/call-variables.js";
@@ -37,7 +38,7 @@ import {
   viewFolder,
   writeResults,
 } from "./calls/result-files.js";
-import { ownCluster, taskNeeds } from "./cluster-options.js";
+import { taskNeeds } from "./cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
 import type {
   CallBatch,
@@ -51,6 +52,7 @@ import { fileNameOf, givenFolder, type RunPaths } from "./folder/run-paths.js";
 import { errorCodeOf, FolderNotSharedError, type MapFailure } from "./map-errors.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { callFacts } from "./rerun/call-files.js";
+import type { FileWatch } from "./rerun/file-watch.js";
 import { type CallList, taskIdAt } from "./rerun/match-calls.js";
 
 interface MapClientOptions
@@ -59,20 +61,25 @@ interface MapClientOptions
   readonly wish: ProvideOptions;
 }
 
+interface ClientOrigin {
+  readonly origin: string;
+  readonly isOwn?: true;
+}
+
 /**
  * Has `use` work with a client, and ends what was started for it.
  *
- * @param use - `origin` says in words whose client it is; `leave` ends what was started before `use`
- *   is through
+ * @param use - `origin` says in words whose client it is, and `isOwn` whether its cluster was started
+ *   for the map; `leave` ends what was started before `use` is through
  * @throws NoClusterError, ConnectError if no cluster can be had
  */
 export async function withClient<T>(
   options: MapClientOptions,
-  use: (client: Client, origin: string, leave: () => Promise<void>) => Promise<T>,
+  use: (client: Client, from: ClientOrigin, leave: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { stopClient = "auto" } = options;
   const found = options.client ?? (options.local ? undefined : currentClient());
-  const { client, origin } =
+  const { client, ...from } =
     found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
   const isOwn = found === undefined;
   let left: Promise<void> | undefined;
@@ -84,7 +91,7 @@ export async function withClient<T>(
     return left;
   };
   try {
-    return await use(client, origin, leave);
+    return await use(client, from, leave);
   } finally {
     await leave();
   }
@@ -96,7 +103,9 @@ function originOf({ client }: MapClientOptions): string {
 }
 
 /** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
-async function startOwn(options: MapClientOptions) {
+export async function startOwn(
+  options: MapClientOptions,
+): Promise<ClientOrigin & { client: Client }> {
   const { wish, signal, setupTimeout, local } = options;
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
@@ -110,7 +119,7 @@ async function startOwn(options: MapClientOptions) {
       if (setupTimeout !== undefined) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
-      return { client, origin: `${ownCluster}, ${title}` };
+      return { client, origin: `a cluster of its own, ${title}`, isOwn: true };
     } catch (error) {
       await client.close();
       throw error;
@@ -195,7 +204,7 @@ export interface CallSender {
   /** Some tasks were given up before they told how they ended: their calls may go on. */
   readonly hasGivenUp: boolean;
   /** Gives up what has not ended. */
-  close(): void;
+  close(): void | Promise<void>;
 }
 
 /** Whom a sender tells. */
@@ -221,6 +230,8 @@ export interface MapTask {
   readonly python: PythonCallsOfMap | undefined;
   /** What the keys of this run begin with, and of no other. */
   readonly prefix: string;
+  /** Ends the keys of tasks with several calls: the next coordinator puts other calls together. */
+  readonly batchMark: string;
   /** The `taskId` of the call at a position of the inputs. */
   readonly idOf: (index: number) => number;
   readonly options: TaskOptions;
@@ -242,6 +253,8 @@ interface ResultPlace {
   readonly paths: RunPaths;
   readonly job: StorePlace;
   readonly calls: CallList;
+  readonly session: number;
+  readonly files: Pick<FileWatch, "scripts">;
 }
 
 /** The task carries the function, so that workers load it once. */
@@ -268,8 +281,11 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
   const share = shareOf(plan);
+  const isElsewhere = isHere || isOnDask || ranks !== undefined;
   const job: CallJob = {
     ...{ ...called, ...limits, context },
+    ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
+    ...(plan.coordinator && { scripts: folder?.files.scripts }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),
     ...(share && { share }),
@@ -282,10 +298,12 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   Object.defineProperty(task, "name", { value: fn.name || "anonymous" });
   const { shared, snapshot } = inputs;
   // Never by content: two runs of one map are two runs, and a random function differs each time.
-  const prefix = mapKeyPrefix(name, randomUUID().replaceAll("-", ""));
+  // All coordinators of a detached run use the same keys, so that workers go on with the calls that they run.
+  const prefix = mapKeyPrefix(name, (plan.coordinator?.id ?? randomUUID()).replaceAll("-", ""));
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
-  const common = { task, snapshot, prefix, idOf, options: placed };
+  const batchMark = plan.coordinator ? `s${folder?.session}` : "";
+  const common = { task, snapshot, prefix, batchMark, idOf, options: placed };
   if (!isOnDask) return { ...common, shared, python: undefined };
   const given = functionOnDask(plan, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
@@ -325,6 +343,7 @@ export interface DoneCall {
   readonly value: unknown;
   readonly durationMs?: number;
   readonly where?: Whereabouts;
+  readonly usage?: CallUsage | null | undefined;
 }
 
 /** A call that failed: its error, and where it ran as far as is known. */
@@ -354,7 +373,12 @@ export async function callEnds(
     const index = indexes[at] as number;
     const failure = failures.get(at);
     if (failure === undefined) {
-      const payload: DoneCall = { value: values[at], durationMs, where };
+      const payload: DoneCall = {
+        value: values[at],
+        durationMs,
+        where,
+        usage: report.usages?.[at],
+      };
       return { index, ok: true, durationMs, payload };
     }
     const payload: FailedCall = { ...failure, durationMs };

@@ -2,7 +2,7 @@
 // of a run. Errors of the user's own function are inside these, as they were thrown.
 
 import { AcmeError } from "@acme/protocol";
-import { type Spelling, type Wording, worded } from "@acme/runtime/text";
+import { type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
 
 /** One call that failed. */
 export interface MapFailure {
@@ -287,4 +287,52 @@ export function systemCodeOf(error: unknown): unknown {
 export function errorCodeOf(error: Error): string | null {
   const code = systemCodeOf(error);
   return typeof code === "string" ? code : null;
+}
+
+/** A call of a detached run has no result, because a file of its code changed after the run was submitted. */
+export class ScriptEditedError extends AcmeError {
+  readonly code = "SCRIPT_EDITED";
+  readonly path: string;
+
+  constructor(path: string) {
+    super(
+      (spell) =>
+        `${path} was edited after the run was submitted: undo the edit and resume the run, or resume ` +
+        `it with ${spell("resume: { update: true }", "--update")} to compute all calls with the new version`,
+    );
+    this.path = path;
+  }
+}
+
+/** A call was killed for exceeding the memory or the time limit of its batch job. */
+export class CallKilledError extends AcmeError {
+  readonly code = "CALL_KILLED";
+  readonly limit: "memory" | "time";
+
+  constructor(limit: "memory" | "time", message: Wording, cause?: unknown) {
+    super(message, { cause });
+    this.limit = limit;
+  }
+}
+
+/** SIGKILL is how kernels, batch systems and our nannies end what takes too much memory; a shell reports it as 137. */
+export function isOutOfMemory(error: Error): boolean {
+  const { code, signal, exitCode, death, limit } = error as Error & Record<string, unknown>;
+  if (code === "COMMAND_FAILED") return signal === "SIGKILL" || exitCode === 137;
+  if (code === "PYTHON_CRASHED") return error.message.includes("SIGKILL");
+  return limit === "memory" || death === "memory" || death === "killed";
+}
+
+/** A run is detached and has not ended, so nobody else may compute it. */
+export class RunDetachedError extends AcmeError {
+  readonly code = "RUN_DETACHED";
+  readonly path: string;
+
+  constructor(path: string, state: string) {
+    super(
+      `${path} holds a detached run whose state is ${state}: wait for it with npx @acme/acme results ` +
+        `${shellQuote(path)} --wait, or end it with npx @acme/acme cancel ${shellQuote(path)}`,
+    );
+    this.path = path;
+  }
 }

@@ -17,7 +17,7 @@ import {
   uncomparedText,
 } from "./advice.js";
 import { stackValues } from "./calls/stacked-arrays.js";
-import { clusterNotes, clusterWish, ownCluster } from "./cluster-options.js";
+import { clusterNotes, clusterWish } from "./cluster-options.js";
 import {
   type CallResult,
   leavesFiles,
@@ -336,7 +336,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
-    const { fn, inputs, options, estimateMemory, note } = this.#plan;
+    const { fn, inputs, options, estimateMemory, note, coordinator } = this.#plan;
     if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const known = this.#folder?.found ?? 0;
@@ -345,15 +345,18 @@ export class MapRun<R, O extends Output = "files">
       inputs.count - known,
       estimate && this.#printer.estimated(estimate),
     );
-    const cluster = { ...options, wish, signal: stop };
-    await withClient(cluster, async (client, origin, leave) => {
+    const cluster = { ...options, wish: { ...wish, kept: coordinator?.kept }, signal: stop };
+    await withClient(cluster, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
       // A cluster that stays may have work to come of which nobody knows yet.
-      const endsWithMap = origin.startsWith(ownCluster) && options.stopClient !== false;
-      if (endsWithMap) calls.onFirstSent = () => handle?.releaseIdleWorkers?.();
-      const odd = [...clusterNotes(options, origin, handle), ...commandNotes(fn, inputs.count)];
-      const notes = [...this.#storage.notes, ...(this.#folder?.notes ?? []), ...odd];
+      if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
+      const notes = [
+        ...[...this.#storage.notes, ...(this.#folder?.notes ?? [])],
+        ...clusterNotes(options, handle, isOwn ? undefined : origin),
+        ...commandNotes(fn, inputs.count),
+      ];
+      await coordinator?.onBegin(client.session.dashboard);
       const where = `${origin} (${scheduler})`;
       this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
       await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);
@@ -406,6 +409,8 @@ export class MapRun<R, O extends Output = "files">
   }
 
   #conclude(): void {
+    const advice = this.#calls?.usages.advice(this.#plan.options);
+    if (advice !== undefined) this.#printer.say(advice);
     this.#tellOfLinks();
     for (const note of this.#folder?.files.notes(this.#plan.options.advice) ?? []) {
       this.#printer.say(note, "WARNING");

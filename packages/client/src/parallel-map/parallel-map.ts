@@ -16,6 +16,7 @@ import {
   type Output,
   optionsOf,
 } from "./compute-options.js";
+import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import {
   type RestoredRun,
   restoreRun,
@@ -305,6 +306,28 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     options: ComputeMapOptions<O, E> = {},
   ): MapRun<R, O> {
     return new MapRun<R, O>(this.#plan(optionsOf(options)));
+  }
+
+  /**
+   * Submits the map and returns: it goes on without this process, as a batch job that queues its own
+   * successor, or else as a background process. See {@link describeRun}, {@link waitForRun} and
+   * {@link cancelRun}.
+   *
+   * @throws what `compute` throws before its first call, also if the queue refuses the jobs
+   * @example
+   * ```ts
+   * const run = await new ParallelMap(fit, subjects).detach({ outputDir: "fits", memPerCall: "4 GB" });
+   * console.log((await waitForRun(run.folder)).done);
+   * ```
+   */
+  async detach(given: DetachOptions = {}): Promise<DetachedRun> {
+    const { thenCommand, coordinator, coordinatorOptions, ...options } = optionsOf(given);
+    const plan = this.#plan(options);
+    // Making one checks the options and the calls of a program.
+    new MapRun(plan);
+    const run = await detachRun(plan, { thenCommand, coordinator, coordinatorOptions });
+    this.#resultsContainer = run.resultsContainer;
+    return run;
   }
 
   /**

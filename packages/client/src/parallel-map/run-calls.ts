@@ -2,26 +2,32 @@
 // core decides, and books each outcome in the report and the folder.
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import { spellingFor } from "@acme/runtime/text";
+import { formatClock, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../client.js";
+import type { BatchJobs } from "../target.js";
 import { adviseReader } from "./advice.js";
 import type { InputChunk, OwnArgs } from "./call-source.js";
+import { CallUsages, sizeText } from "./call-usages.js";
 import type { PythonResult } from "./calls/make-calls.js";
 import type { WrittenResult } from "./calls/result-files.js";
 import type { MapPlan } from "./compute-options.js";
 import {
   type CallSize,
+  type JobSize,
+  type KnownEnd,
   type MapEnd,
   type MapEvent,
   MapOutbox,
   type MapRules,
   MapState,
   type Outcome,
+  type Retry,
   validate,
 } from "./core/state.js";
 import { step } from "./core/step.js";
 import type { RunFolder } from "./folder/run-folder.js";
 import { allArguments } from "./inputs.js";
+import { JobSender } from "./job-sender.js";
 import {
   type CallSender,
   type DoneCall,
@@ -30,9 +36,9 @@ import {
   type MapTask,
   taskOfMap,
 } from "./map-cluster.js";
-import type { MapFailure } from "./map-errors.js";
+import { type CallKilledError, errorCodeOf, isOutOfMemory, type MapFailure } from "./map-errors.js";
 import { pythonValue } from "./python-route.js";
-import { otherTaskId } from "./rerun/match-calls.js";
+import { otherTaskId, taskIdAt } from "./rerun/match-calls.js";
 import type { RunPrinter } from "./run-printer.js";
 import type { RunningReport } from "./run-report.js";
 import { TaskSender } from "./task-sender.js";
@@ -54,8 +60,11 @@ export class RunCalls {
   hasBegun = false;
   /** What the keys of its tasks have in common, once calls are made. */
   mapId: string | undefined;
-  /** Called once, when the scheduler has its first tasks. */
-  onFirstSent: (() => void) | undefined;
+  /** The batch jobs that were started for this map and end with it. */
+  ownJobs: BatchJobs | undefined;
+  readonly usages: CallUsages;
+  /** Of the limits at which calls were killed, those that have been reported. */
+  readonly #told = new Set<string>();
   readonly #plan: MapPlan;
   readonly #rules: MapRules;
   readonly #report: RunningReport;
@@ -77,6 +86,7 @@ export class RunCalls {
     this.#folder = parts.folder;
     this.#isPickled = parts.isPickled;
     this.#onResults = parts.onResults;
+    this.usages = parts.folder?.usages ?? new CallUsages();
   }
 
   /** Calls were cancelled that may still end. */
@@ -123,7 +133,7 @@ export class RunCalls {
             if (out.send.length > 0)
               sender.send(out.send, (index) => this.#ownArgs.get(index) as OwnArgs);
             if (out.remaining !== null) sender.tellRemaining?.(out.remaining);
-            this.#report.retried += out.retries.length;
+            for (const retry of out.retries) this.#retried(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
             if (out.end !== null) resolve(out.end);
@@ -137,7 +147,7 @@ export class RunCalls {
     } finally {
       signal.removeEventListener("abort", cancel);
       this.#loop?.stop();
-      this.#sender?.close();
+      await this.#sender?.close();
       await source.close();
     }
   }
@@ -149,7 +159,7 @@ export class RunCalls {
   ): CallSender {
     const onEvent = (event: MapEvent) => {
       if (event.type === "packed") {
-        if (!this.hasBegun) this.onFirstSent?.();
+        if (!this.hasBegun) this.ownJobs?.releaseIdle();
         this.hasBegun = true;
         this.#printer.log?.begin();
       }
@@ -165,7 +175,37 @@ export class RunCalls {
     };
     const listener = { onEvent, onLog, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);
+    if (this.ownJobs !== undefined) return new JobSender(client, this.#plan, task, listener);
     return new TaskSender(client, task, listener);
+  }
+
+  #retried({ index, attempt, larger }: Retry): void {
+    this.#report.retried += 1;
+    if (larger === undefined) return;
+    this.#folder?.grown(index, attempt, larger);
+    const { memoryBytes, walltimeS } = larger;
+    const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatClock(walltimeS)];
+    const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
+    this.#tellOnce(job, index, `was killed at a limit, and runs again in ${job}`);
+  }
+
+  #tellOnce(kind: string, index: number, text: string): void {
+    if (this.#told.has(kind)) return;
+    this.#told.add(kind);
+    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
+    this.#printer.say(`call ${id} ${text}`, "WARNING");
+  }
+
+  /** At once, since the user may want to stop a run whose calls will all end so. */
+  #tellOfKill({ index, error }: MapFailure): void {
+    if (errorCodeOf(error) === "CALL_KILLED") {
+      this.#tellOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
+    } else if (isOutOfMemory(error)) {
+      const spell = spellingFor(this.#plan.options.advice);
+      const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
+      const text = `was killed, probably for its memory: raise ${spell("memPerCall")}${ceiling}`;
+      this.#tellOnce("memory", index, text);
+    }
   }
 
   /** Calls were read from the inputs; some of them may be done since an earlier session. */
@@ -173,20 +213,24 @@ export class RunCalls {
     const first = this.#nextIndex;
     const sizes: [number, CallSize][] = [];
     const indexes: number[] = [];
-    const ends: { index: number; payload: DoneCall }[] = [];
+    const ends: KnownEnd[] = [];
+    const grown: { index: number; attempts: number; size: JobSize }[] = [];
     for (const ownArgs of calls) {
       const index = this.#nextIndex++;
       const value = this.#folder?.done.get(index);
       this.#ownArgs.set(index, ownArgs);
+      const before = value === undefined ? this.#folder?.setback(index) : undefined;
       if (value !== undefined) ends.push({ index, payload: { value } });
+      else if (before && "error" in before) ends.push({ index, status: "failed", payload: before });
       else {
-        indexes.push(index);
+        if (before) grown.push({ index, ...before });
+        else indexes.push(index);
         const size = ofCalls[index - first];
         if (size !== undefined) sizes.push([index, size]);
       }
     }
     if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
-    this.#loop?.post({ type: "arrived", indexes, sizes, pulled: pulled - ends.length });
+    this.#loop?.post({ type: "arrived", indexes, sizes, grown, pulled: pulled - ends.length });
     if (isLast) this.#loop?.post({ type: "source-ended" });
   };
 
@@ -222,13 +266,14 @@ export class RunCalls {
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
+    this.#tellOfKill(failure);
     this.#report.fail(failure);
     this.#folder?.failed(failure);
     return { status: "failed", ...failure };
   }
 
   #done({ index, attempts, payload }: Outcome): object {
-    const { value, durationMs, where } = payload as DoneCall;
+    const { value, durationMs, where, usage } = payload as DoneCall;
     this.#letGo(index);
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
@@ -236,10 +281,11 @@ export class RunCalls {
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { jobId: job, ...place } = where ?? {};
-      const how = { attempt: attempts, ...place, job, ms: durationMs };
+      const how = { attempt: attempts, ...place, job, ms: durationMs, ...usage };
       if (attempts > 0) this.#folder.finished(index, written, how);
       return { ...facts, path: this.#folder.path(written) };
     }
+    if (usage) this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
     if (this.#plan.options.output === "none") return facts;
     return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
   }

@@ -58,12 +58,12 @@ export class RunPrinter {
   }
 
   /** The same estimate, with a word before and after it; undefined if calls cannot be tried here. */
-  estimated(estimateMemory: () => Promise<number>): () => Promise<number | undefined> {
+  estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
     return async () => {
       this.say("making a few calls here, to know how much memory they take");
       try {
         const bytes = await estimateMemory();
-        this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
+        if (bytes) this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
         return bytes;
       } catch (error) {
         // What it needs may be on the nodes only.

@@ -292,8 +292,11 @@ interface PackedBatches {
 }
 
 /** Unique for each call of a run and each of its attempts. */
-function keyOf({ prefix, idOf }: MapTask, { indexes, attempt }: CallBatch): TaskKey {
-  const several = indexes.length > 1 ? `+${indexes.length - 1}` : "";
+export function keyOf(
+  { prefix, batchMark, idOf }: MapTask,
+  { indexes, attempt }: CallBatch,
+): TaskKey {
+  const several = indexes.length > 1 ? `+${indexes.length - 1}${batchMark}` : "";
   return taskKey(
     `${prefix}-${idOf(indexes[0] as number)}${several}${attempt > 1 ? `-try${attempt}` : ""}`,
   );
@@ -415,6 +418,14 @@ async function threadsOf(client: Client, lang: "py" | "js"): Promise<number[] | 
   }
 }
 
+export function faultOf(error: Error, worker = ""): Fault {
+  // `10.0.0.7` of `tls://10.0.0.7:40001`.
+  const host = /^\w+:\/\/(.+):\d+$/.exec(worker)?.[1] ?? "";
+  const logTail = error instanceof PythonException ? (error.output?.tail ?? "") : "";
+  const payload: FailedCall = { error, worker, host, jobId: "", logTail };
+  return { code: errorCodeOf(error), death: null, memory: null, payload };
+}
+
 /** Finds out why tasks gave nothing; asks for the memory of workers where that matters. */
 export class TaskFaults {
   readonly #client: Client;
@@ -426,14 +437,9 @@ export class TaskFaults {
 
   async of(error: Error): Promise<Fault> {
     const killed = error instanceof KilledWorker ? error : undefined;
-    const worker = killed?.lastWorker ?? "";
-    // `10.0.0.7` of `tls://10.0.0.7:40001`.
-    const host = /^\w+:\/\/(.+):\d+$/.exec(worker)?.[1] ?? "";
-    const logTail = error instanceof PythonException ? (error.output?.tail ?? "") : "";
-    const payload: FailedCall = { error, worker, host, jobId: "", logTail };
     const death = killed?.death ?? null;
     const memory = mayLackMemory(death) ? await this.#memoryOf(killed as KilledWorker) : null;
-    return { code: errorCodeOf(error), death, memory, payload };
+    return { ...faultOf(error, killed?.lastWorker), death, memory };
   }
 
   async #memoryOf({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {

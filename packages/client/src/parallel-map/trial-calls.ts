@@ -4,11 +4,12 @@ import { randomInt } from "node:crypto";
 import { LocalCluster } from "@acme/cluster";
 import { askUser, hasTerminal } from "../ask-user.js";
 import { Client } from "../client.js";
+import { UsageMeter } from "../command/usage-meter.js";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import type { All } from "../known-options.js";
 import { mapLimits } from "../limits.js";
-import type { PythonProcessReport } from "../python/run-python.js";
+import { programContext } from "../task-context.js";
 import { CurrentCall } from "./calls/current-call.js";
 import { awaitResult, type CallJob } from "./calls/make-calls.js";
 import type { CallResult, ComputeMapOptions, MapPlan } from "./compute-options.js";
@@ -23,7 +24,7 @@ export interface DryRunReport {
   /** Which call it was. */
   readonly index: number;
   readonly seconds: number;
-  /** Bytes that this process has grown by; of a Python function, the peak of its own process. */
+  /** Bytes that this process has grown by; of a program or Python function, the peak of its own processes. */
   readonly memoryBytes: number;
 }
 
@@ -39,10 +40,10 @@ export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
   await call.run(() => python?.prepare?.());
   const before = process.memoryUsage.rss();
   const startMs = performance.now();
-  const value = await call.run(() => awaitResult((python?.fn ?? fn)(...args)));
+  await call.run(() => awaitResult((python?.fn ?? fn)(...args)));
   const seconds = (performance.now() - startMs) / 1_000;
   const grown = Math.max(0, process.memoryUsage.rss() - before);
-  return { index, seconds, memoryBytes: python ? (value as PythonProcessReport)[4] : grown };
+  return { index, seconds, memoryBytes: call.usage?.peakBytes ?? grown };
 }
 
 type TriedMap = Pick<MapPlan, "fn" | "inputs" | "options" | "cwd">;
@@ -85,7 +86,7 @@ export const estimateNames = Object.keys({
 
 /** What a map will take, as far as a sample can tell. */
 export interface MapEstimate {
-  /** Bytes that a worker has to have for one call at a time: the most that one took, itself included. */
+  /** Bytes that a worker has to have for one call at a time: the most that one took, with the worker and all child processes. */
   readonly memoryPerTask: number;
   /** Seconds that a call takes, on average; at least that if some were cut short. */
   readonly seconds: number;
@@ -121,7 +122,12 @@ export async function estimateMap(
   try {
     const client = await Client.connect(cluster);
     try {
-      return summary(inputs.count, sampled, await measureAll(client, called, rows, seconds));
+      // From outside, since a call may wait for its child processes without yielding its thread.
+      const meter = new UsageMeter(await client.submit(() => process.pid, []).result()).start();
+      const measuring = measureAll(client, called, rows, seconds);
+      await measuring.catch(() => {});
+      const { peakBytes = 0 } = await meter.stop();
+      return summary(inputs.count, sampled, await measuring, peakBytes);
     } finally {
       await client.close();
     }
@@ -132,16 +138,16 @@ export async function estimateMap(
 
 async function measureAll(
   client: Client,
-  { fn, prepare, python }: Pick<CallJob, "fn" | "prepare" | "python">,
+  { fn, prepare }: Pick<CallJob, "fn" | "prepare">,
   rows: readonly (readonly unknown[])[],
   seconds: number,
 ): Promise<Measure[]> {
   const measured = async (args: readonly unknown[]): Promise<Measure> => {
     await prepare?.();
     const startMs = performance.now();
-    const value = await (fn as (...args: readonly unknown[]) => unknown)(...args);
-    const ofPython = python === undefined ? 0 : (value as PythonProcessReport)[4];
-    const memoryBytes = process.resourceUsage().maxRSS * 1_024 + ofPython;
+    await (fn as (...args: readonly unknown[]) => unknown)(...args);
+    const ofPrograms = programContext().usage?.peakBytes ?? 0;
+    const memoryBytes = process.resourceUsage().maxRSS * 1_024 + ofPrograms;
     return { seconds: (performance.now() - startMs) / 1_000, memoryBytes };
   };
   const run = new MapRun<Measure, "memory">({
@@ -167,10 +173,15 @@ function measureOf(call: CallResult<Measure, "memory">, seconds: number): Measur
   throw call.error;
 }
 
-function summary(count: number, sampled: readonly number[], measures: readonly Measure[]) {
+function summary(
+  count: number,
+  sampled: readonly number[],
+  measures: readonly Measure[],
+  peakBytes: number,
+) {
   const seconds = measures.reduce((sum, each) => sum + each.seconds, 0) / measures.length;
   return {
-    memoryPerTask: Math.max(...measures.map(({ memoryBytes }) => memoryBytes)),
+    memoryPerTask: Math.max(peakBytes, ...measures.map(({ memoryBytes }) => memoryBytes)),
     seconds,
     coreHours: (count * seconds) / 3_600,
     sampled,

@@ -7,7 +7,9 @@ import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
+import { UsageMeter } from "../command/usage-meter.js";
 import { pythonProcessLimits } from "../limits.js";
+import type { PythonReport, PythonResult } from "../parallel-map/calls/make-calls.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 
 /** A Python function as it travels to our workers. */
@@ -20,22 +22,13 @@ export interface PythonSpec {
   readonly keywords: Readonly<Record<string, unknown>>;
 }
 
-/** What a call gives: a `PythonReport`, and the most memory that its process has had. */
-export type PythonProcessReport = readonly [
-  kind: string,
-  value: unknown,
-  shown: "",
-  ms: 0,
-  peakBytes: number,
-];
-
 /** Imports the function, unless that was done. @throws PythonException, PythonCrashError */
 export function startPython(spec: PythonSpec): Promise<void> {
   return withProcess(spec, async () => {});
 }
 
 /** @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal */
-export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonProcessReport> {
+export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
   const last = inputs.at(-1);
   const own = last instanceof KeywordArguments ? last.entries : undefined;
   const args = own === undefined ? inputs : inputs.slice(0, -1);
@@ -48,8 +41,7 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
       ACME_OUTPUT_DIR: outputDir,
     };
     const keywords = { ...spec.keywords, ...own };
-    const { value, peakBytes } = await python.call({ args, keywords, environment });
-    return [...(value as [string, unknown]), "", 0, peakBytes];
+    return [...((await python.call({ args, keywords, environment })) as PythonResult), ""];
   });
 }
 
@@ -74,6 +66,7 @@ class SlotProcess {
   readonly #python: CallProcess;
   readonly #guard = GroupGuard.take();
   readonly #group: ProcessGroup | undefined;
+  readonly #meter: UsageMeter;
   readonly #graceMs: number;
   /** Of the call that runs or ran last, whose log gets what is printed. */
   #context: ProgramContext;
@@ -93,6 +86,7 @@ class SlotProcess {
         isUsers ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
     });
     const { pid } = this.#python;
+    this.#meter = new UsageMeter(pid ?? 0);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
   }
 
@@ -117,9 +111,12 @@ class SlotProcess {
         await this.#python.load(this.#spec.served);
         this.#isLoaded = true;
         context.setUpMs = performance.now() - this.#startMs;
+        await this.#meter.stop(this.#python.usage);
       }
+      this.#meter.start();
       return await use(this.#python, context);
     } finally {
+      context.usage = await this.#meter.stop(this.#python.usage);
       for (const stopListening of listening) stopListening?.();
       if (this.#isLoaded && !this.#python.hasEnded && !signal.aborted) this.#rest();
       else await this.#end();

@@ -73,6 +73,7 @@ export class Session {
   readonly scatterLines: Lines = new Lines(clientLimits.scatteringBytes);
   readonly #loop: StepLoop;
   readonly #records = new FutureRecords((mayWait) => this.#collectGarbage(mayWait));
+  readonly #subscribers = new Map<string, (event: WireMap) => void>();
   readonly #warned = new Set<string>();
   readonly #closing = new AbortController();
   readonly #leaveExecutor = holdExecutor();
@@ -303,6 +304,12 @@ export class Session {
     this.#loop.post({ type: "said", message });
   }
 
+  /** Has the events of a topic passed on, as long as this connection lasts. */
+  subscribe(topic: string, listener: (event: WireMap) => void): void {
+    this.#subscribers.set(topic, listener);
+    this.say({ op: "subscribe-topic", topic });
+  }
+
   /** Whoever wants these keys loses them. */
   cancel(keys: readonly TaskKey[], force: boolean): void {
     this.#loop.now({ type: "cancelled", keys, force });
@@ -449,6 +456,9 @@ export class Session {
     for (const delivered of out.values) {
       const message = delivered.value === null ? delivered.message : "";
       this.#records.deliver(delivered.key, delivered.value, message, this.#sharesBytes);
+    }
+    for (const [topic, timed] of out.events) {
+      this.#subscribers.get(topic)?.((timed as [number, WireMap])[1]);
     }
     for (const { level, event, message } of out.log) {
       if (event !== "no-worker" || this.mapsThatWait === 0) this.#log(level, event, message);

@@ -4,7 +4,8 @@ import { isMissingText } from "@acme/config";
 
 /** The first column, and the last ones. */
 export const callColumn = "call";
-export const statusColumns = ["status", "error", "seconds", "host"] as const;
+const ofEveryTable = ["status", "error", "seconds", "host"] as const;
+export const statusColumns = [...ofEveryTable, "cpu_seconds", "peak_bytes"] as const;
 
 /** The forms that the table of a run can take as text. */
 export type TableFormat = "csv" | "tsv" | "jsonl";
@@ -13,7 +14,7 @@ export const tableFormats: readonly TableFormat[] = ["csv", "tsv", "jsonl"];
 
 /** Other programs may have added columns to it, or put them in another order. */
 export const isResultsTable = (header: readonly string[]): boolean =>
-  [callColumn, ...statusColumns].every((name) => header.includes(name));
+  [callColumn, ...ofEveryTable].every((name) => header.includes(name));
 
 /** The line with the names of the columns; empty where every row has them. */
 export const headerLine = (columns: readonly string[], format: TableFormat): string =>

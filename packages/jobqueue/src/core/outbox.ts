@@ -144,6 +144,8 @@ export interface JobReport {
   readonly endMs: number | null;
   readonly workers: number;
   readonly outcome: BatchOutcome | "lost" | null;
+  /** It ended because its time was up, also if its workers left in good order before the limit. */
+  readonly isExpired?: true;
   readonly exitCode: number | null;
   readonly signal: number | null;
   readonly restarts: number;

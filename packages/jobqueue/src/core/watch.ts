@@ -150,7 +150,10 @@ const innocent = new Set<BatchOutcome | "lost" | null>(["timeout", "preempted", 
 
 /** Where jobs that are over vanish, those that fail at once are known by having had no workers. */
 const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
-  innocent.has(outcome) || (outcome === "lost" && phase !== "queued" && phase !== "starting");
+  innocent.has(outcome) ||
+  ((outcome === "lost" || outcome === "out-of-memory") &&
+    phase !== "queued" &&
+    phase !== "starting");
 
 const atTimeLimit =
   "timeout, at its time limit. Tasks that were running start again from their beginning: if one " +
@@ -160,7 +163,16 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   const { state, out, nowMs } = turn;
   state.slots.delete(slot.id);
   turn.touched.delete(slot.id);
-  const report: JobReport = { ...reportOf(slot), phase: "over", sinceMs: nowMs, outcome };
+  const isExpired =
+    outcome === "timeout" || (slot.leaving === "expired" && outcome !== "node-failed");
+  const expired = isExpired && { isExpired };
+  const report: JobReport = {
+    ...reportOf(slot),
+    phase: "over",
+    sinceMs: nowMs,
+    outcome,
+    ...expired,
+  };
   out.changed.push(report);
   for (const { address } of slot.workers) {
     out.notifications.push({ type: "worker", change: "removed", job: nameOf(slot), address });

@@ -21,6 +21,7 @@ const units = "KMGTPEZ";
 function lsfDriver(unit: string): BatchDriver {
   return {
     system: "lsf",
+    after: (jobId) => `-w "ended(${jobId})"`,
     timeForm: { accepts: /^\d+(:\d+)?(\/\S+)?$/, numberMs: 60_000, firstOfTwoMs: 3_600_000 },
     // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
     slotExpression: "${LSB_JOBID}_${LSB_JOBINDEX}",

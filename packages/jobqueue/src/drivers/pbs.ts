@@ -50,6 +50,8 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
 
     script: (job, context) => pbsScript(job, context, dialect),
 
+    after: (jobId) => `-W depend=afterany:${jobId}`,
+
     // An array of one is refused.
     submit: (script, count, job): Command => ({
       argv: [

@@ -22,6 +22,8 @@ export const sge: BatchDriver = {
   script: (job, context) =>
     scriptText({ prefix: "#$", directives: directivesOf(job), job, context }),
 
+  after: (jobId) => `-hold_jid ${jobId}`,
+
   submit: (script, count): Command => ({
     argv: ["qsub", "-terse", "-t", `1-${count}`],
     stdin: script,

@@ -30,6 +30,8 @@ export const slurm: BatchDriver = {
   script: (job, context) =>
     scriptText({ prefix: "#SBATCH", directives: directivesOf(job, context), job, context }),
 
+  after: (jobId) => `--dependency=afterany:${jobId}`,
+
   submit: (script, count) => ({
     argv: ["sbatch", "--parsable", `--array=0-${count - 1}`],
     stdin: script,

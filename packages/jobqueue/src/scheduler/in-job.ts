@@ -12,7 +12,7 @@ import type { Commands } from "../shell/commands.js";
 import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { QueuePoll } from "../shell/queue-poll.js";
-import type { Watchdog } from "../shell/watchdog.js";
+import type { JobWatch } from "../shell/watchdog.js";
 import { type NextScheduler, SchedulerOfJobs } from "./scheduler-of-jobs.js";
 import type { HeldScheduler } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";
@@ -22,7 +22,7 @@ const defaultStartMs = 120_000;
 export interface SchedulerJobParts {
   readonly driver: BatchDriver;
   readonly commands: Commands;
-  readonly watchdog: Watchdog;
+  readonly watchdog: JobWatch;
   readonly job: ResolvedJob;
   readonly script: string;
   /** Marks it in the queue. */

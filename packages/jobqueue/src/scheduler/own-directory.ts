@@ -8,6 +8,8 @@ import {
   type ClusterDirectory,
   createClusterDirectory,
   createPassingCluster,
+  listClusters,
+  openClusterDirectory,
 } from "@acme/credentials";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
@@ -18,11 +20,20 @@ export interface OwnDirectory extends ClusterDirectory {
   remove(): void;
 }
 
+/** Of a detached run, whose next coordinator starts a scheduler for the same workers. */
+export const keptBy = ({ scheduler }: JobQueueOptions) =>
+  scheduler !== undefined && "kept" in scheduler ? scheduler.kept : undefined;
+
 /** @throws CredentialsError, ClusterNameError */
 export function ownDirectory(system: BatchSystem, options: JobQueueOptions): OwnDirectory {
   const { security, scheduler } = options;
   const given = typeof security === "object" ? (security as Security) : undefined;
   const certificates = given as Certificates | undefined;
+  const kept = keptBy(options)?.name;
+  if (kept !== undefined) {
+    const isThere = listClusters().includes(kept);
+    return owned(isThere ? openClusterDirectory(kept) : createClusterDirectory(kept));
+  }
   if (scheduler === undefined || !("in" in scheduler) || scheduler.in === "process") {
     return createPassingCluster("jobqueue", { certificates });
   }

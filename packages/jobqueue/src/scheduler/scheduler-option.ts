@@ -1,5 +1,6 @@
 // Where a cluster's scheduler lives, as users say it.
 // Must not know how it gets there.
+import type { KeptCluster } from "@acme/client";
 import type { JobRef } from "../drivers/driver.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 
@@ -19,7 +20,7 @@ export interface SchedulerInJob extends Omit<JobOptions, "processes" | "gpus" | 
  * its cluster, the cluster's directory or a contact file; it stays when this cluster is closed.
  */
 export type SchedulerOption =
-  | { readonly in: "process" }
+  | { readonly in: "process" /** @internal */; readonly kept?: KeptCluster | undefined }
   | SchedulerInJob
   | { readonly address: string }
   | { readonly contact: string };

@@ -49,6 +49,12 @@ export const shellLimits = Object.freeze({
   logsKeptMs: 30 * 24 * 3_600_000,
   /** Of a job's output, for an error. */
   tailBytes: 4_096,
+  /** A job that has not ended this long after its worker was lost did not take it along. */
+  jobEndMs: 300_000,
+  /** Workers whose jobs are remembered. */
+  workersKept: 20_000,
+  /** The workers of an earlier coordinator have this long to come back, before their calls go to others. */
+  comeBackMs: 45_000,
   /** For all jobs to be out of the queue when a cluster is closed. */
   closeMs: 60_000,
   /** The same on top of the time for draining. */

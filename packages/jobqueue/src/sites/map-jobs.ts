@@ -16,23 +16,24 @@ export const workersFor = ({ workers, calls }: ProvideOptions): number | undefin
   workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
 
 /** Only those that are given, so that the site's own hold otherwise. */
-export function jobOptionsFor({ walltime, account, prologue, needs }: ProvideOptions) {
+export function jobOptionsFor({ walltime, account, prologue, needs, kept }: ProvideOptions) {
   const jobScriptPrologue = prologue === undefined ? undefined : [prologue].flat();
-  return definedOnly({ walltime, account, jobScriptPrologue, gpus: needs?.gpus });
+  const scheduler = kept && ({ in: "process", kept } as const);
+  return definedOnly({ walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler });
 }
 
 /** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */
 export async function awaitFirstWorker<C extends JobQueueCluster>(
   cluster: C,
   line: StatusLine,
-  { setupTimeout, signal, calls = 2 }: ProvideOptions,
+  { setupTimeout, signal, calls = 2, isTrial }: ProvideOptions,
 ): Promise<C> {
   try {
     // Neither the program nor spark-submit has said how many.
     if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);
     const timeoutMs = setupTimeout === undefined ? waitMs : setupTimeout * 1_000;
     const waitsOn = setupTimeout === undefined;
-    const asksNobody = { atLeast: 1, answerMs: 0, ask: null };
+    const asksNobody = { atLeast: isTrial ? 0 : 1, answerMs: 0, ask: null };
     await awaitWorkers(cluster, line, { ...asksNobody, timeoutMs, waitsOn, signal });
     return cluster;
   } catch (error) {

@@ -79,6 +79,7 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
   return {
     ...{ nWorkers: workersFor(wish), partition, timeout, interactive, ...jobOptionsFor(wish) },
+    ...(wish.isTrial && { nWorkersStartup: 0 }),
     memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,
     ...(needs && { coresPerWorker: needs.cpus ?? 1 }),
     ...(jobOptions !== undefined && { jobExtra: [jobOptions].flat() }),

@@ -32,7 +32,7 @@ export class SparkCluster extends JobQueueCluster {
   }
 
   /** @internal The application keeps its executors, whether workers run in them or not. */
-  override releaseIdleWorkers(): void {}
+  override readonly batchJobs = undefined;
 
   /**
    * Starts the application and the scheduler, and asks for `nWorkers` if there are to be some at once.

@@ -35,12 +35,6 @@ interface Call {
   readonly environment: Readonly<Record<string, string>>;
 }
 
-/** What a call returned, as `results.py` gives it, and the most memory that the process has had. */
-interface Answer {
-  readonly value: unknown;
-  readonly peakBytes: number;
-}
-
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const parsed = (bytes: Uint8Array | undefined) => JSON.parse(new TextDecoder().decode(bytes));
 
@@ -52,6 +46,8 @@ export class CallProcess {
   #wake = (): void => {};
   /** Why it has ended. */
   #end: string | undefined;
+  /** As of the last answer: the CPU time since the process started, and the peak during that request. */
+  usage: { readonly cpuMs: number; readonly peakBytes: number } | undefined;
   /** The arguments of the call before, which Python still has. */
   #sent: readonly unknown[] = [];
 
@@ -86,7 +82,7 @@ export class CallProcess {
   }
 
   /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
-  call({ args, keywords, environment }: Call): Promise<Answer> {
+  call({ args, keywords, environment }: Call): Promise<unknown> {
     const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...named.map(([, value]) => value)];
     // What all calls share may be large, and is sent once.
@@ -106,19 +102,19 @@ export class CallProcess {
     this.#child.end();
   }
 
-  async #ask(request: readonly Uint8Array[]): Promise<Answer> {
+  async #ask(request: readonly Uint8Array[]): Promise<unknown> {
     this.#child.keepAlive(true);
     try {
       this.#child.write(request);
       const [head, body] = splitPieces(await this.#next());
-      const { outcome, buffers, peakBytes } = parsed(head);
+      const { outcome, buffers, usage } = parsed(head);
+      this.usage = usage;
       const frames = [body as Uint8Array];
       while (frames.length <= buffers) frames.push(await this.#next());
       // What it printed before it answered comes through another pipe, in the same turn at the latest.
       await nextTurn();
       if (outcome === "failed") throw exceptionOf(parsed(body));
-      const value = readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
-      return { value, peakBytes };
+      return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
     } finally {
       this.#child.keepAlive(false);
     }

@@ -30,6 +30,8 @@ const flags: Readonly<Record<string, string>> = {
   jobExtra: "--job-option",
   jobOptions: "--job-option",
   local: "--local",
+  maxMem: "--max-mem",
+  maxWalltime: "--max-walltime",
   memPerCall: "--mem-per-call",
   memPerWorker: "--mem",
   nWorkers: "--workers",

@@ -126,7 +126,8 @@ export function checkDeadline(core: Core): void {
   const { state } = core;
   if (state.disconnectedAtMs === null || state.link !== null || state.status === "closed") return;
   if (core.nowMs < state.disconnectedAtMs + state.limits.reconnectMs) return;
-  leaveLost(core, "unreachable", `No scheduler for ${state.limits.reconnectMs / 1_000} s`);
+  if (state.options.finishesTasks && state.executions.size > 0) state.disconnectedAtMs = core.nowMs;
+  else leaveLost(core, "unreachable", `No scheduler for ${state.limits.reconnectMs / 1_000} s`);
 }
 
 /** Tells the scheduler when the status has changed, or why it is what it is. */

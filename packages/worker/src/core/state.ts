@@ -36,6 +36,8 @@ export interface WorkerCoreOptions {
   /** What this worker has of each named resource. */
   resources?: ReadonlyMap<string, number>;
   limits?: Partial<WorkerLimits>;
+  /** Without a scheduler it does not give up while tasks are running. */
+  finishesTasks?: boolean | undefined;
 }
 
 /** `init` until registered; the others are dask's words. */
@@ -157,8 +159,13 @@ export class WorkerState {
   };
   readonly story: Story;
 
-  constructor({ limits, resources = new Map(), ...options }: WorkerCoreOptions) {
-    this.options = { ...options, resources };
+  constructor({
+    limits,
+    resources = new Map(),
+    finishesTasks = false,
+    ...options
+  }: WorkerCoreOptions) {
+    this.options = { ...options, resources, finishesTasks };
     this.limits = { ...workerLimits, ...limits };
     this.slots = Array.from({ length: options.nthreads }, (_, slot) => ({
       slot,

@@ -1,5 +1,5 @@
 // The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides;
-// how much memory it takes, `process-tree.ts` finds out.
+// how much memory it takes, `ProcessTree` finds out.
 import { type ChildProcess, fork } from "node:child_process";
 import { tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";

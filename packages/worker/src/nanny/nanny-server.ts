@@ -18,7 +18,7 @@ import {
   TurnLoop,
 } from "@acme/comm";
 import { isAcmeError, nannyRequest, WireFormatError, type WireMap } from "@acme/protocol";
-import { deferred, type Logger, type LogRecord } from "@acme/runtime";
+import { deferred, type Logger, type LogRecord, ProcessTree } from "@acme/runtime";
 import { nannyLimits, shellLimits } from "../limits.js";
 import { makeLogger } from "../shell/log.js";
 import type { FromWorkerProcess, WorkerServerOptions } from "../shell/worker-options.js";
@@ -30,7 +30,6 @@ import {
   newNannyState,
   step,
 } from "./core/nanny.js";
-import { ProcessTree } from "./process-tree.js";
 
 export interface NannyServerOptions {
   /** Options of the worker; its `nanny` is filled in here. */
@@ -234,8 +233,8 @@ class Nanny implements NannyServer {
     while (!this.#over.signal.aborted) {
       const { pid } = this.#child;
       if (pid !== undefined) {
-        if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid, mostBytes) };
-        const measured = await watched.tree.measure();
+        if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid) };
+        const measured = await watched.tree.measure(mostBytes);
         // Not of a process that ended meanwhile: its successor would be blamed.
         if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measured });
       }

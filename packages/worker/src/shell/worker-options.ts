@@ -32,6 +32,8 @@ export interface WorkerServerOptions {
    * as dask's worker does; once it was registered, as long as the core's limit says.
    */
   deathTimeoutMs?: number | null | undefined;
+  /** The death timeout begins again as long as tasks are running. */
+  finishesTasks?: boolean | undefined;
   /** After SIGTERM: for running tasks to end and values to be handed over. */
   leaveGraceMs?: number | undefined;
   /** The same once the process that started this one is gone; 0: it ends without a goodbye. */

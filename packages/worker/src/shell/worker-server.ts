@@ -220,6 +220,7 @@ class RunningWorker implements WorkerServer {
       nthreads,
       memoryLimitBytes,
       resources: identity.resourcesOf(this.#options),
+      finishesTasks: this.#options.finishesTasks,
       limits: deathTimeoutMs == null ? {} : { reconnectMs: deathTimeoutMs },
     });
     this.#loop = new TurnLoop({

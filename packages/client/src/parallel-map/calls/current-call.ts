@@ -11,7 +11,7 @@ import { callStorage, runningTask } from "@acme/runtime/task";
 import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
 import { seed31Of, seedOf } from "../../seeds.js";
-import type { ProgramContext } from "../../task-context.js";
+import type { CallUsage, ProgramContext } from "../../task-context.js";
 
 /** What all calls of a run may be told. */
 export interface ContextRules extends LogRules {
@@ -35,6 +35,7 @@ export class CurrentCall implements ProgramContext {
   /** The first one; all are in its log. */
   warning: string | undefined;
   setUpMs = 0;
+  usage: CallUsage | undefined;
   readonly #rules: ContextRules;
   readonly #timeUp: AbortController | undefined;
   #programs: Promise<void> | undefined;

@@ -1,8 +1,9 @@
 // What is recorded of a file to notice that it has changed: size, modification time and hash.
 // Sent by reference, so that large files are read on workers and not on a login node.
-import { createHash } from "node:crypto";
-import { createReadStream, statSync } from "node:fs";
+import { createHash, hash } from "node:crypto";
+import { createReadStream, readFileSync, statSync } from "node:fs";
 import { exportsOf } from "@acme/serialize";
+import { ScriptEditedError } from "../map-errors.js";
 
 export interface FileStamp {
   readonly bytes: number;
@@ -28,16 +29,28 @@ export const isUntouched = (a: FileStamp, b: FileStamp | undefined): boolean =>
 /** The stamp with its hash; undefined if the file cannot be read, or changes while it is. */
 export async function hashFile(path: string): Promise<FileStamp | undefined> {
   const before = stampOf(path);
-  const hash = createHash("sha256");
+  const content = createHash("sha256");
   try {
     for await (const chunk of createReadStream(path, { highWaterMark: 2 ** 20 }))
-      hash.update(chunk);
+      content.update(chunk);
   } catch {
     return undefined;
   }
   return before && isUntouched(before, stampOf(path))
-    ? { ...before, sha256: hash.digest("hex") }
+    ? { ...before, sha256: content.digest("hex") }
     : undefined;
+}
+
+/** A file that was only touched or saved again is the same. @throws ScriptEditedError */
+export function refuseEdited(scripts: readonly (readonly [string, FileStamp])[] | undefined): void {
+  if (scripts === undefined) return;
+  for (const [path, before] of scripts) {
+    const now = stampOf(path);
+    if (isUntouched(before, now)) continue;
+    const mayBeSame = before.sha256 !== undefined && now?.bytes === before.bytes;
+    if (!mayBeSame || hash("sha256", readFileSync(path)) !== before.sha256)
+      throw new ScriptEditedError(path);
+  }
 }
 
 exportsOf(import.meta.url, { hashFile });

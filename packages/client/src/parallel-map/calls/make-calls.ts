@@ -15,10 +15,13 @@ import {
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
 import { pythonProcessLimits } from "../../limits.js";
+import type { CallUsage } from "../../task-context.js";
 import { ResultValueError } from "../map-errors.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
+import { type FileStamp, refuseEdited } from "./file-stamp.js";
 import { type ResultLayout, resultArrays, tuple } from "./result-values.js";
+import { threadCpuMs, threadUsage } from "./thread-usage.js";
 import { withTimeLimit } from "./time-limit.js";
 
 /** Where one argument of the mapped function comes from. */
@@ -71,6 +74,10 @@ export interface CallJob {
   readonly share?: CallShare | undefined;
   /** `fn` gives a {@link PythonReport}: of a process of its own, or the one that it gets from Dask's worker. */
   readonly python?: "process" | "dask" | undefined;
+  /** Whose usage is that of a call; undefined: the work is done elsewhere. */
+  readonly measures?: "thread" | "process" | undefined;
+  /** The files of the code as they were submitted; a call fails if one has changed. */
+  readonly scripts?: readonly (readonly [path: string, FileStamp])[] | undefined;
   /** Gets ready for a call, outside of its time limit. */
   readonly prepare?: (() => Promise<void>) | undefined;
 }
@@ -87,6 +94,8 @@ export interface CallsReport {
   readonly where: Whereabouts;
   /** Without what it takes to make results safe, which several have in common. */
   readonly durationsMs: readonly number[];
+  /** Null for calls that were not measured; older workers send none. */
+  readonly usages?: readonly (CallUsage | null)[];
   /** What each call gave; null where it failed, or where `encoded` has it. */
   readonly values: readonly unknown[];
   /** Values that have to be decoded by themselves, since one that cannot be is nobody else's harm. */
@@ -158,7 +167,7 @@ type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] 
 
 /** The calls of one task, and what there is to tell of them so far. */
 class TaskCalls {
-  readonly report: Growing<CallsReport>;
+  readonly report: Growing<CallsReport> & { usages: (CallUsage | null)[] };
   readonly #job: CallJob;
   readonly #shared: readonly unknown[];
   readonly #store: ResultStore | undefined;
@@ -175,7 +184,15 @@ class TaskCalls {
     this.#shared = shared;
     this.#store = store;
     const where = whereabouts();
-    this.report = { where, durationsMs: [], values: [], encoded: [], failures: [], logs: [] };
+    this.report = {
+      where,
+      durationsMs: [],
+      usages: [],
+      values: [],
+      encoded: [],
+      failures: [],
+      logs: [],
+    };
   }
 
   /**
@@ -187,7 +204,11 @@ class TaskCalls {
     const { handBackShare = Number.POSITIVE_INFINITY } = this.#job;
     const handBackBytes = handBackShare * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
     const store = this.#store;
+    // Calls that share a task are short, and without a journal nobody asks what they used.
+    const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     for (const [index, ...own] of rows) {
+      const startCpuMs = measures === "thread" ? threadCpuMs() : 0;
+      let usage: CallUsage | undefined;
       const startMs = performance.now();
       runningTask()?.beginCall?.(index);
       const call = new CurrentCall(context, { index, attempt, timeLimitMs });
@@ -196,11 +217,15 @@ class TaskCalls {
         const found = store?.find?.(index);
         value = isPromise(found) ? await found : found;
         if (value === undefined) {
+          refuseEdited(this.#job.scripts);
           value = this.#call(call, own);
           // What microtasks of the call print is shown with the rest.
           if (isPromise(value) || context.isShown) value = await value;
           // A function that heeds its signal returns early, with a part of its result.
           throwIfCancelled();
+          refuseEdited(this.#job.scripts);
+          if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
+          else if (measures) usage = call.usage;
           value = this.#keep(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
@@ -211,6 +236,7 @@ class TaskCalls {
       } finally {
         call.close();
       }
+      this.report.usages.push(usage ?? null);
       const pythonMs = this.#job.python === "dask" ? ((own[0] as PythonReport)[3] ?? 0) : 0;
       this.#end(call, value, pythonMs + performance.now() - startMs - call.setUpMs);
       if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
@@ -297,7 +323,7 @@ class TaskCalls {
     this.#interruption ??= await runningTask()?.interruption?.();
     if (this.#interruption !== undefined) {
       await this.#store?.discard?.();
-      throw new CallInterruptedError(this.#interruption);
+      throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#spentMs);
     }
     const outcomes = (await this.#store?.flush?.()) ?? [];
     for (const [k, outcome] of outcomes.entries()) {

@@ -21,6 +21,12 @@ export type CallEnd =
       readonly fault: Fault;
     };
 
+/** What the job of a call asks for after the call was killed; what is missing is as for the other calls. */
+export interface JobSize {
+  readonly memoryBytes?: number;
+  readonly walltimeS?: number;
+}
+
 /** Why a call, or a task as a whole, gave no result. */
 export interface Fault {
   /** Of the error; null if it has none. */
@@ -29,6 +35,8 @@ export interface Fault {
   readonly death: Death | null;
   /** Of the worker where that was, and of the largest that there is; null: not asked for. */
   readonly memory: { readonly workerBytes: number; readonly largestBytes: number } | null;
+  /** It was killed at a limit, and may run again in such a job. */
+  readonly larger?: JobSize | undefined;
   readonly payload: unknown;
 }
 
@@ -53,6 +61,13 @@ export interface OpenTask {
   readonly copiedBytes: number;
 }
 
+export interface KnownEnd {
+  readonly index: number;
+  readonly payload: unknown;
+  /** Default: `done`. */
+  readonly status?: "failed";
+}
+
 export type MapEvent =
   /** The source gave these calls, as many as were pulled or fewer. */
   | {
@@ -60,9 +75,11 @@ export type MapEvent =
       indexes: readonly number[];
       pulled: number;
       sizes?: readonly (readonly [index: number, CallSize])[];
+      /** Those of them that an earlier coordinator has sent to larger jobs, after so many attempts. */
+      grown?: readonly { index: number; attempts: number; size: JobSize }[];
     }
-  /** Among them are some whose results are there from an earlier run. */
-  | { type: "known"; ends: readonly { index: number; payload: unknown }[]; pulled: number }
+  /** Among them are some that have ended in an earlier run. */
+  | { type: "known"; ends: readonly KnownEnd[]; pulled: number }
   /** The source has no more. */
   | { type: "source-ended" }
   /** Slots of the cluster, as far as is known. */
@@ -75,6 +92,8 @@ export type MapEvent =
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
   /** The scheduler was started anew and does not know the task: no fault of its calls. */
   | { type: "task-forgotten"; taskId: TaskId; fault: Fault }
+  /** A call that has been started again since was killed at a limit of a job of that size. */
+  | { type: "killed"; index: number; size: JobSize | undefined; fault: Fault }
   /** The user took that many outcomes. */
   | { type: "taken"; count: number }
   /** Nobody wants the rest. */
@@ -88,6 +107,8 @@ export interface CallBatch {
   readonly attempt: number;
   /** Only for workers with that much memory; null: as the user said. */
   readonly memoryBytes: number | null;
+  /** Only for larger jobs than the others. */
+  readonly size?: JobSize;
 }
 
 /** The last word on a call; `payload` is that of its result, or of its last fault. */
@@ -106,6 +127,7 @@ export interface Retry {
   readonly attempt: number;
   readonly afterMs: number;
   readonly payload: unknown;
+  readonly larger?: JobSize;
 }
 
 /** `complete`: every call has ended. `failed`: ended by a failure. */
@@ -223,9 +245,12 @@ export interface Tried {
   memoryBytes: number | null;
   /** Attempts of which nobody knows how they ended. */
   forgotten: number;
+  /** Of its job, and the failed attempts that led to a larger one, which do not count as retries. */
+  size?: JobSize;
+  grown: number;
 }
 
-export const newTried = (): Tried => ({ attempts: 0, memoryBytes: null, forgotten: 0 });
+export const newTried = (): Tried => ({ attempts: 0, memoryBytes: null, forgotten: 0, grown: 0 });
 
 export class MapState {
   readonly rules: MapRules;

@@ -7,6 +7,7 @@ import {
   type CallBatch,
   type CallEnd,
   type Fault,
+  type KnownEnd,
   type LargeValue,
   type MapEnd,
   type MapEvent,
@@ -56,6 +57,11 @@ function apply(turn: Turn, event: MapEvent): void {
       state.pulled -= event.pulled;
       state.arrived += event.indexes.length;
       state.waiting.push(event.indexes);
+      for (const { index, attempts, size } of event.grown ?? []) {
+        state.arrived += 1;
+        state.tried.set(index, { ...newTried(), attempts, grown: attempts, size });
+        state.alone.push([index]);
+      }
       for (const [index, size] of event.sizes ?? []) {
         state.sizes.set(index, size);
         state.heldBytes += size.newBytes;
@@ -83,6 +89,9 @@ function apply(turn: Turn, event: MapEvent): void {
     case "task-forgotten":
       taskForgotten(turn, event.taskId, event.fault);
       return;
+    case "killed":
+      killed(turn, event);
+      return;
     case "taken":
       state.untaken -= event.count;
       return;
@@ -94,15 +103,11 @@ function apply(turn: Turn, event: MapEvent): void {
   }
 }
 
-function known(
-  { state, out }: Turn,
-  ends: readonly { index: number; payload: unknown }[],
-  pulled: number,
-): void {
+function known({ state, out }: Turn, ends: readonly KnownEnd[], pulled: number): void {
   state.pulled -= pulled;
   state.untaken += ends.length;
-  for (const { index, payload } of ends) {
-    out.outcomes.push({ index, status: "done", attempts: 0, payload });
+  for (const { index, payload, status = "done" as const } of ends) {
+    out.outcomes.push({ index, status, attempts: 0, payload });
   }
 }
 
@@ -138,8 +143,19 @@ function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
     tried.forgotten += 1;
     state.tried.set(index, tried);
     if (tried.forgotten > mapCoreLimits.forgottenTimes) failed(turn, index, fault);
-    else (tried.attempts === 0 ? state.waiting : state.alone).push([index]);
+    else
+      (tried.attempts === 0 && tried.forgotten === 1 ? state.waiting : state.alone).push([index]);
   }
+}
+
+/** It would be killed again where it runs now, unless that is a larger job already. */
+function killed(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
+  const { state, out } = turn;
+  const isAlone = ({ indexes }: OpenTask) => indexes.length === 1 && indexes[0] === index;
+  const [taskId] = [...state.tasks].find(([, task]) => isAlone(task)) ?? [];
+  if (taskId === undefined || state.tried.get(index)?.size !== size) return;
+  out.cancel.push(taskId);
+  taskFailed(turn, taskId, fault);
 }
 
 function forgetTask(state: MapState, taskId: TaskId): boolean {
@@ -174,9 +190,15 @@ function failed(turn: Turn, index: number, fault: Fault): void {
   const { retries, onError } = state.rules;
   const tried = state.tried.get(index) ?? newTried();
   tried.attempts += 1;
-  const { payload } = fault;
-  if (mayEndOtherwise(fault.code) && tried.attempts <= retries.max) {
-    const afterMs = backoffAfter(tried.attempts, retries);
+  const { payload, larger } = fault;
+  if (larger !== undefined) {
+    state.tried.set(index, { ...tried, size: larger, grown: tried.grown + 1, forgotten: 0 });
+    state.alone.push([index]);
+    out.retries.push({ index, attempt: tried.attempts, afterMs: 0, payload, larger });
+    return;
+  }
+  if (mayEndOtherwise(fault.code) && tried.attempts - tried.grown <= retries.max) {
+    const afterMs = backoffAfter(tried.attempts - tried.grown, retries);
     raiseMemory(state, tried, fault);
     state.tried.set(index, tried);
     delay(state, index, nowMs + afterMs);
@@ -349,6 +371,7 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
     indexes,
     attempt: (tried?.attempts ?? 0) + 1,
     memoryBytes: tried?.memoryBytes ?? null,
+    ...(tried?.size && { size: tried.size }),
   };
   out.send.push(batch);
 }

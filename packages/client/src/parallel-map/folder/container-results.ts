@@ -21,6 +21,7 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { mapLimits } from "../../limits.js";
+import type { CallUsages } from "../call-usages.js";
 import { outputsApart, type WrittenResult } from "../calls/result-files.js";
 import type { FileOutputKind, ResultLayout } from "../calls/result-values.js";
 import {
@@ -54,6 +55,7 @@ export interface ContainerContent {
   readonly inputs?: readonly ArgumentColumn[] | undefined;
   /** An entry per call; undefined: nothing is known yet, and everything may come. */
   readonly results?: WrittenResults | undefined;
+  readonly usages?: CallUsages | undefined;
   /** What was encoded of them while the run went on. */
   readonly early?: EarlyGroups | undefined;
   /** The user has asked for links to the results instead of a copy. */

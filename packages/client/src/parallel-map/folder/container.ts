@@ -156,6 +156,7 @@ async function containerTree(
   const mask = { data: completed, shape: [count], dtype: "bool" };
   members.set("completed", dataset(mask, { dimensions }));
   if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, dimension));
+  if (form !== "begun" && content.usages) members.set("usage", usageGroup(content, dimension));
   const named = fields && {
     result_fields: JSON.stringify(
       addFieldGroups(members, fields.columns, { dimension, completed }),
@@ -168,6 +169,23 @@ async function containerTree(
   const draft = holds ? content.early?.draft : undefined;
   const tree = file({ draft, members, attributes: { ...attributes, ...where, ...named } });
   return { tree, isWhole };
+}
+
+/** NaN where nothing was measured. */
+function usageGroup({ usages, count, calls }: ContainerContent, dimension: string): GroupNode {
+  const column = (name: string, values: readonly number[] = [], unit = 1): [string, Member] => {
+    const at = (_: unknown, i: number) => (values[taskIdAt(calls, i)] ?? Number.NaN) / unit;
+    return [name, dataset(Float64Array.from({ length: count }, at), { dimensions: [dimension] })];
+  };
+  const members = new Map([
+    column("seconds", usages?.ms, 1e3),
+    column("cpu_seconds", usages?.cpuMs, 1e3),
+    column("peak_bytes", usages?.peakBytes),
+  ]);
+  const covers = usages?.inThread
+    ? "CPU time of the calling thread; peak memory of the worker process up to the end of the call"
+    : "the process of the call and all that it started";
+  return group({ members, attributes: { covers } });
 }
 
 /** The fields of the objects that calls returned. */

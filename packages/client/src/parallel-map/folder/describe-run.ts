@@ -18,6 +18,7 @@ import {
   type WrittenResult,
 } from "../calls/result-files.js";
 import type { ComputeMapOptions } from "../compute-options.js";
+import { type DetachedStatus, statusOf, submissionIn } from "../detached/status.js";
 import { plainEntries } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
@@ -211,6 +212,10 @@ export interface RunDescription {
   readonly fields: ContainerFields | null;
   /** The process that computes the run now; null if none does, or nobody can see it from here. */
   readonly computedBy: { readonly host: string; readonly pid: number } | null;
+  /** How it is since it was detached; null if it was not, or has been resumed otherwise since. */
+  readonly detached: DetachedStatus | null;
+  /** What its calls used, and what to ask for next time; null if there is nothing to say. */
+  readonly advice: string | null;
   /** Bytes of all result files, the container included. */
   readonly bytes: number;
   /** Path of the HDF5 container; null if there is none. */
@@ -260,7 +265,9 @@ export async function describeRun(
   const known = await findRun(folderOf(target), which);
   const { run, paths } = known;
   const { name, count: calls, created, output = "files" } = run;
-  const { files, done, failures, written } = await endedCalls(known);
+  const { files, done, failures, written, usages } = await endedCalls(known);
+  const ended = done.size + failures.length;
+  const submitted = submissionIn(paths.records);
   const held = await inspectFile(paths.container, ["result_0"]);
   const all = [...files.values()].map((file) => join(paths.payload, file));
   const count = calls ?? Math.max(callsIn(written, files), (failures.at(-1)?.index ?? -1) + 1);
@@ -275,11 +282,15 @@ export async function describeRun(
     calls,
     done: done.size,
     failed: failures.length,
-    missing: calls === null ? null : calls - done.size - failures.length,
+    missing: calls === null ? null : calls - ended,
     notHdf5: output === "files" ? await countApart(files, written) : 0,
     fields: fieldsIn(held) ?? null,
     // Of a folder that may not be written to, a machine elsewhere cannot be told.
     computedBy: (await ownerOf(paths.records).catch(() => undefined)) ?? null,
+    detached: submitted
+      ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
+      : null,
+    advice: usages.advice({ ...(await earlierOptions(paths)), advice: "shell" }) ?? null,
     bytes: (await sizeOf(all)) + (held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),
@@ -302,10 +313,11 @@ export async function describeRun(
 export async function countEnded(
   folder: string,
   name: string,
-): Promise<Pick<RunDescription, "done" | "failed"> | undefined> {
+): Promise<Pick<RunDescription, "done" | "failed" | "calls"> | undefined> {
   try {
-    const { done, failures } = await endedCalls(await findRun(folder, { name }));
-    return { done: done.size, failed: failures.length };
+    const known = await findRun(folder, { name });
+    const { done, failures } = await endedCalls(known);
+    return { done: done.size, failed: failures.length, calls: known.run.count };
   } catch {
     return undefined;
   }
@@ -329,7 +341,7 @@ async function endedCalls(known: KnownRun) {
     .filter(([index]) => !done.has(index))
     .sort(([a], [b]) => a - b)
     .map(([index, error]) => ({ index, ...otherTaskId(calls, index), error }));
-  return { names, files, written, inside, done, failures };
+  return { names, files, written, inside, done, failures, usages: journal.usages };
 }
 
 /** Only views have elements that are in no one place. */

@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { recordLimits } from "../../limits.js";
 import { argumentsRecord } from "../arguments-text.js";
+import { readJson } from "../detached/records.js";
 import type { MapFailure } from "../map-errors.js";
+import type { FailedEntry } from "./journal.js";
 import type { OpenRun } from "./open-run.js";
 import type { RunPaths } from "./run-paths.js";
 
@@ -41,6 +43,15 @@ export class ErrorFiles {
       const how = { replace: true, syncsFile: false };
       await publishBytes(this.#path(index), [Buffer.from(text)], how);
     });
+  }
+
+  /** The failure that a line of the journal tells of, with the stack and output if it has a file. */
+  recall({ i, error: text, attempt = 1, worker = "", host = "", job = "" }: FailedEntry) {
+    const [name = "Error", ...words] = text.split(": ");
+    const kept = readJson<{ code?: string; stack?: string; logTail?: string }>(this.#path(i));
+    const { code, stack = text, logTail = "" } = kept ?? {};
+    const error = Object.assign(new Error(words.join(": ")), { name, stack }, code && { code });
+    return { error, attempts: attempt, worker, host, jobId: job, logTail };
   }
 
   forget(index: number): void {

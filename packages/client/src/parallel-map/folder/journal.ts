@@ -4,11 +4,14 @@
 import { writeSync } from "node:fs";
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { recordLimits } from "../../limits.js";
+import type { CallUsage } from "../../task-context.js";
+import { CallUsages } from "../call-usages.js";
 import type { WrittenResult } from "../calls/result-files.js";
+import type { JobSize } from "../core/state.js";
 import { systemCodeOf } from "../map-errors.js";
 
 /** Where and how one call ran; all that is known of it. */
-export interface CallFacts {
+export interface CallFacts extends CallUsage {
   readonly attempt?: number | undefined;
   /** Address or name of the worker. */
   readonly worker?: string | undefined;
@@ -38,6 +41,15 @@ export interface FailedEntry extends CallFacts {
   readonly error: string;
 }
 
+/** A call was killed, and goes on in a larger job. */
+export interface LargerEntry {
+  readonly state: "larger";
+  readonly t: number;
+  readonly i: number;
+  readonly attempt: number;
+  readonly size: JobSize;
+}
+
 /** One line. */
 export type JournalEntry =
   | { readonly state: "began"; readonly t: number; readonly session: number; readonly code: string }
@@ -45,13 +57,18 @@ export type JournalEntry =
   /** Whatever file has the name of this call does not count, until a later line says that it is done. */
   | { readonly state: "outdated"; readonly t: number; readonly i: number }
   | FailedEntry
+  | LargerEntry
   | { readonly state: "ended"; readonly t: number; readonly outcome: string };
 
 /** Reads a journal and appends to it; entries wait a moment for each other, and no caller for any. */
 export class Journal {
-  /** The last word on each call that is done, and where and for how long it ran. */
+  /** The last word on each call that is done, and where it ran. */
   readonly done = new Map<number, WrittenResult>();
-  readonly ran = new Map<number, Pick<CallFacts, "host" | "ms">>();
+  readonly hosts = new Map<number, string>();
+  /** Also of the calls that were added since the journal was read. */
+  readonly usages = new CallUsages();
+  /** What last happened to calls that are not done, and in which session. */
+  readonly setbacks = new Map<number, (FailedEntry | LargerEntry) & { readonly session: number }>();
   /** Calls whose results are to be replaced, with the further files of these. */
   readonly outdated = new Map<number, readonly string[]>();
   /** The errors of calls that failed before, and were not done since. */
@@ -119,6 +136,7 @@ export class Journal {
     if ("job" in entry && entry.job !== undefined) added.jobs.add(entry.job);
     if (entry.state === "failed") added.failed += 1;
     if (entry.state === "done" && !entry.adopted) {
+      this.usages.set(entry.i, entry);
       added.computed += 1;
       added.ms += entry.ms ?? 0;
     }
@@ -149,9 +167,12 @@ export class Journal {
       this.sessions = Math.max(this.sessions, entry.session);
       this.isOpen = true;
     } else if (entry.state === "ended") this.isOpen = false;
-    else if (entry.state === "failed") this.failed.set(entry.i, entry.error);
-    else if (entry.state === "outdated") {
+    else if (entry.state === "failed" || entry.state === "larger") {
+      if (entry.state === "failed") this.failed.set(entry.i, entry.error);
+      this.setbacks.set(entry.i, { ...entry, session: this.sessions });
+    } else if (entry.state === "outdated") {
       const { i } = entry;
+      this.usages.set(i);
       this.outdated.set(i, this.done.get(i)?.apart ?? this.outdated.get(i) ?? []);
       this.done.delete(i);
     } else {
@@ -162,7 +183,9 @@ export class Journal {
         ...(apart && { apart }),
       };
       this.done.set(i, { file, bytes, crc32, codeHash, ...arrays });
-      if (entry.host !== undefined) this.ran.set(i, { host: entry.host, ms: entry.ms });
+      if (entry.host !== undefined) this.hosts.set(i, entry.host);
+      if (entry.ms !== undefined) this.usages.set(i, entry);
+      this.setbacks.delete(i);
       if (!entry.adopted) this.#lastResultMs = entry.t;
       this.failed.delete(i);
       this.outdated.delete(i);
@@ -202,7 +225,8 @@ function isEntry(value: unknown): value is JournalEntry {
   if (typeof value !== "object" || value === null || !("state" in value)) return false;
   if (value.state === "began" || value.state === "ended") return true;
   if (!("i" in value) || !Number.isSafeInteger(value.i)) return false;
-  if (value.state === "failed" || value.state === "outdated") return true;
+  if (value.state === "failed" || value.state === "outdated" || value.state === "larger")
+    return true;
   if (value.state !== "done" || !("file" in value) || !("bytes" in value)) return false;
   return typeof value.file === "string" && Number.isSafeInteger(value.bytes);
 }

@@ -58,8 +58,9 @@ export async function contentOf(
   const attributes = { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) };
   const results = Array.from({ length: count }, (_, i) => done.get(i));
   const inputs = await givenArguments(known, count);
-  const { outdated } = journal;
-  return { paths, layout, kind, count, calls, outdated, attributes, inputs, results, isLinked };
+  const { outdated, usages } = journal;
+  const ofCalls = { count, calls, outdated, usages, inputs, results };
+  return { paths, layout, kind, attributes, isLinked, ...ofCalls };
 }
 
 /** Has `work` done while this process owns the run. @throws RunInUseError */

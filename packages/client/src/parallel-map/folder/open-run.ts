@@ -11,6 +11,7 @@ import { mapLimits } from "../../limits.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { StorageRules } from "../calls/result-values.js";
 import { type MapPlan, storageRules } from "../compute-options.js";
+import { takeOverDetached } from "../detached/status.js";
 import { InputsChangedError, OutputExistsError } from "../map-errors.js";
 import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
 import type { HashFiles } from "../rerun/file-records.js";
@@ -81,12 +82,13 @@ export interface OpenRun extends KnownRun, Pick<Comparison, "files" | "products"
 }
 
 /**
- * @throws OutputExistsError if there are results without records; RunInUseError, InputsChangedError,
- *   CodeChangedError, DeclaredFileError, FunctionShipError
+ * @throws OutputExistsError if there are results without records; RunInUseError, RunDetachedError,
+ *   InputsChangedError, CodeChangedError, DeclaredFileError, FunctionShipError
  */
 export async function openRun(map: MapOnDisk): Promise<OpenRun> {
   const packed = await pack(map);
   const { paths, isGuest } = await placeInFolder(map);
+  if (map.coordinator === undefined) await takeOverDetached(paths.records);
   await mkdir(paths.records, { recursive: true });
   const owner = await OwnerToken.claim(paths.records);
   let journal = new Journal();

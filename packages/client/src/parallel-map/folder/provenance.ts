@@ -25,13 +25,14 @@ export interface SessionFacts {
 /** What is known when a session begins. */
 export type SessionStart = Awaited<ReturnType<typeof sessionStart>>;
 
-export async function sessionStart() {
+/** @param command - of a detached run, the one that submitted it */
+export async function sessionStart(command: readonly string[] = process.argv) {
   return {
     user: userName(),
     host: hostname(),
     pid: process.pid,
     folder: process.cwd(),
-    command: [...process.argv],
+    command: [...command],
     git: await currentCommit(process.cwd()),
     versions: {
       acme: version,

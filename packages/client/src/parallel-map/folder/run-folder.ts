@@ -8,6 +8,7 @@ import { type Attributes, encodeFile, file, inspectFile, syncFolder } from "@acm
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { mapLimits } from "../../limits.js";
+import type { CallUsages } from "../call-usages.js";
 import { writeFrames } from "../calls/frame-files.js";
 import {
   describeResult,
@@ -17,6 +18,7 @@ import {
   type WrittenResult,
 } from "../calls/result-files.js";
 import type { MapPlan } from "../compute-options.js";
+import type { JobSize } from "../core/state.js";
 import { type FailureRecord, recordOf } from "../failure-text.js";
 import {
   argumentColumns,
@@ -133,6 +135,7 @@ export class RunFolder {
       count,
       calls,
       outdated: journal.outdated,
+      usages: journal.usages,
       attributes,
       inputs,
       isLinked,
@@ -155,7 +158,7 @@ export class RunFolder {
     const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
     const place = await paths.makeRunFolder(outputDir);
     const map = { ...named, folder: place };
-    const starting = sessionStart();
+    const starting = sessionStart(plan.coordinator?.command);
     let run: OpenRun | undefined;
     try {
       run = await openRun(map);
@@ -184,6 +187,10 @@ export class RunFolder {
   /** What comparing the map with the folder has shown. */
   get findings(): Pick<OpenRun, "plan" | "notes"> {
     return this.#run;
+  }
+
+  get usages(): CallUsages {
+    return this.#run.journal.usages;
   }
 
   get calls(): CallList {
@@ -317,6 +324,21 @@ export class RunFolder {
     this.#watch.lookSoon();
   }
 
+  /** A call was killed, and goes on in a larger job. */
+  grown(index: number, attempt: number, size: JobSize): void {
+    const i = taskIdAt(this.calls, index);
+    this.#run.journal.add({ state: "larger", t: Date.now(), i, attempt, size });
+  }
+
+  /** How a call has fared under the earlier coordinators of a detached run: one that failed is not made again. */
+  setback(index: number) {
+    const since = this.#opened.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
+    const entry = this.#run.journal.setbacks.get(taskIdAt(this.calls, index));
+    if (entry === undefined || entry.session < since) return undefined;
+    if (entry.state === "failed") return this.#errors.recall(entry);
+    return { attempts: entry.attempt, size: entry.size };
+  }
+
   /**
    * What a call was given, where that is not known beforehand.
    *
@@ -443,7 +465,15 @@ export class RunFolder {
     await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);
   }
 
-  async #letGo(outcome: RunOutcome): Promise<void> {
+  /** Lets go of a run that is stored, for a coordinator to make its calls. */
+  async handOver(): Promise<void> {
+    await this.files.recorded;
+    const { session, origin } = this;
+    this.#run.journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
+    await this.#letGo("detached");
+  }
+
+  async #letGo(outcome: RunOutcome | "detached"): Promise<void> {
     const { journal, owner, paths } = this.#run;
     await this.#watch.end();
     try {

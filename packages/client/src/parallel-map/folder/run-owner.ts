@@ -2,7 +2,7 @@
 // is made once, by a hard link that succeeds for one process only, and never again, so that of two who
 // find a dead owner one wins.
 
-import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
@@ -135,6 +135,20 @@ export async function ownerOf(
     if (systemCodeOf(error) === "ENOENT") return undefined;
     throw error;
   }
+}
+
+/** Saves the next owner from waiting for the silence of one that is known to have ended. */
+export async function releaseDead(
+  folder: string,
+  { host, pid }: Partial<Pick<Token, "host" | "pid">>,
+): Promise<void> {
+  const path = tokenPath(folder, (await numbersIn(folder)).at(-1) ?? 0);
+  const token = await readFile(path, "utf8")
+    .then(JSON.parse)
+    .catch(() => undefined);
+  if (token === undefined || token.host !== host || token.pid !== pid || host === hostname())
+    return;
+  await writeFile(path, JSON.stringify({ ...token, released: true }));
 }
 
 async function numbersIn(folder: string): Promise<number[]> {

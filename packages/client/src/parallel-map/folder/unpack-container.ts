@@ -42,7 +42,7 @@ export async function unpackContainer(
         members.set(summary.name, (await copyDataset(paths.container, summary)) as Member);
       }
       const { codeHash: code = run.code.at(-1)?.sha256 ?? "", ...facts } = result;
-      const { host = "", ms } = journal.ran.get(i) ?? {};
+      const [host = "", ms] = [journal.hosts.get(i), journal.usages.ms[i] || undefined];
       const own = { task_id: BigInt(i), host, run_id: run.runId, code_hash: code };
       const tree = file({ members, attributes: { ...own, ...outputsApart(result.apart) } });
       const path = join(paths.payload, result.file);

@@ -147,11 +147,12 @@ interface Differences {
   readonly byFiles: RunPlan["outdated"];
 }
 
-/** Another version of the code is harmless while there is no result. */
+/** Another version of the code is harmless while there is no result, unless the run was submitted with one. */
 function refusalOf({ map, known, done }: RunAndMap, found: Differences): Error | undefined {
   const { resume, advice } = map.options;
   const { records } = known.paths;
-  const changes = done.size === 0 || resume?.acceptNewCode ? [] : found.changes;
+  const changes =
+    (done.size === 0 && !map.coordinator) || resume?.acceptNewCode ? [] : found.changes;
   const others = [...found.calls.differences, ...reasonTexts(found.byFiles)];
   if (others.length > 0) {
     const what = firstOf([...changes, ...others], "; ");

@@ -218,6 +218,11 @@ export class FileRecords {
     }
   }
 
+  /** The scripts and programs of the code, as recorded. */
+  get scripts(): (readonly [string, FileStamp])[] {
+    return [...this.#recorded].filter(([path]) => this.#seen.get(path)?.role === "script");
+  }
+
   /** The recorded files that several calls name. */
   sharedFiles(): string[] {
     return [...this.#seen].flatMap(([path, { uses }]) => (uses > 1 ? path : []));

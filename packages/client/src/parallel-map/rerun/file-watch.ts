@@ -7,7 +7,7 @@ import { rerunLimits } from "../../limits.js";
 import { hashFile } from "../calls/file-stamp.js";
 import type { OpenRun } from "../folder/open-run.js";
 import { shownPath } from "./call-files.js";
-import type { HashFiles } from "./file-records.js";
+import type { FileRecords, HashFiles } from "./file-records.js";
 import { firstOf } from "./plan-text.js";
 
 /** One after the other, in this process. */
@@ -47,6 +47,10 @@ export class FileWatch {
     this.recorded = run.files.hashSmall().then(() => run.files.save());
     // Whoever begins or ends the run hears of it.
     this.recorded.catch(() => undefined);
+  }
+
+  get scripts(): FileRecords["scripts"] {
+    return this.#run.files.scripts;
   }
 
   /** Calls are about to be sent. @param client - undefined: they are made in this process */

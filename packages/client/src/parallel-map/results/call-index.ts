@@ -81,7 +81,8 @@ export class CallIndex {
 
   #take(line: string, start: number): void {
     const entry = entryIn(line);
-    if (entry === undefined || !("i" in entry) || !this.#note(entry.i)) return;
+    if (entry === undefined || !("i" in entry) || entry.state === "larger") return;
+    if (!this.#note(entry.i)) return;
     const { state, i } = entry;
     this.#lines[i] = state === "outdated" ? 0 : start + 1;
     if (state !== "failed") this.#isOutdated[i] = Number(state === "outdated");

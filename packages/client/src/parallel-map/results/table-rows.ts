@@ -39,6 +39,9 @@ class Survey {
   }
 }
 
+const seconds = (ms: number | undefined): number | null =>
+  ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
+
 type Places = ReadonlyMap<string, number>;
 
 export class TableRows {
@@ -130,9 +133,16 @@ export class TableRows {
     cells[0] = id;
     put(this.#inputsAt(at), this.#inputs);
     const ended = (status: string, error: string | null = null) => {
-      const { ms, host } = entry?.state === status ? entry : {};
-      const seconds = ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
-      return [...cells, status, error, seconds, host || null];
+      const { ms, host, cpuMs, peakBytes } = entry?.state === status ? entry : {};
+      return [
+        ...cells,
+        status,
+        error,
+        seconds(ms),
+        host || null,
+        seconds(cpuMs),
+        peakBytes ?? null,
+      ];
     };
     if (result === undefined) {
       return entry?.state === "failed" ? ended("failed", entry.error) : ended("missing");

@@ -94,6 +94,7 @@ import {
 import { Activities, noteActivity } from "./observe/activities.js";
 import { FailureRecord, recordFailure } from "./observe/failures.js";
 import { endHistory, Histories, sample } from "./observe/history.js";
+import { tellCutShort, tellDeath } from "./observe/interruptions.js";
 import { countTask, Outcomes } from "./observe/outcomes.js";
 import { tellWatchers, unwatch, Watches, watch } from "./observe/progress.js";
 import {
@@ -230,13 +231,14 @@ const features: Features = {
   taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure, countTask],
   runEnded: [
     recordBars,
+    tellDeath,
     ({ state }: Turn, { key }, { address }, message, isLast) => {
       if (isLast) recordRun(state.taskStream, key, address, message);
     },
   ],
   workerCame: [joinQuestions],
   workerBeat: [noteProgress, noteMemory, noteRunning, sample],
-  workerGone: [leaveQuestions, endShufflesOf, endLanes, endHistory],
+  workerGone: [leaveQuestions, endShufflesOf, tellCutShort, endLanes, endHistory],
   workerRetired: [workerRetired],
   clientGone: [abandonUnfolding, forgetTaker, forgetMarks, forgetTaken, unsubscribeAll],
   timePassed: [giveUpQuestions],

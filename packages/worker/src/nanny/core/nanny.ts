@@ -3,20 +3,12 @@
 // processes, signals or clocks. Corresponds to dask's Nanny and its WorkerProcess.
 
 import type { NannyRequest } from "@acme/protocol";
+import type { DescendantMemory } from "@acme/runtime";
 import type { LogEntry } from "../../core/outbox.js";
 import { log } from "../../core/outbox.js";
 import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../limits.js";
 
 export { type NannyLimits, nannyExitCodes, nannyLimits };
-
-/** The largest of the processes that the child started, such as one that runs a single task. */
-export interface DescendantMemory {
-  readonly pid: number;
-  /** Further processes of its program. They end together: a pool waits for ever for one that is killed. */
-  readonly pool?: readonly number[];
-  /** Of all of them. */
-  readonly bytes: number;
-}
 
 /** Everything that can happen to a nanny. */
 export type NannyEvent =

@@ -17,7 +17,7 @@ it.each(["measure", "measureByPs"] as const)(
     const root = spawn(process.execPath, ["-e", parent], { stdio: ["ignore", "pipe", "inherit"] });
     const pid = Number(String(await once(root.stdout, "data")));
     try {
-      const { largest, treeBytes } = await new ProcessTree(root.pid as number, 0)[way]();
+      const { largest, treeBytes } = await new ProcessTree(root.pid as number)[way](0);
       expect(largest).toMatchObject({ pid });
       expect(largest?.bytes).toBeGreaterThan(150e6);
       expect(treeBytes).toBeGreaterThanOrEqual(largest?.bytes ?? 0);
@@ -26,7 +26,7 @@ it.each(["measure", "measureByPs"] as const)(
       root.kill("SIGKILL");
     }
     // The system takes a moment to free what a killed process had.
-    const left = async () => (await new ProcessTree(pid, 0)[way]()).treeBytes;
+    const left = async () => (await new ProcessTree(pid)[way](0)).treeBytes;
     await expect.poll(left, { timeout: 10_000 }).toBe(0);
   },
 );

@@ -3,12 +3,21 @@
 import { execFile } from "node:child_process";
 import { readdir, readFile, readlink } from "node:fs/promises";
 import { promisify } from "node:util";
-import type { DescendantMemory } from "./core/nanny.js";
+import { processStat } from "./processes.js";
 
-/** Finding descendants takes many reads, so it is done once in so many measurements. */
+/** Finding descendants takes many reads, so after the first few it is done once in so many measurements. */
 const measurementsPerSearch = 5;
 /** To find what is shared Linux looks at every page: while nothing grows, in this part of the time. */
 const exactShare = 0.05;
+
+/** The largest of the programs that a process started, such as one that runs a single task. */
+export interface DescendantMemory {
+  readonly pid: number;
+  /** Further processes of its program. They end together: a pool waits for ever for one that is killed. */
+  readonly pool?: readonly number[];
+  /** Of all of them. */
+  readonly bytes: number;
+}
 
 interface TreeMemory {
   readonly treeBytes: number;
@@ -25,38 +34,44 @@ interface Descendant {
 /** Measures one process again and again. */
 export class ProcessTree {
   readonly #pid: number;
-  readonly #exactAboveBytes: number;
   #descendants: Descendant[] = [];
   #measurements = 0;
   /** By how much resident memory was too high when it was last looked into. */
   #sharedBytes = 0;
   #sharedUntilMs = 0;
 
-  /** @param exactAboveBytes - a sum below this may count pages several times */
-  constructor(pid: number, exactAboveBytes: number) {
+  constructor(pid: number) {
     this.#pid = pid;
-    this.#exactAboveBytes = exactAboveBytes;
   }
 
-  /** Memory of the process and its descendants. */
-  async measure(): Promise<TreeMemory> {
+  /** CPU time of its living descendants, and of the children that those have waited for. */
+  async descendantsCpuMs(): Promise<number> {
+    const all = await descendantsOf(this.#pid);
+    return all.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
+  }
+
+  /** @param exactAboveBytes - a sum below this may count pages several times */
+  async measure(exactAboveBytes: number): Promise<TreeMemory> {
     if (process.platform !== "linux") return this.measureByPs();
-    if (this.#measurements % measurementsPerSearch === 0) {
+    if (
+      this.#measurements < measurementsPerSearch ||
+      this.#measurements % measurementsPerSearch === 0
+    ) {
       this.#descendants = await descendantsOf(this.#pid);
     }
     this.#measurements += 1;
     const resident = await this.#sum(residentBytes);
-    if (resident.treeBytes <= this.#exactAboveBytes || resident.largest === undefined) {
+    if (resident.treeBytes <= exactAboveBytes || resident.largest === undefined) {
       this.#sharedBytes = 0;
       return resident;
     }
     const startMs = performance.now();
     const treeBytes = Math.max(0, resident.treeBytes - this.#sharedBytes);
     // Not for good: a shared page that is written to becomes two, and resident memory stays the same.
-    if (treeBytes <= this.#exactAboveBytes && startMs < this.#sharedUntilMs) return { treeBytes };
+    if (treeBytes <= exactAboveBytes && startMs < this.#sharedUntilMs) return { treeBytes };
     let exact = await this.#sum(proportionalBytes);
     // A process that ends between two reads leaves its share to one that is counted after it.
-    if (exact.treeBytes > this.#exactAboveBytes) exact = await this.#sum(proportionalBytes);
+    if (exact.treeBytes > exactAboveBytes) exact = await this.#sum(proportionalBytes);
     this.#sharedBytes = resident.treeBytes - exact.treeBytes;
     this.#sharedUntilMs = startMs + (performance.now() - startMs) / exactShare;
     return exact;

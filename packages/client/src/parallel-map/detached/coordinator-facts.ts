@@ -1,0 +1,15 @@
+// What a map must know when it is one of the coordinators of a detached run, which follow each other.
+// Only types, since both the map and the detached run need them.
+import type { Dashboard } from "@acme/credentials/dashboard-link";
+import type { KeptCluster } from "../../provide-options.js";
+
+export interface Coordinator {
+  /** The same for all of them. */
+  readonly id: string;
+  readonly kept: KeptCluster;
+  /** The session that submitted the run, and its command line. */
+  readonly session: number;
+  readonly command: readonly string[];
+  /** The cluster is there, and calls are about to be sent. */
+  onBegin(dashboard: Dashboard | null): Promise<void>;
+}

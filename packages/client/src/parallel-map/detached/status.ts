@@ -1,0 +1,127 @@
+// How a detached run is, from its records and the queue. Changes nothing but the records of one that has
+// ended, when the run is taken up again.
+import { readFile } from "node:fs/promises";
+import { providerNamed, type RunJob, type RunJobs } from "../../cluster-provider.js";
+import { NoClusterError } from "../../errors.js";
+import { detachLimits } from "../../limits.js";
+import { isOwned } from "../folder/run-owner.js";
+import { RunDetachedError } from "../map-errors.js";
+import {
+  type CoordinatorState,
+  dashboardPath,
+  forgetDetached,
+  logOf,
+  type RunEnd,
+  read,
+  readJson,
+  type Submission,
+} from "./records.js";
+
+/** A run that was detached, as {@link describeRun} finds it. */
+export interface DetachedStatus {
+  /**
+   * `waiting`: for its coordinator's job. `failed`: every call has ended, and some failed. `died`: it ended
+   * before its calls did. `unknown`: the batch system does not answer, or the run is another user's.
+   */
+  readonly state: "waiting" | "running" | "unknown" | RunEnd["state"];
+  /** Why it died, or why its state is unknown. */
+  readonly cause?: string | undefined;
+  /** Where the coordinator runs, in words. */
+  readonly coordinator?: string | undefined;
+  /** The state of each worker job, with the reason why it waits. */
+  readonly jobs?: readonly string[] | undefined;
+  /** At the rate so far; undefined until a call has ended. */
+  readonly secondsLeft?: number | undefined;
+  /** The link works on `machine`. */
+  readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
+  /** Path of the coordinator's output. */
+  readonly log: string;
+}
+
+export const hasEnded = ({ state }: DetachedStatus): boolean =>
+  state !== "waiting" && state !== "running" && state !== "unknown";
+
+/** Undefined without a batch system. @throws NoClusterError if this program lacks it */
+export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
+  if (batchSystem === undefined) return undefined;
+  const jobs = providerNamed(batchSystem)?.detaching?.jobsOf(kept);
+  if (jobs !== undefined) return jobs;
+  throw new NoClusterError(`this run has jobs of ${batchSystem}: import @acme/acme to reach them`);
+}
+
+/** Undefined if the run was not detached, or is a copy of one that had not ended. */
+export function submissionIn(records: string): Submission | undefined {
+  const run = read({ records }, "");
+  if (run === undefined || run.records === records) return run;
+  return read({ records }, "-end") && { ...run, records };
+}
+
+/** @param counts - calls that have ended, and that have not */
+export async function statusOf(
+  run: Submission,
+  counts = { ended: 0, missing: 0 },
+): Promise<DetachedStatus> {
+  const log = logOf(run);
+  try {
+    const found = read(run, "-end") ?? (await lookAt(run, counts));
+    // It may have ended in good order while the queue was asked.
+    return { ...(read(run, "-end") ?? found), log };
+  } catch (error) {
+    return { state: "unknown", cause: (error as Error).message, log };
+  }
+}
+
+async function lookAt(run: Submission, { ended, missing }: { ended: number; missing: number }) {
+  const dashboard = readJson<DetachedStatus["dashboard"]>(dashboardPath(run));
+  const all = (await jobsOf(run)?.list()) ?? [];
+  const state = read(run, "-state") ?? {};
+  const isProcess = !run.inJob || state.cannotSubmit !== undefined;
+  const own = all.filter(({ isCoordinator }) => isCoordinator);
+  const alive = own.filter(({ isOver, isHopeless }) => !isOver && !isHopeless);
+  const job = alive.find(({ isWaiting }) => !isWaiting) ?? alive[0];
+  const lives = isProcess ? (await isOwned(run.kept.folder)) || (await isOwned(run.records)) : job;
+  if (!lives) {
+    const cause = await causeOf(run, state, isProcess ? undefined : own);
+    return { state: read(run, "-cancel") ? "cancelled" : "died", cause } as const;
+  }
+  const jobs = all.filter((one) => !one.isCoordinator && !one.isOver).map(({ text }) => text);
+  const since = state.cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
+  const coordinator = isProcess
+    ? `background process on ${run.host}${since}`
+    : `job ${job?.name}, ${job?.text}`;
+  if (!isProcess && job?.isWaiting) return { state: "waiting", coordinator, jobs } as const;
+  const { pace } = state;
+  const perCallMs =
+    pace && ended > pace.ended && (Date.now() - pace.sinceMs) / (ended - pace.ended);
+  const secondsLeft = perCallMs ? Math.round((missing * perCallMs) / 1_000) : undefined;
+  return { state: "running", coordinator, jobs, secondsLeft, dashboard } as const;
+}
+
+/** @param jobs - its coordinator jobs that the queue still knows; undefined: it had a process */
+async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
+  const last = jobs?.find(({ name }) => name === state.successor) ?? jobs?.at(-1);
+  const gone = last
+    ? `its coordinator, job ${last.name}, is ${last.text}`
+    : "its jobs have left the queue";
+  const how = jobs ? gone : `its background process on ${run.host} is gone`;
+  return `${how}${await lastWords(run, state)}`;
+}
+
+/** The coordinator's last error, or else the end of its output. */
+export async function lastWords(run: Submission, { error }: CoordinatorState): Promise<string> {
+  const output = await readFile(logOf(run), "utf8").catch(() => "");
+  const words = error ?? output.trimEnd().split("\n").slice(-detachLimits.logLines).join("\n");
+  return words === "" ? "" : `; its last output:\n${words}`;
+}
+
+/** Nobody owns the folder between two coordinators, and yet it is in use. @throws RunDetachedError */
+export async function takeOverDetached(records: string): Promise<void> {
+  const run = submissionIn(records);
+  if (run !== undefined) {
+    const status = await statusOf(run);
+    if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
+    // Workers of a run that died may still make calls, with the code of that time.
+    if (read(run, "-end") === undefined) await jobsOf(run)?.cancel(() => true);
+  }
+  if (read({ records }, "") !== undefined) await forgetDetached({ records });
+}
