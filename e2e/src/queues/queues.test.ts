@@ -1,8 +1,9 @@
 // A cluster's whole life on a real Grid Engine, and on the commands of PBS in front of SLURM.
-import { mkdirSync } from "node:fs";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { ExecaError, execa } from "execa";
 import { afterAll, afterEach, expect, it, type TestContext, vi } from "vitest";
+import { AcmeCommand } from "../harness/acme-command.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
 import { cannotCode, endGrid, startGrid } from "./grid.js";
@@ -37,6 +38,25 @@ async function enterGrid(context: TestContext): Promise<QueueUnderTest> {
 
 it("lives on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
+});
+
+it("a detached map outlives its coordinator on Grid Engine", async (context) => {
+  await enterGrid(context);
+  const acme = new AcmeCommand(mkdtempSync(`${process.env.ACME_GRID_SHARED}/detach-`), {});
+  const call = "sh -c 'echo {0} >> began; until [ -e go ]; do sleep 0.2; done; echo {0}'";
+  const words = ["-c", call, "--reads", "json", "-i", "0:3", "-w", "2", "--batch-system", "sge"];
+  const { stderr } = await acme.run("map", ...words, "-o", "out", "--detach");
+  const [, job = ""] = /as job (\d+)_/.exec(stderr) ?? [];
+  const soon = { timeout: 60_000, interval: 500 };
+  await expect.poll(() => acme.lines("began").length, soon).toBe(2);
+  await execa("qdel", [job]);
+  const log = () => acme.lines("out/.acme/coordinator.log").filter((l) => /3 calls of/.test(l));
+  await expect.poll(() => log().length, soon).toBe(2);
+  writeFileSync(`${acme.cwd}/go`, "");
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
+  expect((await acme.table("out")).map((row) => row.result_0)).toEqual([0, 1, 2]);
+  expect(acme.lines("began").sort()).toEqual(["0", "1", "2"]);
+  await expect.poll(async () => (await execa("qstat")).stdout, soon).toBe("");
 });
 
 it("acme map starts jobs of Grid Engine if it is named", async (context) => {

@@ -67,7 +67,7 @@ describe.each(ways)("by $way", ({ startProgram }) => {
   });
 
   it("tells exit codes and signals", async () => {
-    expect(await shell("echo out; echo err >&2; exit 200")).toEqual({
+    expect(await shell("echo out; echo err >&2; exit 200")).toMatchObject({
       output: "out\n",
       errors: "err\n",
       exitCode: 200,

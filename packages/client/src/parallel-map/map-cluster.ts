@@ -18,7 +18,6 @@ import { mapCoreLimits, mapLimits, recordLimits } from "../limits.js";
 import { onTeam } from "../mpi/pack-for-team.js";
 import type { ProvideOptions } from "../provide-options.js";
 import { pythonFacts } from "../python/python-function.js";
-import type { CallUsage } from "../task-context.js";
 import type { TaskOptions } from "../task-options.js";
 import type { OwnArgs } from "./call-source.js";
 import type { CallShare } from "./calls/call-variables.js";
@@ -27,6 +26,7 @@ import {
   type CallJob,
   type CallLayout,
   type CallsReport,
+  type Measured,
   returnResults,
   type SentCalls,
   type Whereabouts,
@@ -343,7 +343,7 @@ export interface DoneCall {
   readonly value: unknown;
   readonly durationMs?: number;
   readonly where?: Whereabouts;
-  readonly usage?: CallUsage | null | undefined;
+  readonly usage?: Measured | undefined;
 }
 
 /** A call that failed: its error, and where it ran as far as is known. */

@@ -281,11 +281,13 @@ export class RunCalls {
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
       const { jobId: job, ...place } = where ?? {};
-      const how = { attempt: attempts, ...place, job, ms: durationMs, ...usage };
-      if (attempts > 0) this.#folder.finished(index, written, how);
+      // Looking a result up is not what its call took.
+      const ran = usage === "found" ? {} : { ...place, job, ms: durationMs, ...usage };
+      if (attempts > 0) this.#folder.finished(index, written, { attempt: attempts, ...ran });
       return { ...facts, path: this.#folder.path(written) };
     }
-    if (usage) this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
+    if (usage && usage !== "found")
+      this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
     if (this.#plan.options.output === "none") return facts;
     return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
   }

@@ -94,8 +94,8 @@ export interface CallsReport {
   readonly where: Whereabouts;
   /** Without what it takes to make results safe, which several have in common. */
   readonly durationsMs: readonly number[];
-  /** Null for calls that were not measured; older workers send none. */
-  readonly usages?: readonly (CallUsage | null)[];
+  /** Null: not measured. `found`: another attempt had stored the result. Older workers send none. */
+  readonly usages?: readonly Measured[];
   /** What each call gave; null where it failed, or where `encoded` has it. */
   readonly values: readonly unknown[];
   /** Values that have to be decoded by themselves, since one that cannot be is nobody else's harm. */
@@ -106,6 +106,8 @@ export interface CallsReport {
   /** The first warning about a program; older workers tell none. */
   readonly warning?: { readonly at: number; readonly text: string } | undefined;
 }
+
+export type Measured = CallUsage | "found" | null;
 
 /** One call that failed. */
 export interface CallFailure {
@@ -167,7 +169,7 @@ type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] 
 
 /** The calls of one task, and what there is to tell of them so far. */
 class TaskCalls {
-  readonly report: Growing<CallsReport> & { usages: (CallUsage | null)[] };
+  readonly report: Growing<CallsReport> & { usages: Measured[] };
   readonly #job: CallJob;
   readonly #shared: readonly unknown[];
   readonly #store: ResultStore | undefined;
@@ -208,7 +210,7 @@ class TaskCalls {
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     for (const [index, ...own] of rows) {
       const startCpuMs = measures === "thread" ? threadCpuMs() : 0;
-      let usage: CallUsage | undefined;
+      let usage: Measured | undefined;
       const startMs = performance.now();
       runningTask()?.beginCall?.(index);
       const call = new CurrentCall(context, { index, attempt, timeLimitMs });
@@ -216,7 +218,8 @@ class TaskCalls {
       try {
         const found = store?.find?.(index);
         value = isPromise(found) ? await found : found;
-        if (value === undefined) {
+        if (value !== undefined) usage = "found";
+        else {
           refuseEdited(this.#job.scripts);
           value = this.#call(call, own);
           // What microtasks of the call print is shown with the rest.

@@ -443,3 +443,39 @@ test.each([
   at(2_500, ...ends, { type: "taken", count });
   expect(at(3_000)).toMatchObject({ remaining: null, wakeAtMs: null });
 });
+
+test("a killed call goes to a larger job at once, and keeps its retries", () => {
+  const { at } = mapOf({ retries: { ...noRetries, max: 1 } });
+  const larger = { memoryBytes: 2e9 };
+  const killed: MapEvent = {
+    type: "killed",
+    index: 1,
+    size: undefined,
+    fault: { ...fault, larger },
+  };
+  at(0);
+  at(1, arrived([0, 1]), { type: "source-ended" });
+  const grown = at(2, killed);
+  expect([grown.cancel, grown.send]).toMatchObject([[2], [{ indexes: [1], size: larger }]]);
+  // The second small job that it has killed meanwhile changes nothing.
+  expect(at(3, killed)).toMatchObject({ cancel: [], send: [] });
+  expect(at(4, ended(3, bad(1))).retries).toMatchObject([{ afterMs: 100 }]);
+  expect(at(104).send).toMatchObject([{ attempt: 3, size: larger }]);
+  const last = at(105, { type: "killed", index: 1, size: larger, fault });
+  expect(last.outcomes).toMatchObject([{ index: 1, status: "failed", attempts: 3 }]);
+});
+
+test("calls go on as an earlier coordinator has left them", () => {
+  const { at } = mapOf();
+  const size = { walltimeS: 120 };
+  at(0);
+  const out = at(
+    1,
+    { type: "known", ends: [{ index: 0, status: "failed", payload: "why" }], pulled: 1 },
+    { type: "arrived", indexes: [], grown: [{ index: 1, attempts: 1, size }], pulled: 1 },
+  );
+  expect(out).toMatchObject({
+    outcomes: [{ index: 0, status: "failed" }],
+    send: [{ indexes: [1], attempt: 2, size }],
+  });
+});

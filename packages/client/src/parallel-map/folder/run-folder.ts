@@ -259,8 +259,10 @@ export class RunFolder {
     await this.files.recorded;
     this.files.begin(client);
     journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
+    // The workers of an earlier coordinator have answered already, and are busy.
+    const isTakeOver = session > (this.#opened.map.coordinator?.session ?? session) + 1;
     const [views] = await Promise.all([
-      client && askWhoSees(client, sign),
+      client && !isTakeOver ? askWhoSees(client, sign) : undefined,
       journal.sync(),
       this.#writeProvenance(),
     ]);

@@ -97,7 +97,7 @@ test("while a call is missing its files stay, and the file is made anew when it 
 with h5py.File(paths[0]) as f:
     result = [sorted(f.keys()), shown(f["comp_2/result_0"])]`;
   expect(runH5py(context, code, join(outputDir, "growing.h5"))).toEqual([
-    ["call", "comp_0", "comp_1", "comp_2", "completed", "inputs"],
+    ["call", "comp_0", "comp_1", "comp_2", "completed", "inputs", "usage"],
     [3, 3, 3],
   ]);
 });

@@ -17,7 +17,8 @@ import { columnNames } from "./column-names.js";
 import { readFields } from "./object-files.js";
 import { readResults } from "./read-results.js";
 
-const done = { status: "done", error: null, seconds: 1.5, host: "node7" };
+const unmeasured = { cpu_seconds: null, peak_bytes: null };
+const done = { status: "done", error: null, seconds: 1.5, host: "node7", ...unmeasured };
 
 async function textOf(folder: string, format?: "tsv" | "jsonl"): Promise<string> {
   let text = "";
@@ -35,12 +36,13 @@ test("a row has inputs, single results and how the call ended", async () => {
     {
       ...{ call: 1, lr: 0.2, ...given, loss: null, "test.f1": null },
       ...{ status: "failed", error: "RangeError: diverged", seconds: 0.25, host: "node7" },
+      ...unmeasured,
     },
   ]);
   expect(await textOf(folder)).toBe(
-    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host\n" +
-      '0,0.1,"[8,4]",7,-0.5,1,done,,1.5,node7\n' +
-      '1,0.2,"[8,4]",7,,,failed,RangeError: diverged,0.25,node7\n',
+    "call,lr,layers,seed,loss,test.f1,status,error,seconds,host,cpu_seconds,peak_bytes\n" +
+      '0,0.1,"[8,4]",7,-0.5,1,done,,1.5,node7,,\n' +
+      '1,0.2,"[8,4]",7,,,failed,RangeError: diverged,0.25,node7,,\n',
   );
 });
 
@@ -112,8 +114,9 @@ describe.each([
 test("serialized results are columns too", async () => {
   const { folder } = await runHere([3, { loss: 1 }, undefined], { output: "serialized" });
   expect(await textOf(folder, "tsv")).toBe(
-    "call\tx\tresult_0\tloss\tstatus\terror\tseconds\thost\n0\t0\t3\t\tdone\t\t1.5\tnode7\n" +
-      "1\t1\t\t1\tdone\t\t1.5\tnode7\n2\t2\t\t\tdone\t\t1.5\tnode7\n",
+    "call\tx\tresult_0\tloss\tstatus\terror\tseconds\thost\tcpu_seconds\tpeak_bytes\n" +
+      "0\t0\t3\t\tdone\t\t1.5\tnode7\t\t\n" +
+      "1\t1\t\t1\tdone\t\t1.5\tnode7\t\t\n2\t2\t\t\tdone\t\t1.5\tnode7\t\t\n",
   );
 });
 
@@ -209,6 +212,7 @@ const texts = [
 test.each(["csv", "tsv"] as const)(
   "the %s table of a map is the input of the next",
   async (format) => {
+    const empty = { error: "", cpu_seconds: "", peak_bytes: "" };
     const numbers = [-0.5, 1e-300, Number.NaN, -Infinity, 0.1 + 0.2];
     const values = texts.map((text, k) => ({ "=text": text, n: numbers[k % 5], ok: k % 2 === 0 }));
     const { folder } = await runHere(values, { args: [texts.map((_, k) => String(k))] });
@@ -217,7 +221,7 @@ test.each(["csv", "tsv"] as const)(
     const warnings: string[] = [];
     const rows = readTable(path, { onWarning: (text) => warnings.push(text) });
     expect(rows).toEqual(
-      values.map((one, call) => ({ call, x: `${call}`, ...one, ...done, error: "" })),
+      values.map((one, call) => ({ call, x: `${call}`, ...one, ...done, ...empty })),
     );
     expect(warnings).toEqual([]);
     expect(readTable(path, { texts: true }).map((row) => row["=text"])).toEqual(texts);
@@ -239,6 +243,6 @@ test("lines of JSON have texts and large numbers as they are", async () => {
   const { folder } = await runHere([{ t: "=1", big: 2n ** 60n, inf: -Infinity, nan: Number.NaN }]);
   expect(await textOf(folder, "jsonl")).toBe(
     '{"call":0,"x":0,"t":"=1","big":1152921504606846976,"inf":-1e999,"nan":null,' +
-      '"status":"done","error":null,"seconds":1.5,"host":"node7"}\n',
+      '"status":"done","error":null,"seconds":1.5,"host":"node7","cpu_seconds":null,"peak_bytes":null}\n',
   );
 });

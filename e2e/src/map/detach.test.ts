@@ -1,0 +1,108 @@
+// Detached maps without a batch system: a background process makes the calls, and starts again if it crashes.
+import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { execa } from "execa";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { AcmeCommand } from "../harness/acme-command.js";
+
+let acme: AcmeCommand;
+const put = (name: string, text = "") => writeFileSync(join(acme.cwd, name), text);
+const script = 'echo $1 >> began; while [ -e "holds.$1" ]; do sleep 0.1; done; echo $(($1 * $1))';
+const map = ["map", "-c", "sh call.sh {0}", "--reads", "json", "-i", "0:4", "-o", "out", "--local"];
+const detach = [...map, "--detach", "--then", "echo $ACME_RUN_STATE $ACME_DONE >> then"];
+const soon = { timeout: 30_000, interval: 200 };
+const values = async () => (await acme.table("out")).map((row) => row.result_0);
+const release = () => rmSync(join(acme.cwd, "holds.1"));
+const coordinator = () => JSON.parse(acme.lines("out/.acme/detached-state.json")[0] ?? "{}").pid;
+
+beforeEach(() => {
+  const cwd = mkdtempSync(join(tmpdir(), "acme-detach-"));
+  acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+  put("call.sh", script);
+  put("holds.1");
+});
+afterEach(async () => {
+  await acme.run("cancel", "out");
+  rmSync(acme.cwd, { recursive: true, force: true });
+});
+
+async function detachAndHold(): Promise<void> {
+  const submitting = acme.run(...detach);
+  expect((await submitting).stderr).toMatch(/background process/);
+  await execa("pkill", ["-9", "-s", `${submitting.pid}`], { reject: false });
+  await expect.poll(async () => (await acme.describe("out")).done, soon).toBe(3);
+}
+
+it("goes on after a logout and a crash, and refuses a second run meanwhile", async () => {
+  await detachAndHold();
+  expect((await acme.describe("out")).detached).toMatchObject({
+    state: "running",
+    secondsLeft: expect.any(Number),
+    dashboard: { link: expect.stringContaining("token=") },
+  });
+  expect((await acme.run("resume", "out")).stderr).toMatch(/acme cancel/);
+  process.kill(coordinator(), "SIGKILL");
+  await expect.poll(() => acme.lines("began").length, soon).toBe(5);
+  release();
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
+  expect([await values(), acme.lines("then")]).toEqual([[0, 1, 4, 9], ["done 4"]]);
+  await expect.poll(() => readdirSync(join(acme.cwd, "home/detached"))).toEqual([]);
+});
+
+it("keeps finished results when cancelled, and can be resumed", async () => {
+  await detachAndHold();
+  await acme.run("cancel", "out");
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(130);
+  expect([await values(), acme.lines("then")]).toEqual([[0, null, 4, 9], ["cancelled 3"]]);
+  release();
+  expect((await acme.run("resume", "out")).exitCode).toBe(0);
+  expect(await acme.describe("out")).toMatchObject({ done: 4, detached: null });
+});
+
+it("ends after three crashes without a finished call, and says why", async () => {
+  const crash = 'if (process.argv.includes("process")) process.abort(); export default (x) => x;';
+  put("crash.mjs", crash.replace("process.abort()", '{ console.error("boom"); process.exit(7); }'));
+  await acme.run("map", "crash.mjs", ...detach.slice(5));
+  const { exitCode, stderr } = await acme.run("results", "out", "--wait");
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/died: .* 3 times[\s\S]*boom/)]);
+  expect(acme.lines("then")).toEqual(["died 0"]);
+});
+
+it.each([
+  ["edited", () => put("call.sh", `${script} # new`), null],
+  ["only touched", () => utimesSync(join(acme.cwd, "call.sh"), 1, 1), 1],
+])("has results of the submitted script alone if that is %s", async (_, change, second) => {
+  await detachAndHold();
+  change();
+  release();
+  await acme.run("results", "out", "--wait");
+  expect(await values()).toEqual([0, second, 4, 9]);
+});
+
+it("detaches a function of a program, with what it captures", async () => {
+  const from = JSON.stringify(import.meta.resolve("@acme/acme"));
+  put(
+    "main.mjs",
+    `import { ParallelMap, readResults, waitForRun } from ${from};
+     const factor = 3;
+     const options = { outputDir: "out", local: true, resultShape: [null, Infinity] };
+     const run = await new ParallelMap((x) => new Array(x).fill(factor), [1, 2]).detach(options);
+     const { detached, shape } = await waitForRun(run.folder);
+     console.log(detached.state, shape);`,
+  );
+  const env = { ACME_HOME: join(acme.cwd, "home") };
+  const { stdout } = await execa(process.execPath, ["main.mjs"], { cwd: acme.cwd, env });
+  expect(stdout).toBe("done [ 2, 2 ]");
+});
+
+it.each([
+  [["--detach", "--output", "memory"], /in files/],
+  [["--then", "true"], /need --detach/],
+  [["--detach", "--cpus-per-call", "4096"], /4096 CPUs/],
+  [["--detach", "--needs", "none/{0}"], /none\/0/],
+])("refuses %j before it returns", async (words, message) => {
+  const { exitCode, stderr } = await acme.run(...map, ...words);
+  expect([exitCode === 0, stderr]).toEqual([false, expect.stringMatching(message)]);
+  expect(acme.lines("began")).toEqual([]);
+});

@@ -1,0 +1,93 @@
+// Calls that are killed for memory or time, on a SLURM that enforces both: they alone get larger jobs.
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { AcmeCommand } from "../harness/acme-command.js";
+import { type SlurmFarm, slurmFarm } from "./farm.js";
+import { queued } from "./user-program.js";
+
+let farm: SlurmFarm;
+let acme: AcmeCommand;
+
+beforeEach(async (context) => {
+  vi.stubEnv("ACME_FARM_ENFORCE_MEMORY", "1");
+  farm = await slurmFarm(context);
+  acme = new AcmeCommand(mkdtempSync(join(farm.shared, "larger-")), farm.env);
+  const source = `import { appendFileSync } from "node:fs";
+    import { setTimeout as sleep } from "node:timers/promises";
+    export async function hold(mb, seconds) {
+      appendFileSync("began", mb + " " + process.env.SLURM_MEM_PER_NODE + " " + process.env.SLURM_JOB_ID + "\\n");
+      const held = Buffer.alloc(mb * 1e6, 1);
+      await sleep(seconds * 1000);
+      return held.length / 1e6;
+    }`;
+  writeFileSync(join(acme.cwd, "hold.mjs"), source);
+  const main =
+    'import { hold } from "./hold.mjs"; console.log(await hold(...process.argv.slice(2)));';
+  writeFileSync(join(acme.cwd, "main.mjs"), main);
+});
+afterEach(async () => {
+  await farm.reset();
+  vi.unstubAllEnvs();
+  rmSync(acme.cwd, { recursive: true, force: true });
+});
+
+const program = [
+  "map",
+  "-c",
+  `${process.execPath} main.mjs {0} {1}`,
+  "--reads",
+  "json",
+  "-o",
+  "out",
+];
+const starts = () => acme.lines("began").map((line) => line.split(" ").map(Number));
+const timeout = 420_000;
+
+it("gives larger jobs to the two of 40 programs that need them", { timeout }, async () => {
+  const sizes = Array.from({ length: 40 }, (_, i) => (i === 7 || i === 31 ? 900 : 100));
+  const memory = ["--mem-per-call", "300MB", "--max-mem", "3GB", "-w", "4"];
+  await acme.run(...program, "-i", sizes.join(), "-s", "2", ...memory, "--detach");
+  const { exitCode, stderr } = await acme.run("results", "out", "--wait");
+  expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/next time --mem-per-call 2GB/)]);
+  expect((await acme.table("out")).map((row) => row.result_0)).toEqual(sizes);
+  const inLarger = starts().filter(([, mib = 0]) => mib > 500);
+  expect(inLarger.map(([mb]) => mb)).toEqual([900, 900, 900, 900]);
+  expect(new Set(inLarger.map(([, , job]) => job)).size).toBeLessThanOrEqual(4);
+  await expect.poll(() => queued(farm), { timeout: 20_000 }).toEqual([]);
+});
+
+it("notices that SLURM has killed a whole job for its memory", { timeout }, async () => {
+  // The job gets less than its worker is told, so that SLURM kills before the nanny does.
+  const memory = ["--mem-per-call", "2GB", "--job-option=--mem=400", "-p", "16GBS"];
+  const { exitCode, stderr } = await acme.run(...program, "-i", "10,600", "-s", "4", ...memory);
+  expect([exitCode, stderr]).toEqual([1, expect.stringMatching(/call 1 failed: .*--max-mem/)]);
+  expect((await acme.table("out")).map((row) => row.status)).toEqual(["done", "failed"]);
+  expect(starts().length).toBeLessThanOrEqual(4);
+});
+
+it("gives a larger job to a JavaScript function", { timeout }, async () => {
+  const memory = ["--mem-per-call", "400MB", "--max-mem", "1GB", "-o", "out"];
+  const { exitCode } = await acme.run("map", "hold.mjs#hold", "-i", "10,650", "-s", "2", ...memory);
+  expect(exitCode).toBe(0);
+  expect((await acme.table("out")).map((row) => row.result_0)).toEqual([10, 650]);
+});
+
+it("fails a call once that is longer than any job, or gives it a longer one", {
+  timeout,
+}, async () => {
+  const words = ["-s", "1", "-i", "1,100", "--walltime", "0:01:00", "--mem-per-call", "100MB"];
+  const longer = new AcmeCommand(acme.cwd, farm.env);
+  const [once, grown] = await Promise.all([
+    acme.run(...program, ...words),
+    longer.run(...program, ...words, "-o", "longer", "--max-walltime", "0:04:00"),
+  ]);
+  expect([once.exitCode, once.stderr]).toEqual([
+    1,
+    expect.stringMatching(/limit .* --max-walltime/),
+  ]);
+  expect([grown.exitCode, grown.stderr]).toEqual([
+    0,
+    expect.stringMatching(/again in a job with 02:00/),
+  ]);
+});
