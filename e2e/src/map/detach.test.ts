@@ -32,6 +32,7 @@ async function detachAndHold(): Promise<void> {
   expect((await submitting).stderr).toMatch(/background process/);
   await execa("pkill", ["-9", "-s", `${submitting.pid}`], { reject: false });
   await expect.poll(async () => (await acme.describe("out")).done, soon).toBe(3);
+  await expect.poll(() => acme.lines("began"), soon).toHaveLength(4);
 }
 
 it("goes on after a logout and a crash, and refuses a second run meanwhile", async () => {

@@ -69,6 +69,7 @@ it("outlasts two time limits and a node crash of its coordinator", {
   await expect
     .poll(async () => (await acme.describe("out")).detached, { ...long, timeout: 200_000 })
     .toMatchObject({ state: "waiting", jobs: ["RUNNING"] });
+  await sleep(70_000);
   await farm.run("sh", ["-c", "scontrol release $(squeue -h -r -n acme-coordinator -t PD -o %i)"]);
   await expect.poll(async () => (await acme.describe("out")).detached?.state, long).toBe("running");
   await sleep(10_000);
@@ -158,6 +159,7 @@ it("is coordinated from the submitting machine where nodes may not submit", asyn
 it.each([
   [["--gpus-per-call", "9"], /node configuration is not available/],
   [["--coordinator-option=--partition=none"], /invalid partition/i],
+  [["-p", "16GBS", "--walltime", "2:00:00"], /can never run: .*PartitionTimeLimit/],
   [["--max-walltime", "soon"], /soon/],
 ])("refuses %j before it returns", async (words, message) => {
   const { exitCode, stderr } = await acme.run(...map(2, 0), ...words);

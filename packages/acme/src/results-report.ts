@@ -194,8 +194,10 @@ function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): str
   return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
 }
 
-function goOnText({ folder, failed, missing, computedBy }: RunDescription, name?: string): string {
-  if (computedBy !== null) {
+function goOnText(run: RunDescription, name?: string): string {
+  const { folder, failed, missing, computedBy, detached } = run;
+  // On another machine a coordinator that has died seems alive for a while.
+  if (computedBy !== null && detached === null) {
     return `being computed by process ${computedBy.pid} on ${computedBy.host}\n`;
   }
   if (failed === 0 && (missing ?? 0) === 0) return "";

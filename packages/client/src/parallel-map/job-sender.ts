@@ -90,6 +90,7 @@ export class JobSender implements CallSender {
     const { memoryBytes, walltimeS: walltime = options.walltime } = size;
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
     const sized = { ...options, ...memory, walltime, nWorkers: undefined };
+    sized.batchSystem ??= coordinator?.batchSystem;
     const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + nameOf(size) };
     const wish = { ...clusterWish(sized, calls, estimateMemory), kept, interactive: false };
     // Only these calls may be left, for hours.

@@ -345,7 +345,9 @@ export class MapRun<R, O extends Output = "files">
       inputs.count - known,
       estimate && this.#printer.estimated(estimate),
     );
-    const cluster = { ...options, wish: { ...wish, kept: coordinator?.kept }, signal: stop };
+    const { kept, batchSystem } = coordinator ?? wish;
+    const local = coordinator ? batchSystem === undefined : options.local;
+    const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
     await withClient(cluster, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;

@@ -7,6 +7,8 @@ export interface Coordinator {
   /** The same for all of them. */
   readonly id: string;
   readonly kept: KeptCluster;
+  /** As it was found at the submission; undefined: this machine. */
+  readonly batchSystem: string | undefined;
   /** The session that submitted the run, and its command line. */
   readonly session: number;
   readonly command: readonly string[];

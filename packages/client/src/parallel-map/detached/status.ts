@@ -4,7 +4,7 @@ import { readFile } from "node:fs/promises";
 import { providerNamed, type RunJob, type RunJobs } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import { detachLimits } from "../../limits.js";
-import { isOwned } from "../folder/run-owner.js";
+import { isOwned, releaseDead } from "../folder/run-owner.js";
 import { RunDetachedError } from "../map-errors.js";
 import {
   type CoordinatorState,
@@ -104,7 +104,9 @@ async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] 
     ? `its coordinator, job ${last.name}, is ${last.text}`
     : "its jobs have left the queue";
   const how = jobs ? gone : `its background process on ${run.host} is gone`;
-  return `${how}${await lastWords(run, state)}`;
+  const unseen = jobs && state.host === undefined && last?.isOver && /FAILED/.test(last.text);
+  const advice = unseen ? ": compute nodes must see Node, the run folder and ACME_HOME" : "";
+  return `${how}${advice}${await lastWords(run, state)}`;
 }
 
 /** The coordinator's last error, or else the end of its output. */
@@ -122,6 +124,7 @@ export async function takeOverDetached(records: string): Promise<void> {
     if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
     // Workers of a run that died may still make calls, with the code of that time.
     if (read(run, "-end") === undefined) await jobsOf(run)?.cancel(() => true);
+    await releaseDead(records, read(run, "-state") ?? {});
   }
   if (read({ records }, "") !== undefined) await forgetDetached({ records });
 }

@@ -142,7 +142,7 @@ async function checkedRequest(
   const { thenCommand, coordinatorOptions } = own;
   return {
     ...{ ...run, inJob, module, memoryEstimate, thenCommand, coordinatorOptions, session, cwd },
-    options: { ...rest, batchSystem, local: batchSystem === undefined, interactive: false },
+    options: { ...rest, interactive: false },
     ...{ command: process.argv, env: { ...process.env } },
   };
 }
@@ -164,6 +164,11 @@ async function start(request: Request): Promise<string | undefined> {
     await mkdir(kept.folder, { recursive: true, mode: 0o700 });
     await writeJson(requestPath(kept.folder), request);
     const job = inJob ? await submitCoordinator(request) : undefined;
+    const never = (await jobsOf(run)?.list())?.find(({ isHopeless }) => isHopeless);
+    if (never !== undefined) {
+      await jobsOf(run)?.cancel(() => true);
+      throw new NoClusterError(`the coordinator's job can never run: ${never.text}`);
+    }
     const log = await open(logOf(request), "a");
     const child = spawn(process.execPath, [coordinatorProgram(), kept.folder, "supervisor"], {
       detached: true,
