@@ -159,6 +159,8 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   cleanup: [() => acme.cleanup, [5]],
   consolidate: [() => acme.consolidate, [], [5]],
   readResults: [() => acme.readResults, [], [5]],
+  cancelRun: [() => acme.cancelRun, [], [5]],
+  waitForRun: [() => acme.waitForRun, [], [5]],
   describeRun: [() => acme.describeRun, [], [5]],
   workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],

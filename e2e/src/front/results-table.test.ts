@@ -24,10 +24,10 @@ function workplace() {
   writeFileSync(join(cwd, "analysis.mjs"), analysis);
   const acme = (...words: string[]) =>
     execa(process.execPath, [program, ...words], { cwd, reject: false, timeout: 90_000 });
-  /** Without seconds and host. */
+  /** Without the columns from seconds on. */
   const table = async (folder: string) => {
     const { stdout } = await acme("results", folder, "--table");
-    return stdout.split("\n").map((line) => line.split(",").slice(0, -2).join());
+    return stdout.split("\n").map((line) => line.split(",").slice(0, -4).join());
   };
   return { cwd, acme, table };
 }

@@ -1,4 +1,5 @@
 // The command `acme` as a user types it in a folder, and what it says of a detached run.
+// Asserts nothing itself.
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";

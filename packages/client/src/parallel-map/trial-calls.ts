@@ -86,7 +86,7 @@ export const estimateNames = Object.keys({
 
 /** What a map will take, as far as a sample can tell. */
 export interface MapEstimate {
-  /** Bytes that a worker has to have for one call at a time: the most that one took, with the worker and all child processes. */
+  /** Bytes that a worker needs for one call at a time: the most that one took, with all its processes. */
   readonly memoryPerTask: number;
   /** Seconds that a call takes, on average; at least that if some were cut short. */
   readonly seconds: number;
