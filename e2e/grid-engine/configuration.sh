@@ -74,9 +74,11 @@ write_commands() {
 command_text() {
   cat <<TEXT
 #!/bin/sh
-pid=\$(cat "$master_pid_file") || exit 1
 export SGE_ROOT=$SGE_ROOT SGE_CELL=$SGE_CELL
 export SGE_QMASTER_PORT=$SGE_QMASTER_PORT SGE_EXECD_PORT=$SGE_EXECD_PORT
+# Nodes are submit hosts themselves.
+[ "\$(uname -n)" = "$(uname -n)" ] || exec $programs/$1 "\$@"
+pid=\$(cat "$master_pid_file") || exit 1
 exec nsenter --target "\$pid" --mount --uts --wdns="\$PWD" \\
   $programs/$1 "\$@"
 TEXT

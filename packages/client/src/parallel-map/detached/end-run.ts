@@ -12,7 +12,9 @@ import { detachLimits } from "../../limits.js";
 import {
   describeRun,
   findRun,
+  folderOf,
   type RunDescription,
+  type RunTarget,
   type WhichRun,
 } from "../folder/describe-run.js";
 import { updateContainer } from "../folder/maintenance.js";
@@ -75,7 +77,7 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
 /**
  * Ends a detached run and all its jobs. Finished results stay, and the run can be resumed.
  *
- * @param dir - the folder of the run
+ * @param dir - the folder of the run, or the map
  * @returns the run as it has ended; one that had ended before stays as it is
  * @throws NoRunError if the run was not detached; JobClusterError if jobs stay in the queue
  * @example
@@ -83,8 +85,8 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
  * const { done, calls } = await cancelRun("fits");
  * ```
  */
-export async function cancelRun(dir: string, which: WhichRun = {}): Promise<RunDescription> {
-  const { paths } = await findRun(dir, which);
+export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const { paths } = await findRun(folderOf(dir), which);
   const run = submissionIn(paths.records);
   if (run === undefined) {
     throw new NoRunError(
@@ -109,7 +111,7 @@ export async function cancelRun(dir: string, which: WhichRun = {}): Promise<RunD
 /**
  * Waits until nothing computes a run any more, whether it was detached or not.
  *
- * @param dir - the folder of the run
+ * @param dir - the folder of the run, or the map
  * @throws NoRunError if there is no run
  * @example
  * ```ts
@@ -117,8 +119,8 @@ export async function cancelRun(dir: string, which: WhichRun = {}): Promise<RunD
  * console.log(detached?.state, failed);
  * ```
  */
-export async function waitForRun(dir: string, which: WhichRun = {}): Promise<RunDescription> {
-  const { paths } = await findRun(dir, which);
+export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const { paths } = await findRun(folderOf(dir), which);
   const run = submissionIn(paths.records);
   if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
   else await watchUntil(run, () => false);
