@@ -98,8 +98,6 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
   return client;
 }
 
-// Set-up helpers for this machine, and the end of what any helper set up.
-
 export interface LocalSetupOptions {
   /** Worker processes; default: as many as there are cores. */
   readonly nWorkers?: number | undefined;
@@ -166,8 +164,6 @@ export async function clusterCleanup(client?: Client): Promise<void> {
   await closing.close();
   standardError.write(`acme: the client of ${address} is closed\n`);
 }
-
-// `compute` as a function: values of delayed calls, with the current client if none is given.
 
 export interface ComputeCallsOptions {
   /** Default: the current client. */

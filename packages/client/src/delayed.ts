@@ -96,8 +96,6 @@ export type Scattered<T> = T extends Whole
       : Future<T>
     : Future<T>;
 
-// A delayed call can be an argument of others; computing one sends the whole graph below it at once.
-
 /** A call that has not been made; see {@link delayed}. */
 export class Delayed<T = unknown> extends RemoteValue {
   readonly key: TaskKey;

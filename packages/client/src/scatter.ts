@@ -213,9 +213,6 @@ async function throughScheduler(
   );
 }
 
-// Gives values to workers without the scheduler between, which has said who shall have them. A value
-// that none of them took is left to the scheduler.
-
 type Holders = ReadonlyMap<WireKey, Iterable<string>>;
 
 /**

@@ -173,9 +173,6 @@ class Place implements ValueWaiter {
   }
 }
 
-// From the bytes of an exception to an error to throw here. Errors of our workers come back as
-// they were thrown; those of schedulers and of Python are told by what can be read of them.
-
 function remoteError(key: string, exception: RemoteBytes, traceback: RemoteBytes | null): Error {
   if (!(exception instanceof Serialized)) return pythonError(key, exception, traceback);
   if (exception.isAcme) return decodeError(exception.frames);

@@ -63,9 +63,6 @@ async function welcome(transport: Transport, options: ListenOptions): Promise<vo
   options.onConnection(connection);
 }
 
-// Listens on the first address of a list that is free: how a range of ports is used.
-// Which addresses are tried, and in which order, is decided where the flags are read.
-
 /** @throws ListenError of the last address, if all are taken; at once for any other failure */
 export async function listenSomewhere(
   addresses: string | readonly string[],

@@ -186,9 +186,6 @@ function hasStatusOk(reply: WireValue): boolean {
   return reply instanceof Map && reply.get("status") === "OK";
 }
 
-// Which connections a pool keeps and who gets the next one: idle ones by address, a bound on all,
-// and a first-in-first-out queue when the bound is reached. It must not know calls.
-
 /** A kept connection, or the permission to make one. */
 type Slot = Connection | "may-connect";
 

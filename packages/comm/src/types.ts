@@ -135,9 +135,6 @@ export interface Connection {
   onStall(stallMs: number, callback: () => void): () => void;
 }
 
-// The seam between messages and bytes: what a connection needs of tcp, tls, ws or memory, and what
-// those tell it. Transports know frames, never what is inside.
-
 /** The frames of one encoded message; frame 0 is its document. */
 export type Frames = readonly Uint8Array[];
 

@@ -234,9 +234,6 @@ function readLeaf(node: Node | undefined, source: Source): unknown {
   }
 }
 
-// Where the files of this user are, also of one who has no home, as accounts of services and users of
-// containers. Knows nothing of what lies there.
-
 /**
  * The home folder of this user, or a path at which nothing is.
  *

@@ -126,9 +126,6 @@ function plain(address: string): string {
   return address.replace(/\/$/, "").replace(/(^|:\/\/)localhost:/, "$1127.0.0.1:");
 }
 
-// Dask's setting that all connections must be encrypted, for whoever is about to listen or to connect
-// without. Reads the configuration; must not know who asks, nor where certificates come from.
-
 const setting = "distributed.comm.require-encryption";
 
 /**

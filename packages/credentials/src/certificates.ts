@@ -20,9 +20,6 @@ const ids = {
   clientAuth: "1.3.6.1.5.5.7.3.2",
 } as const;
 
-// Writes DER, the binary form of certificates: only the types that a certificate of ours has.
-// Knows nothing of what a certificate says.
-
 const tags = {
   boolean: 0x01,
   integer: 0x02,

@@ -322,9 +322,6 @@ function address(bytes: Buffer, at: number): number {
   return value;
 }
 
-// The first bytes of a file: its signature, and the end-of-file field that tells whole from cut.
-// Reads as little as that takes; the superblock of a new file is written by encode-file.ts.
-
 export const SIGNATURE = Uint8Array.of(0x89, 0x48, 0x44, 0x46, 0x0d, 0x0a, 0x1a, 0x0a);
 
 /** Size of a superblock of version 2 or 3. */

@@ -187,9 +187,6 @@ const CARRIERS: Readonly<Record<string, readonly NumericDtype[]>> = {
   complex128: ["float64"],
 };
 
-// Plain JavaScript values to arrays: scalars and nested rectangular arrays of one kind of value.
-// Typed arrays and strided views never come here; another dtype is the business of convert.ts.
-
 type Leaf = number | bigint | boolean | string;
 type LeafType = "number" | "bigint" | "boolean" | "string";
 
@@ -290,9 +287,6 @@ function storeBigInts(values: readonly bigint[]): { data: NDArray["data"]; dtype
   );
 }
 
-// Lists whose innermost entries are arrays themselves, as a program has a matrix of typed rows: one
-// array with a dimension more. What a row is, and lists of plain values, are the business of others.
-
 /**
  * @param list - at least one entry, down to the innermost lists
  * @param read - makes an array of an entry that is no list
@@ -331,9 +325,6 @@ function joined(rows: readonly NDArray[]): NDArray["data"] {
   }
   return all;
 }
-
-// Arithmetic of shapes and strides, and the one loop that copies a strided view to C order.
-// Knows no dtypes and no files; every bound is checked by the caller, in elements of the view.
 
 interface StridedLayout {
   readonly shape: readonly number[];

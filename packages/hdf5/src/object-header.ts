@@ -114,9 +114,6 @@ export class ObjectHeader {
   }
 }
 
-// Fill value messages: what readers show where nothing was written.
-// Must not know dtypes: the value comes as bytes already, from elements.ts.
-
 /** When space is allocated: the two low bits of the fill value message's flags. */
 export const Allocate = { early: 1, late: 2, incremental: 3 } as const;
 
@@ -132,9 +129,6 @@ export function encodeFill(fill: Uint8Array | undefined, allocate: number): Uint
   const flags = allocate | writeIfSet | defined;
   return new ByteWriter().u8(3).u8(flags).u32(fill.length).bytes(fill).finish();
 }
-
-// Attribute messages: small named arrays kept in the header of a group or dataset.
-// Must not know what the attributes say; their elements are encoded as those of datasets are.
 
 const VERSION = 3;
 const UTF8_NAME = 1;

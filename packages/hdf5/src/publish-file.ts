@@ -342,9 +342,6 @@ export class PublishBatch {
   }
 }
 
-// The steps of publication after a file is written: it gets its name, and the names in a folder are
-// flushed. Which files are published together is not known here.
-
 /** A file system or a kernel setting that does not let us make hard links. */
 const NO_HARD_LINKS = new Set(["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EMLINK"]);
 /** A file system that does not know how to sync a folder, or a folder that is gone. */

@@ -51,9 +51,6 @@ export interface JobQueueOptions extends JobOptions {
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }
 
-// What users say about a cluster that follows its work, and the rules that it becomes. Bounds may be
-// given in workers, jobs, cores or memory; what they mean is decided in jobs. Starts nothing.
-
 /** Within which bounds a cluster follows its work; of several bounds the strictest counts. */
 export interface AdaptOptions {
   /** Workers that are always there; default 0. */
@@ -135,9 +132,6 @@ function countsFor(options: AdaptOptions): Partial<AdaptRules> {
   });
   return Object.fromEntries(given);
 }
-
-// How wishes for workers, cores or memory become numbers of jobs, which are the smallest thing that
-// comes and goes. Starts nothing.
 
 /** How large a cluster is to be; of several wishes the largest counts. */
 export interface ScaleTarget {

@@ -159,9 +159,6 @@ function refusePlaintext(listen: readonly string[], insecure: boolean): void {
 const split = (list: string | undefined): string[] =>
   list === undefined ? [] : list.split(",").map((item) => item.trim());
 
-// The addresses that a scheduler listens on, from dask's flags: hosts that may be URIs, and lists
-// of protocols and ports that belong together one by one.
-
 interface ListenFlags {
   /** Names, addresses or URIs; none: this machine only. */
   readonly hosts: readonly string[];
@@ -214,9 +211,6 @@ function addressOf(text: string, protocol: string, port: number, asked: readonly
   // As in dask `tcp://` alone means all interfaces.
   return `${scheme}://${place[1]}:${place[2] ?? port}`;
 }
-
-// What the command says about its HTTP server: where the page is, how to come from another machine,
-// and where the token is; never the token itself.
 
 /** @param cluster - name of the cluster whose directory has the token */
 export function httpLines(place: HttpAddress, cluster: string): string[] {

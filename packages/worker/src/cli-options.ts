@@ -159,8 +159,6 @@ function resourcesOf(text: string | undefined): Record<string, number> {
   );
 }
 
-// How many workers of how many threads, and with how much memory each.
-
 interface Machine {
   readonly cores: number;
   readonly memoryBytes: number;
@@ -215,8 +213,6 @@ function memoryLimitBytes(
   return bytes === 0 ? null : Math.min(bytes, memoryBytes);
 }
 
-// Which ports each worker and each nanny may take: no two ever want the same one.
-
 /** The flags give no ports, or not enough. */
 class PortsError extends AcmeError {
   readonly code = "PORTS";
@@ -254,8 +250,6 @@ function portsOf(flag: string, text: string): number[] {
   }
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);
 }
-
-// Which of a node's GPUs each worker may use: what the batch system gave to the job, shared out.
 
 /**
  * What batch systems tell a job of its GPUs; Grid Engine has blanks between.

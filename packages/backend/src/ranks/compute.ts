@@ -95,9 +95,6 @@ function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
   return code === schedulerLost ? 0 : (code ?? 1);
 }
 
-// What ranks become whose models take several of them: members of a team, which MPI joins. The first of
-// each team has its worker. Must not know the program, of which this process has run the beginning.
-
 /** Never returns: a member ends its process itself, when its team does. */
 export async function computeTogether(
   meeting: Meeting,

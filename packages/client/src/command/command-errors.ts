@@ -113,8 +113,6 @@ export function placeText({ program, args, host, folder }: ProgramPlace): string
   return `${text} (on ${host}, in ${folder})`;
 }
 
-// Every bound of programs that run as tasks, by name.
-
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
 

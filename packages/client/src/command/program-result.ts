@@ -84,8 +84,6 @@ function whyNot(call: ProgramCall, error: NodeJS.ErrnoException, path: string): 
 
 const pathOf = ({ env }: ProgramCall): string => env.PATH ?? process.env.PATH ?? "";
 
-// What a program wrote, as a value. Numbers are read as the languages of science write them.
-
 /** What a program's standard output is. */
 export type CommandOutput = "text" | "lines" | "json" | "numbers" | "none";
 
@@ -140,8 +138,6 @@ function readNumbers(text: string): Float64Array {
     throw new Error(`${JSON.stringify(word)} is no number${hint}`);
   });
 }
-
-// A command as it travels, and one call of it, filled in: plain data.
 
 /** What a command is made of. */
 export interface CommandSpec {

@@ -132,9 +132,6 @@ export interface Turn {
   readonly out: ClientOutbox;
 }
 
-// Everything that can change the state of a client: what the program asks for, what the scheduler
-// says, connections that come and go, and gathers that end. Plain data; time comes with `step`.
-
 /** Number of one connection to the scheduler; messages of an older one are dropped. */
 export type Link = number;
 

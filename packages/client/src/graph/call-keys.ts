@@ -56,9 +56,6 @@ export function mapKeys(
   return pure ? null : uniqueKeys(functionName(fn), count);
 }
 
-// Keys of calls: by content, so that the same call is one task whoever makes it, or unique.
-// Corresponds to dask's `tokenize` as used by `submit` and `map`.
-
 const hashLength = 32;
 const scratchBytes = 4096;
 

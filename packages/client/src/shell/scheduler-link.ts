@@ -269,9 +269,6 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
   }
 }
 
-// What a client of ours says to a scheduler of dask's own: the same messages without what only our
-// schedulers know. It also answers for that scheduler where it would not.
-
 /** A message as it goes out. */
 type Outgoing = Readonly<Record<string, unknown>> & { readonly op: string };
 
@@ -312,8 +309,6 @@ function translate(message: ClientToScheduler, { messages, replies }: Translated
       messages.push(message);
   }
 }
-
-// What runs here. Whether versions fit is the scheduler's decision.
 
 const require = createRequire(import.meta.url);
 const { version } = require("@acme/client/package.json") as { version: string };

@@ -50,9 +50,6 @@ export const reconcileLimits = {
 
 export type ReconcileLimits = typeof reconcileLimits;
 
-// Within which bounds a cluster follows its work, and how eagerly. Every number that a user may give
-// to `adapt` is one of these.
-
 export interface AdaptRules {
   readonly minimumJobs: number;
   readonly maximumJobs: number;

@@ -50,9 +50,6 @@ export type ReconcileEvent =
   | { type: "detach"; requestId: RequestId }
   | { type: "close"; requestId: RequestId; drain: boolean };
 
-// What the core wants done. The shell carries it out in any order and reports by events.
-// Must not know how.
-
 type Reply =
   | { requestId: RequestId; type: "done" }
   | { requestId: RequestId; type: "failed"; code: ReplyCode; message: string };
@@ -123,9 +120,6 @@ export interface WorkerSight {
   readonly isPython?: boolean;
 }
 
-// What users are told of a job, while it lives and when it is over.
-// Must not know how they are told.
-
 export interface JobReport {
   /** Our number for it. */
   readonly slot: number;
@@ -150,9 +144,6 @@ export interface JobReport {
   readonly signal: number | null;
   readonly restarts: number;
 }
-
-// One place for a job: from the wish for it, through one element of an array, to its end. Plain
-// data; what happens to it is decided by the rooms beside this one.
 
 /**
  * `submitting`: the command is under way. `queued`: submitted. `starting`: the batch system says

@@ -213,9 +213,6 @@ export function reportOf(slot: Slot): JobReport {
   };
 }
 
-// Reads of the state, for users, for the status line and for the shell. Changes nothing.
-// Must not know who asks.
-
 /** Every job that is wanted, waits, runs or leaves; then the last ones that are over. */
 export function jobs(state: ReconcileState): { now: JobReport[]; past: readonly JobReport[] } {
   return { now: Array.from(state.slots.values(), reportOf), past: state.past };

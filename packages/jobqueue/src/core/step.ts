@@ -123,9 +123,6 @@ function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
   return Number.isFinite(next) ? Math.max(next, nowMs) : null;
 }
 
-// The end of the cluster: every job leaves, by draining or at once, and it is over when none of
-// ours is in the queue any more.
-
 function closeAll(turn: Turn, requestId: RequestId, drains: boolean): void {
   const { state, out } = turn;
   const first = state.closing === null;
@@ -158,9 +155,6 @@ function endClosing({ state, out }: Turn): void {
   out.replies.push({ requestId: state.closing, type: "done" });
   out.finished = true;
 }
-
-// Jobs change hands: those of an earlier process are taken over, or of a submission that seemed to fail;
-// or all that is under way comes to its end before another process takes over.
 
 function adopt(turn: Turn, jobs: number, refs: readonly JobRef[]): void {
   const { state, nowMs } = turn;

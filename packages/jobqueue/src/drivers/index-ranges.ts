@@ -36,9 +36,6 @@ export function formatRanges(indices: readonly number[]): string {
   return parts.join(",");
 }
 
-// References sorted by the job that they belong to, so that one command can name many of them.
-// Must not know how a system writes them.
-
 interface JobGroup {
   readonly jobId: string;
   /** Null: the job is no array. */

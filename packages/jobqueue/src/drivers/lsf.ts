@@ -110,9 +110,6 @@ function memoryOf({ jobMemory, memoryBytes }: ResolvedJob, unit: string): string
 /** `HH:MM`, rounded up. */
 const hourMinute = (ms: number): string => clockText(Math.ceil(ms / 60_000) * 60_000).slice(0, -3);
 
-// What `bjobs -o` says of LSF's jobs, one line each.
-// Must not know how it was asked for.
-
 /** In this order; the last one may hold anything. */
 const lsfFields = [
   "jobid",

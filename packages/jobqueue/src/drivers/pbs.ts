@@ -228,9 +228,6 @@ function pbsDialect(stdout: string, stderr: string): PbsDialect {
   return /^\s*version:/im.test(`${stdout}\n${stderr}`) ? torque : openPbs;
 }
 
-// What a block of `qstat -f` says of a job.
-// Must not know how the commands are called.
-
 const states: Readonly<Record<string, BatchState>> = {
   Q: "pending",
   W: "pending",
@@ -317,9 +314,6 @@ function timeOf(text: string | undefined): number | null {
   const ms = Date.parse(text ?? "");
   return Number.isNaN(ms) ? null : ms;
 }
-
-// Reads what `qstat -f` prints: blocks of `name = value`, long values continued on lines that begin
-// with a tab. Means nothing by them.
 
 interface QstatBlock {
   readonly id: string;

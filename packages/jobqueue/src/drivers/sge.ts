@@ -85,9 +85,6 @@ function shellOf(shebang: string): string | null {
   return path?.endsWith("/env") === true ? null : path;
 }
 
-// Reads the XML that `qstat -xml` prints of Grid Engine's jobs.
-// Must not know how it was asked for.
-
 /** @throws BatchOutputError */
 function parseQstatXml(stdout: string): JobStatus[] {
   return childrenOf(rootOf("qstat -xml", stdout, "job_info"))

@@ -146,9 +146,6 @@ function timeInText(text: string | undefined): number | null {
   return Number.isFinite(seconds) && seconds > 0 ? seconds * 1000 : null;
 }
 
-// SLURM's words for the state of a job, and what they mean to us. The one place that knows them.
-// Must not know how they were printed.
-
 /**
  * Base states, and the flags that change what these mean. Others, such as `UPDATE_DB`, say nothing of
  * where a job stands.

@@ -98,9 +98,6 @@ export interface JobOptions {
   useStdin?: boolean | undefined;
 }
 
-// The options of one job after all has been looked up and checked. Drivers read nothing else.
-// Must not know where a value comes from.
-
 export interface ResolvedJob {
   readonly jobName: string;
   readonly cores: number;

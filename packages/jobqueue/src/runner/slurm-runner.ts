@@ -135,9 +135,6 @@ class Run {
   }
 }
 
-// What a runner may be told. Everything has a default that suits a plain `srun -n N`.
-// Must not know what the roles do with it.
-
 /** Names of all options: the compiler sees that none is missing. */
 const runnerOptions = {
   schedulerFile: true,

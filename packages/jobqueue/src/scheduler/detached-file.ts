@@ -113,9 +113,6 @@ export function takeCluster(marker: string): TakenCluster {
   throw new DetachError(`${marker} was written by another version of acme: attach with that one`);
 }
 
-// What a cluster of jobs leaves behind for the next process: made from its parts.
-// Must not know where it is kept.
-
 /** @throws DetachError if the cluster cannot go on without this process */
 export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): ClusterContact {
   const { name, folder } = directory;

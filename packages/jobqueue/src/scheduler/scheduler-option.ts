@@ -25,9 +25,6 @@ export type SchedulerOption =
   | { readonly address: string }
   | { readonly contact: string };
 
-// What a cluster of jobs needs of its scheduler, wherever that lives.
-// Must not know how it was started.
-
 export interface HeldScheduler {
   readonly place: "process" | "job" | "elsewhere";
   readonly address: string;

@@ -198,9 +198,6 @@ function send(to: Connection | undefined, message: FromTeam): void {
   if (to?.isOpen) to.send(message);
 }
 
-// What the first member of a team has besides: the lead, which all members talk to, and the worker through
-// which a scheduler sees the team. Knows nobody's standard input or exit code.
-
 interface FirstMemberParts {
   /** Members of the team. */
   readonly size: number;

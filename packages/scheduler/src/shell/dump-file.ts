@@ -115,9 +115,6 @@ function plain(_: string, value: unknown): unknown {
 const asObject = (entries: Iterable<readonly unknown[]>): object =>
   Object.fromEntries(Array.from(entries, ([key, item]) => [String(key), item]));
 
-// All that everybody knows, for a file that people read when something went wrong. The scheduler's
-// part is the view's; workers are asked for theirs. Corresponds to get_cluster_state of dask's Scheduler.
-
 /** Asks the workers; the rest is made by the function it gives, as late as possible. */
 export async function clusterState(
   shell: ShellContext,

@@ -188,9 +188,6 @@ async function inBounds<T>(
   await Promise.all(runners);
 }
 
-// Keeps the bytes of scattered values while the core decides where they go, and carries out its
-// transfers. The core only ever sees sizes.
-
 export class Scattered {
   readonly #values = new Map<RequestId, Map<TaskKey, Serialized | Pickled>>();
   readonly #pool: RpcPool;

@@ -90,8 +90,6 @@ function listenAt(place: HttpAddress, options: DoorOptions): Promise<HttpServer>
   });
 }
 
-// What people write after --dashboard-address.
-
 export interface HttpAddress {
   readonly host: string;
   readonly port: number;

@@ -78,9 +78,6 @@ export function pythonName(error: unknown): PythonException {
   return (isAcmeError(error) ? byCode.get(error.code) : undefined) ?? "RuntimeError";
 }
 
-// Answers that tell a Python peer of an error that it raises itself: what the core says of the error
-// is put into a form that Python reads.
-
 /** The answer with its `exception` as Python has it; an answer without one as it is. */
 export function forPython<Reply extends RpcReply>(
   reply: Reply,

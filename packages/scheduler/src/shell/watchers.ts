@@ -38,9 +38,6 @@ export class Feeds {
   }
 }
 
-// Tells whoever asked to be told which workers come and go, as dask's cluster objects want it: the
-// whole picture first, then pairs of ["add", {workers}] and ["remove", address]. Reads the view.
-
 type News = ["add", { workers: Map<string, unknown> }] | ["remove", string];
 
 export class WorkerWatch {

@@ -182,8 +182,6 @@ function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number
   return slot.plannedMs + expectedMs <= (isShort ? limits.shortPrefetchMs : limits.prefetchMs);
 }
 
-// Bookkeeping: which executions each slot has, which one of them runs, and how much work that is.
-
 /** Ready to run, and free for a task that wants it alone. */
 const isIdle = (slot: SlotState): boolean =>
   slot.ready && slot.executions.length === 0 && slot.lentTo === null;

@@ -368,9 +368,6 @@ function tellDropped(core: Core, key: WireKey): void {
   } else send(core, { op: "release-worker-data", key, stimulus_id: core.stimulusId });
 }
 
-// Who has what we lack: the states `fetch` and `missing`, and each peer's list of what it could
-// send us. Which peer is asked, and when, is decided in fetching.ts.
-
 /** A peer does not have a key after all. Its state is for the caller to decide anew. */
 export function removeHolder(core: Core, task: Task, address: WorkerAddress): void {
   if (task.whoHas === null || !task.whoHas.delete(address)) return;

@@ -213,8 +213,6 @@ function validatePeers(state: WorkerState): void {
   }
 }
 
-// Values: where they are, what they weigh, who needs them, and what is parked until they come.
-
 /** @throws ProgramError naming the first promise found broken */
 function validateValues(state: WorkerState): void {
   const pins = new Map<Task, number>();

@@ -51,8 +51,6 @@ export function summaryText(findings: readonly Finding[]): string {
   return "Workers can run here.\n";
 }
 
-// This machine: a node that is new enough, a C library, files, memory, space.
-
 /** What node's own report says, as far as it is of use here. */
 interface Report {
   readonly header?: { readonly glibcVersionRuntime?: string };
@@ -183,8 +181,6 @@ function readName(): string {
     return "this machine";
   }
 }
-
-// The way to a scheduler: credentials, names, addresses, connection, versions and the time.
 
 /** Everything on the way, in order; what cannot be looked at after a failure is left out. */
 export async function checkWay({ address, security }: FoundScheduler): Promise<Finding[]> {
