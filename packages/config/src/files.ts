@@ -6,6 +6,7 @@ import { readdirSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { homedir } from "node:os";
 import { extname, join } from "node:path";
+import { orElse } from "@acme/runtime/values";
 import type { Document, LineCounter, Node, Tags, YAMLMap } from "yaml";
 import { ConfigError, type Origin } from "./errors.js";
 import { configLimits } from "./limits.js";
@@ -243,9 +244,5 @@ function readLeaf(node: Node | undefined, source: Source): unknown {
  * ```
  */
 export function homeFolder(): string {
-  try {
-    return homedir();
-  } catch {
-    return "/nonexistent";
-  }
+  return orElse(() => homedir(), "/nonexistent");
 }

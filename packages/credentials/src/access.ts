@@ -1,9 +1,11 @@
 // From what a user names (a cluster, a contact file, an address) to an address and the credentials
 // for it. Reads files; connects to nobody.
+
 import { existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { plaintextWarning, type Security, TlsRequiredError } from "@acme/comm";
 import type { Config } from "@acme/config";
+import { orElse } from "@acme/runtime/values";
 import { type ClusterDirectory, openClusterDirectory } from "./cluster-directory.js";
 import { type Contact, isPlain, readContactFile } from "./contact-file.js";
 import { ContactFileError, NoCredentialsError } from "./errors.js";
@@ -105,12 +107,8 @@ export function findClusterByAddress(address: string): ClusterDirectory | undefi
 }
 
 function addressesIn(folder: string): readonly string[] {
-  try {
-    return readContactFile(join(folder, fileNames.contact)).addresses;
-  } catch {
-    // No scheduler there, or none that can be read: others may still be the one.
-    return [];
-  }
+  // No scheduler there, or none that can be read: others may still be the one.
+  return orElse(() => readContactFile(join(folder, fileNames.contact)).addresses, []);
 }
 
 const isSame = (listed: string, wanted: string): boolean => {

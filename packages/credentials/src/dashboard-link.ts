@@ -1,7 +1,9 @@
 // The link that opens the dashboard of a scheduler, and the way there for those who sit at another
 // machine. Opens nothing, and must not know what the dashboard shows.
+
 import { hostname, userInfo } from "node:os";
 import { isLoopback, isWildcard, parseAddress, urlHost } from "@acme/comm";
+import { orElse } from "@acme/runtime/values";
 import type { Contact } from "./contact-file.js";
 
 /** The dashboard of a scheduler, for people. */
@@ -97,10 +99,6 @@ export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: bo
 }
 
 function login(machine: string): string {
-  try {
-    return `${userInfo().username}@${machine}`;
-  } catch {
-    // A container may run under a number that has no name.
-    return machine;
-  }
+  // A container may run under a number that has no name.
+  return orElse(() => `${userInfo().username}@${machine}`, machine);
 }

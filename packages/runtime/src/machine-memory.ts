@@ -1,8 +1,10 @@
 // How much memory this process may use, for workers and the scheduler alike.
 // Knows nothing of how it is shared out.
+
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { dirname, join, relative } from "node:path";
+import { orElse } from "./values/objects.js";
 
 /**
  * Bytes of memory: the machine's, or what a batch system or container allows if that is less.
@@ -38,9 +40,5 @@ function* cgroupLimits(root: string): Generator<number> {
 }
 
 function read(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
+  return orElse(() => readFileSync(path, "utf8"), "");
 }

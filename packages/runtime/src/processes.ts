@@ -1,6 +1,8 @@
 // Other processes of this machine by their numbers: whether they are there, signals to their groups,
 // and what Linux tells in /proc/PID/stat, whose fields proc(5) describes.
+
 import { readFileSync } from "node:fs";
+import { orElse } from "./values/objects.js";
 
 interface ProcessStat {
   readonly name: string;
@@ -46,9 +48,5 @@ export function processExists(pid: number): boolean {
 
 /** @returns false if nobody is left in the group; macOS answers EPERM for a group of zombies */
 export function signalGroup(pid: number | undefined, signal: NodeJS.Signals | 0): boolean {
-  try {
-    return pid !== undefined && process.kill(-pid, signal);
-  } catch {
-    return false;
-  }
+  return orElse(() => pid !== undefined && process.kill(-pid, signal), false);
 }

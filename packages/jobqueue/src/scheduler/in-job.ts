@@ -1,9 +1,11 @@
 // A scheduler in a job of its own: submitted first, found through the contact file that it writes
 // into the cluster's directory. A file of another job, or of an earlier life of this one, is not
 // trusted, and neither is one whose scheduler does not answer.
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
+import { orElse } from "@acme/runtime/values";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef, JobStatus } from "../drivers/driver.js";
 import { CommandError, SchedulerJobError, SubmitError } from "../errors.js";
@@ -143,12 +145,8 @@ const waitingText = ({ word, reason }: JobStatus): string =>
   `the scheduler's job is ${word}${reason === "" ? "" : ` (${reason})`}`;
 
 function contactIn(directory: ClusterDirectory): Contact | null {
-  try {
-    return directory.contact();
-  } catch {
-    // A shared file system may show a file before all that is in it.
-    return null;
-  }
+  // A shared file system may show a file before all that is in it.
+  return orElse(() => directory.contact(), null);
 }
 
 async function trusted(

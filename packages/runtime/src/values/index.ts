@@ -7,5 +7,6 @@ export {
   groupBy,
   isList,
   isPlainObject,
+  orElse,
   totalBytes,
 } from "./objects.js";

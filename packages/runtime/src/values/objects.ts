@@ -46,3 +46,12 @@ export function isPlainObject(value: unknown): value is Record<string, unknown> 
 /** An array or a typed array. */
 export const isList = (value: unknown): value is ArrayLike<unknown> & object =>
   Array.isArray(value) || (ArrayBuffer.isView(value) && !(value instanceof DataView));
+
+/** What `attempt` returns, or `fallback` if it throws: for failures whose cause makes no difference. */
+export function orElse<T, F>(attempt: () => T, fallback: F): T | F {
+  try {
+    return attempt();
+  } catch {
+    return fallback;
+  }
+}

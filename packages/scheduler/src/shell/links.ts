@@ -19,6 +19,7 @@ import {
   type WireMap,
   workerToScheduler,
 } from "@acme/protocol";
+import { orElse } from "@acme/runtime/values";
 import type { Link, SchedulerEvent, UpdateGraph } from "../core/events.js";
 import { mayWaitMs, type OutMessage } from "../core/outbox.js";
 import { shellLimits } from "./limits.js";
@@ -224,11 +225,7 @@ function refusedGraph(map: WireMap, refused: string): UpdateGraph {
 }
 
 function isKey(value: unknown): value is WireKey {
-  try {
-    return value !== null && taskKey(value) !== undefined;
-  } catch {
-    return false;
-  }
+  return orElse(() => value !== null && taskKey(value) !== undefined, false);
 }
 
 // Whether the machine of a silent worker can still be reached: its operating system accepts a

@@ -1,7 +1,9 @@
 // Errors between processes. Writing one never fails: what cannot travel becomes text, because an
 // error about an error would hide the first.
+
 import { inspect } from "node:util";
 import { RemoteError } from "@acme/protocol";
+import { orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { decodeValue } from "../load/decode-value.js";
 import { FunctionShipError } from "../ship-error.js";
@@ -104,12 +106,8 @@ function isErrorLike(thrown: unknown): thrown is Error {
 }
 
 function read(holder: object, key: string): unknown {
-  try {
-    return Reflect.get(holder, key);
-  } catch {
-    // A getter that throws has nothing to tell.
-    return undefined;
-  }
+  // A getter that throws has nothing to tell.
+  return orElse(() => Reflect.get(holder, key), undefined);
 }
 
 function textRecord(thrown: unknown): ErrorRecord {
@@ -127,12 +125,8 @@ function textRecord(thrown: unknown): ErrorRecord {
 }
 
 function baseName(holder: object): string {
-  try {
-    return errorBaseName(holder);
-  } catch {
-    // A proxy whose traps throw.
-    return "Error";
-  }
+  // A proxy whose traps throw.
+  return orElse(() => errorBaseName(holder), "Error");
 }
 
 /** The value itself if it can be encoded at once, its text otherwise. */
@@ -150,12 +144,11 @@ function shippable(value: unknown): unknown {
 }
 
 function text(value: unknown): string {
-  try {
-    return inspect(value, { depth: 1 }).slice(0, serializeLimits.errorTextLength);
-  } catch {
-    // A proxy or a custom inspector that throws.
-    return "[unreadable value]";
-  }
+  // A proxy or a custom inspector that throws.
+  return orElse(
+    () => inspect(value, { depth: 1 }).slice(0, serializeLimits.errorTextLength),
+    "[unreadable value]",
+  );
 }
 
 function errorOf(record: ErrorRecord): Error {

@@ -1,7 +1,9 @@
 // Values as they are at one moment, for documents that are written later: data is copied, and of
 // functions it is kept what they captured. What cannot be copied stays as it is, and is refused, or
 // sent by name, where it is written.
+
 import { types } from "node:util";
+import { orElse } from "@acme/runtime/values";
 import { describeFunction } from "../functions/describe.js";
 import type { Description } from "../functions/description.js";
 import { packedBefore } from "../functions/pack-function.js";
@@ -125,12 +127,8 @@ export class Snapshot {
   };
 
   #tryToBegin(value: object): object {
-    try {
-      return this.#begin(value);
-    } catch {
-      // An accessor that throws does so again for the encoder, which knows the way to it.
-      return value;
-    }
+    // An accessor that throws does so again for the encoder, which knows the way to it.
+    return orElse(() => this.#begin(value), value);
   }
 
   /** Their content comes with that of the value whose taking led here, if one is being taken. */

@@ -1,6 +1,8 @@
 // Decides how one function travels: as a name every process knows, as an export of a module, or
 // as text with what it captured. Of one that is sent again and again it may be known already.
+
 import { types } from "node:util";
+import { orElse } from "@acme/runtime/values";
 import { builtinReference } from "../inspect/builtins.js";
 import { functionName, inspectFunction } from "../inspect/inspector.js";
 import { locateFunction, type Reached } from "../inspect/located-function.js";
@@ -133,12 +135,8 @@ function describeScripted(
 function describeEarly(target: object, reached: Reached): Description | undefined {
   const { located } = reached;
   if (located.around.length === 0 || staticExport(located) !== undefined) return undefined;
-  try {
-    return describeSource(target, reached);
-  } catch {
-    // Should it be exported after all, nothing is wrong with it.
-    return undefined;
-  }
+  // Should it be exported after all, nothing is wrong with it.
+  return orElse(() => describeSource(target, reached), undefined);
 }
 
 function describeSource(target: object, { located, path }: Reached): Description {

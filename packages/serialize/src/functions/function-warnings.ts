@@ -4,7 +4,7 @@
 // `config.rate = 500`; computed values are taken for unchanged.
 
 import { readFileSync } from "node:fs";
-import { isPlainObject } from "@acme/runtime/values";
+import { isPlainObject, orElse } from "@acme/runtime/values";
 import { type FunctionScope, inspectFunction, valueIn } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
 import {
@@ -193,11 +193,10 @@ function homeOf({ specifier, path: [name, ...below] }: ImportRecord) {
 }
 
 function programOf(path: string): Program | undefined {
-  try {
-    return parseScript({ id: path, isModule: true, source: readFileSync(path, "utf8") });
-  } catch {
-    return undefined;
-  }
+  return orElse(
+    () => parseScript({ id: path, isModule: true, source: readFileSync(path, "utf8") }),
+    undefined,
+  );
 }
 
 function functionOf(binding: Declaration | undefined) {

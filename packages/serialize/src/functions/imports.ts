@@ -1,8 +1,10 @@
 // Finds how another process imports what a function needs from modules, and the function itself if
 // a module exports it: by identity wherever the module can be reached, by position otherwise. Knows
 // import statements, require calls with their compilers' wrappers, and vite's module calls.
+
 import { realpathSync } from "node:fs";
 import { createRequire } from "node:module";
+import { orElse } from "@acme/runtime/values";
 import { functionName } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
 import {
@@ -208,12 +210,8 @@ function findMain(started: string): string {
 }
 
 function resolvedPath(path: string): string {
-  try {
-    return realpathSync(path);
-  } catch {
-    // Not a file, as in `node -e`: then it is nobody's main module either.
-    return path;
-  }
+  // Not a file, as in `node -e`: then it is nobody's main module either.
+  return orElse(() => realpathSync(path), path);
 }
 
 /** Looks for a function among exports and one level below: class statics, tables of functions. */

@@ -1,7 +1,9 @@
 // Parses JavaScript, the text of one function or a whole script, and tells what names mean in it:
 // which are declared where, and how. The one place that knows JavaScript's rules of hoisting. Nodes
 // are acorn's; the rest of the package sees them through these types.
+
 import { createRequire } from "node:module";
+import { orElse } from "@acme/runtime/values";
 import type { AnyNode, Options, Program } from "acorn";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
@@ -118,11 +120,7 @@ export function parseScript(script: ScriptText): Program | undefined {
 
 function tryParse(text: string, sourceType: "module" | "script"): Program | undefined {
   const { parse } = acorn();
-  try {
-    return parse(text, { ...lenient, sourceType });
-  } catch {
-    return undefined;
-  }
+  return orElse(() => parse(text, { ...lenient, sourceType }), undefined);
 }
 
 export function isFunction(node: AnyNode): node is FunctionNode {

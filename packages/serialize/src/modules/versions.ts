@@ -8,7 +8,7 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { performance } from "node:perf_hooks";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { getOrInsert } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
@@ -52,12 +52,8 @@ export function loadedHash(url: string, source: string): string | undefined {
 
 /** Hash of a file as it is now. */
 function currentHash(path: string): string | undefined {
-  try {
-    return digest(readFileSync(path));
-  } catch {
-    // Missing or unreadable: there is nothing to compare.
-    return undefined;
-  }
+  // Missing or unreadable: there is nothing to compare.
+  return orElse(() => digest(readFileSync(path)), undefined);
 }
 
 function digest(content: string | Uint8Array): string {
@@ -139,12 +135,8 @@ export function neededModules({ urls, packages }: ModuleNames): NeededModules {
 function textOf(url: string): string {
   const path = filePath(url);
   if (path === undefined || !/\.[cm]?[jt]sx?$/.test(path)) return "";
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    // Whoever imports it will say that it is missing.
-    return "";
-  }
+  // Whoever imports it will say that it is missing.
+  return orElse(() => readFileSync(path, "utf8"), "");
 }
 
 const installed = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;

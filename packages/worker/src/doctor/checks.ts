@@ -12,6 +12,7 @@ import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@
 import { isAcmeError } from "@acme/protocol";
 import { machineMemoryBytes } from "@acme/runtime";
 import { counted } from "@acme/runtime/text";
+import { orElse } from "@acme/runtime/values";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
 import { packageVersion } from "../shell/identity.js";
@@ -175,11 +176,7 @@ export function batchFinding(env: Readonly<Record<string, string | undefined>>):
 }
 
 function readName(): string {
-  try {
-    return readFileSync("/etc/hostname", "utf8").trim();
-  } catch {
-    return "this machine";
-  }
+  return orElse(() => readFileSync("/etc/hostname", "utf8").trim(), "this machine");
 }
 
 /** Everything on the way, in order; what cannot be looked at after a failure is left out. */

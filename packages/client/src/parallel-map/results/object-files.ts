@@ -1,9 +1,11 @@
 // The fields of results that are in `.msgpack` and `.pickle` files. No code in them is loaded, and large
 // arrays are located instead of read.
+
 import { basename, join } from "node:path";
 import { crc32 } from "node:zlib";
 import { asArray, type NDArray } from "@acme/hdf5";
 import { readPythonPickle } from "@acme/python";
+import { orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
 import { type FileStart, locateFrames, readPart, readStart } from "../calls/frame-files.js";
 import { outputsApart, type WrittenResult } from "../calls/result-files.js";
@@ -91,11 +93,7 @@ function withoutDimensions(value: unknown): unknown {
 
 /** @returns undefined for a value that is no array of one shape and type */
 export function arrayIn(value: unknown): NDArray | undefined {
-  try {
-    return asArray(value);
-  } catch {
-    return undefined;
-  }
+  return orElse(() => asArray(value), undefined);
 }
 
 /** Whether an array, or one of its rows, has elements that were not read. */

@@ -1,8 +1,10 @@
 // Tells whether a signal to the whole job may have cut a task short. Batch systems signal every
 // process of a job, one after the other, and a program may answer with exit code 0 and half a result.
 // Knows nothing of what becomes of such a task.
+
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import { orElse } from "@acme/runtime/values";
 import { signalLimits } from "../../limits.js";
 import type { JobSignal } from "../messages.js";
 
@@ -65,9 +67,5 @@ function childFaults(): string | undefined {
 
 /** Undefined without /proc; then the worker is always asked. */
 function readProc(name: string): string | undefined {
-  try {
-    return readFileSync(`/proc/thread-self/${name}`, "utf8");
-  } catch {
-    return undefined;
-  }
+  return orElse(() => readFileSync(`/proc/thread-self/${name}`, "utf8"), undefined);
 }

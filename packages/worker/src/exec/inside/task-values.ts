@@ -7,6 +7,7 @@ import { type InspectOptions, inspect } from "node:util";
 import { AcmeError, type Pickled, type TaskKey } from "@acme/protocol";
 import { collectGenerator } from "@acme/runtime/task";
 import { shortenEnd } from "@acme/runtime/text";
+import { orElse } from "@acme/runtime/values";
 import {
   decodeValue,
   encodeError,
@@ -146,11 +147,7 @@ export function textOfArguments(
     customInspect: false,
   };
   const texts = args.slice(0, items).map((arg) => {
-    try {
-      return inspect(arg, options);
-    } catch {
-      return "[an object that cannot be shown]";
-    }
+    return orElse(() => inspect(arg, options), "[an object that cannot be shown]");
   });
   if (args.length > items) texts.push(`${args.length - items} more`);
   const text = texts.join(", ");

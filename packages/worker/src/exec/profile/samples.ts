@@ -1,7 +1,9 @@
 // What threads were seen doing, as the tree of calls that dask's profile is. Takes V8's samples, tells to
 // which task each belongs, and leaves out frames that are not the user's. Knows neither how samples are
 // taken nor who asks. Corresponds to distributed/profile.py.
+
 import { fileURLToPath } from "node:url";
+import { orElse } from "@acme/runtime/values";
 import type { ExecLimits } from "../../limits.js";
 import { entryFiles } from "../start.js";
 
@@ -255,12 +257,8 @@ function fileOf(url: string): string {
   // Their names may have a `/./`, which keeps loaders from mapping lines a second time.
   const name = url.replace("/./", "/");
   if (!name.startsWith("file:")) return name;
-  try {
-    return fileURLToPath(name.replace(/[?#].*$/, ""));
-  } catch {
-    // A script may call itself what it likes.
-    return name;
-  }
+  // A script may call itself what it likes.
+  return orElse(() => fileURLToPath(name.replace(/[?#].*$/, "")), name);
 }
 
 /** The folder with our packages, in the repository and where it is installed. */

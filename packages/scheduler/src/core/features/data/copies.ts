@@ -2,7 +2,9 @@
 // copies until so many workers hold each value: a tree, in which every copy is a source of the next ones.
 // rebalance moves values so that workers hold about the same, those as far from the mean as any first. When
 // all calls of a step are answered, the job takes its next one. dask's own algorithms and thresholds.
+
 import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
+import { orElse } from "@acme/runtime/values";
 import {
   addTo,
   each,
@@ -114,11 +116,7 @@ function failedOf(what: CopyCall, answer: CallAnswer): Set<string> {
 
 /** A worker may name anything; what is no key cannot be one that it was asked for. */
 function keyOf(value: unknown): string | null {
-  try {
-    return taskKey(value as WireKey);
-  } catch {
-    return null;
-  }
+  return orElse(() => taskKey(value as WireKey), null);
 }
 
 function fieldOf(reply: unknown, name: string): unknown {

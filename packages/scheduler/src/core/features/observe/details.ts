@@ -9,7 +9,7 @@ import type {
   TaskDetails,
   WorkerDetails,
 } from "@acme/protocol/dashboard";
-import { getOrInsert } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import { each, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
@@ -33,11 +33,7 @@ export function keyNamed(state: EngineState, text: string): TaskKey {
     if (inner !== undefined) return JSON.stringify(inner);
     return part === "(" ? "[" : part === ")" ? "]" : "";
   });
-  try {
-    return taskKey(JSON.parse(json) as WireKey);
-  } catch {
-    return key;
-  }
+  return orElse(() => taskKey(JSON.parse(json) as WireKey), key);
 }
 
 export function taskDetails(state: State, key: TaskKey): TaskDetails {
