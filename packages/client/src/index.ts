@@ -100,10 +100,4 @@ export { TableError } from "./table/table-file.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 
-export {
-  asCompleted,
-  CompletionOrder,
-  type WaitForOptions,
-  type WaitResult,
-  wait,
-} from "./wait.js";
+export * from "./wait.js";

@@ -3,33 +3,9 @@
 
 export { type UnknownOption, unknownOption } from "@acme/runtime/text";
 export { Config } from "./config.js";
-export {
-  ConfigError,
-  type ConfigErrorCode,
-  type ConfigErrorOptions,
-  describeOrigin,
-  type Origin,
-} from "./errors.js";
+export * from "./errors.js";
 export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
 export { readPythonFile, readTextFile, type TextFile } from "./text-file.js";
-export {
-  convertText,
-  findSameNumber,
-  isMissingText,
-  looksLikeFalse,
-  looksLikeName,
-  parseInputNumber,
-  type ValueType,
-  valueTypes,
-} from "./text-values.js";
-export {
-  formatBytes,
-  formatDuration,
-  formatStamp,
-  type ParseBytesOptions,
-  type ParseDurationOptions,
-  parseBytes,
-  parseDurationMs,
-  parseExactNumber,
-} from "./units.js";
+export * from "./text-values.js";
+export * from "./units.js";

@@ -1,11 +1,6 @@
 // The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
 
-export {
-  type AdaptRules,
-  adaptDefaults,
-  type ReconcileLimits,
-  reconcileLimits,
-} from "./limits.js";
+export * from "./limits.js";
 export {
   type Forecast,
   type JobReport,

@@ -1,13 +1,5 @@
 // Pure helpers for text, which cores and the dashboard may import too.
-export {
-  barText,
-  counted,
-  formatBytes,
-  formatClock,
-  shellQuote,
-  shortenEnd,
-  shortenMiddle,
-} from "./format.js";
+export * from "./format.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { type Reader, type Spelling, spellingFor, type Wording, worded } from "./wording.js";

@@ -1,12 +1,3 @@
 // Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
-export {
-  addTo,
-  definedOnly,
-  getOrInsert,
-  groupBy,
-  isList,
-  isPlainObject,
-  orElse,
-  totalBytes,
-} from "./objects.js";
+export * from "./objects.js";
