@@ -1,5 +1,5 @@
 // Calls that are only written down, and the types of all calls: futures may stand wherever the values
-// they stand for may, which types.typecheck.ts proves.
+// they stand for may, which fixtures/types.typecheck.ts proves.
 import type { InspectOptions } from "node:util";
 import { checkOptions, expectKind, type TaskKey } from "@acme/protocol";
 import type { Future } from "./future.js";
