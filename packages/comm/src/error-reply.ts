@@ -15,7 +15,7 @@ export function errorReply(
     exception: encode(error),
     traceback: null,
     exception_text: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
-    traceback_text: stackOf(error),
+    traceback_text: error instanceof Error ? (error.stack ?? "") : "",
   };
 }
 
@@ -36,8 +36,4 @@ export function rpcErrorOf(
     remoteTraceback: text("traceback_text"),
     exception: fields.get("exception"),
   });
-}
-
-function stackOf(error: unknown): string {
-  return error instanceof Error ? (error.stack ?? "") : "";
 }

@@ -51,13 +51,6 @@ export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
   return withOwn("--oversubscribe", "--bind-to", "none");
 }
 
-/** The arguments of {@link prepareLaunch}, with the program. */
-export async function launchArgs(
-  launch: Launch & { readonly program: readonly string[] },
-): Promise<string[]> {
-  return [...(await prepareLaunch(launch)).args, ...launch.program];
-}
-
 /**
  * Before OpenMPI 5 all launchers of a user share one session directory on a machine. Each removes it if
  * it is empty, at its start and its end, and one that has just made it then fails: open-mpi/ompi#8510.

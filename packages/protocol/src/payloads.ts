@@ -2,6 +2,7 @@
 // bytes and decodes nothing; opened only as far as the header tells. Corresponds to dask's Serialized,
 // ToPickle and `distributed.protocol.serialize`. Pickles, arrays and values of user code stay closed:
 // their readers live elsewhere.
+import { totalBytes } from "@acme/runtime/values";
 import { isAcmeError, UnserializableError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
 import { scanForInteger, unpackDocument } from "./msgpack-reader.js";
@@ -278,9 +279,7 @@ function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly U
 
 /** All bytes, end to end, in memory of their own. */
 export function concat(frames: readonly Uint8Array[]): Uint8Array {
-  let size = 0;
-  for (const frame of frames) size += frame.byteLength;
-  const whole = new Uint8Array(size);
+  const whole = new Uint8Array(totalBytes(frames));
   let at = 0;
   for (const frame of frames) {
     whole.set(frame, at);

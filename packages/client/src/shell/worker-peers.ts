@@ -1,5 +1,6 @@
 // The workers as this client reaches them: asks one for values or gives it some, and remembers for
 // a while which do not answer. Whoever is refused here goes through the scheduler instead.
+
 import { RpcPool, type Security } from "@acme/comm";
 import {
   isAcmeError,
@@ -9,6 +10,7 @@ import {
   type WireMap,
   wireKey,
 } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { ClientEvent, GatherRequest } from "../core/index.js";
 import { clientLimits } from "../limits.js";
 
@@ -232,8 +234,7 @@ function batchesOf(
     if (peer === undefined) continue;
     const bytes = Number(sizes.get(wire) ?? 0);
     asked.set(peer, (asked.get(peer) ?? 0) + bytes);
-    const ofPeer = batches.get(peer) ?? [];
-    batches.set(peer, ofPeer);
+    const ofPeer = getOrInsert(batches, peer, () => []);
     let last = ofPeer.at(-1);
     if (last === undefined || last.bytes + bytes > clientLimits.gatherBytes) {
       last = { keys: [], bytes: 0 };

@@ -3,7 +3,7 @@
 // one column else. Knows no page, and takes less than a second for some hundred boxes.
 
 import type { GraphView } from "@acme/protocol/dashboard";
-import { addTo } from "@acme/runtime/values";
+import { addTo, getOrInsert } from "@acme/runtime/values";
 import { Graph, layout } from "@dagrejs/dagre";
 
 export type Edge = GraphView["edges"][number];
@@ -69,9 +69,7 @@ function partsOf(nodeCount: number, edges: readonly Edge[]): Part[] {
   const parts = new Map<number, Part>();
   for (let node = 0; node < nodeCount; node++) {
     const root = rootOf(node);
-    const part = parts.get(root);
-    if (part === undefined) parts.set(root, { nodes: [node], edges: [] });
-    else part.nodes.push(node);
+    getOrInsert(parts, root, () => ({ nodes: [], edges: [] })).nodes.push(node);
   }
   for (const [place, [from, to]] of edges.entries()) {
     if (from !== to) parts.get(rootOf(from))?.edges.push(place);

@@ -1,12 +1,11 @@
 // How jobs come to their end: asked to leave, cancelled, failed; what that means for the next ones, and what
 // is said of it: two hundred that end in the same way are one line. Must not know who asked the queue.
+import { getOrInsert } from "@acme/runtime/values";
 import type { ErrorCode } from "./outbox.js";
 import { type Ending, enter, type LeaveReason, type Slot, slotName, type Turn } from "./state.js";
 
 export function noteEnd(turn: Turn, name: string, ending: string, level: Ending["level"]): void {
-  const same = turn.endings.get(ending);
-  if (same === undefined) turn.endings.set(ending, { level, names: [name] });
-  else same.names.push(name);
+  getOrInsert(turn.endings, ending, () => ({ level, names: [] })).names.push(name);
 }
 
 /** Before what was concluded from it. */

@@ -2,6 +2,7 @@
 // -json`. Whether a job that waits can run at all only the analysis of its requirements tells. Jobs that
 // are over vanish, and those that failed after a minute.
 
+import { threadVariables } from "@acme/runtime/text";
 import { BatchOutputError, JobOptionError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type {
@@ -152,11 +153,7 @@ const fateOf = ({ requeue }: ResolvedJob): string[] => [
 ];
 
 /** Jobs have neither home nor path here, and thread limits that are the cores of the whole job. */
-const surroundings = [
-  "exec 2>&1",
-  "export HOME=~ PATH",
-  "unset OMP_NUM_THREADS MKL_NUM_THREADS OPENBLAS_NUM_THREADS",
-];
+const surroundings = ["exec 2>&1", "export HOME=~ PATH", `unset ${threadVariables.join(" ")}`];
 
 /** Each line is an argument, since none may hold a line break; a first one puts them together. */
 function argumentsOf(job: ResolvedJob, context: ScriptContext): string {

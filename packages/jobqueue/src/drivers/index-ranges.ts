@@ -68,3 +68,11 @@ export function indicesIn(command: string, text: string): number[] {
   if (indices !== null) return indices;
   throw new BatchOutputError(command, text, "these are no indices of an array");
 }
+
+/** The id on the last line that is one: wrappers at some sites print more. @throws BatchOutputError */
+export function lastJobId(command: string, stdout: string, form: RegExp): RegExpExecArray {
+  const found = stdout.split("\n").map((line) => form.exec(line.trim()));
+  const last = found.findLast((match) => match !== null);
+  if (last === undefined) throw new BatchOutputError(command, stdout, "no line is a job id");
+  return last;
+}

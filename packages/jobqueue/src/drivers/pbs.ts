@@ -14,7 +14,7 @@ import type {
   ScriptContext,
 } from "./driver.js";
 import { unreported } from "./driver.js";
-import { arrayRefs, groupRefs, rangeNames } from "./index-ranges.js";
+import { arrayRefs, groupRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
@@ -92,11 +92,7 @@ export const pbsScript = (
 ): string => scriptText({ prefix: "#PBS", directives: directivesOf(job, dialect), job, context });
 
 function parseSubmit(stdout: string, count: number): JobRef[] {
-  const ids = stdout
-    .split("\n")
-    .flatMap((line) => /^(\d+)(?:\[\])?(?:\.\S+)?$/.exec(line.trim())?.[1] ?? []);
-  const jobId = ids.at(-1);
-  if (jobId === undefined) throw new BatchOutputError("qsub", stdout, "no line is a job id");
+  const [, jobId = ""] = lastJobId("qsub", stdout, /^(\d+)(?:\[\])?(?:\.\S+)?$/);
   return count === 1 ? [{ jobId, index: null }] : arrayRefs(jobId, count);
 }
 

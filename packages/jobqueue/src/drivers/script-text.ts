@@ -1,6 +1,6 @@
 // A job script from its parts: shebang, directives, prologue, worker, epilogue. The same for every
 // batch system but for the directives' prefix.
-import { shellQuote } from "@acme/runtime/text";
+import { shellQuote, threadVariables } from "@acme/runtime/text";
 import { coresPerTask, type ResolvedJob } from "../options/job-options.js";
 import type { ScriptContext } from "./driver.js";
 
@@ -38,8 +38,6 @@ export function shellLines(job: ResolvedJob, { workerCommand: worker }: ScriptCo
     ...(job.epilogue.length === 0 ? [`exec ${worker}`] : [worker, ...job.epilogue]),
   ];
 }
-
-const threadVariables = ["OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"];
 
 /** Cores that no task would use otherwise belong to the numeric libraries. A user's own count. */
 function threadLimits(job: ResolvedJob): string[] {

@@ -6,7 +6,7 @@ import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
 import { unreported } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs, indicesIn } from "./index-ranges.js";
+import { arrayRefs, formatRanges, groupRefs, indicesIn, lastJobId } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { childrenOf, rootOf } from "./xml.js";
 
@@ -30,11 +30,7 @@ export const sge: BatchDriver = {
   }),
 
   parseSubmit(stdout, count): JobRef[] {
-    const ids = stdout
-      .split("\n")
-      .flatMap((line) => /^(\d+)(?:\.\d+-\d+:\d+)?$/.exec(line.trim())?.[1] ?? []);
-    const jobId = ids.at(-1);
-    if (jobId === undefined) throw new BatchOutputError("qsub", stdout, "no line is a job id");
+    const [, jobId = ""] = lastJobId("qsub", stdout, /^(\d+)(?:\.\d+-\d+:\d+)?$/);
     return arrayRefs(jobId, count, 1);
   },
 

@@ -1,10 +1,9 @@
 // SLURM: one job array per submission, script on standard input, states from `squeue`, which prints JSON
 // or, where it cannot, columns of text.
 
-import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, Command, JobRef, ScriptContext } from "./driver.js";
-import { arrayRefs, rangeNames } from "./index-ranges.js";
+import { arrayRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { parseSqueueJson, parseSqueueText, squeueTextFormat } from "./squeue.js";
@@ -39,14 +38,8 @@ export const slurm: BatchDriver = {
     unset: ["SBATCH_WAIT", ...overriding(script)],
   }),
 
-  // Wrappers at some sites print more than the id.
   parseSubmit(stdout, count): JobRef[] {
-    const ids = stdout.split("\n").flatMap((line) => {
-      const match = /^(\d+)(?:;(\S+))?$/.exec(line.trim());
-      return match === null ? [] : [match];
-    });
-    const [, jobId, cluster] = ids.at(-1) ?? [];
-    if (jobId === undefined) throw new BatchOutputError("sbatch", stdout, "no line is a job id");
+    const [, jobId = "", cluster] = lastJobId("sbatch", stdout, /^(\d+)(?:;(\S+))?$/);
     const refs = arrayRefs(jobId, count);
     return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
   },

@@ -3,6 +3,7 @@
 
 import type { ToTeam } from "@acme/protocol";
 import type { ClusterAccess } from "@acme/runtime/task";
+import { ownedBytes } from "@acme/runtime/values";
 import { mpiLimits } from "../limits.js";
 
 /** What functions may ask about their call; the same on all members. */
@@ -95,9 +96,7 @@ export const allowedMs = (bytes: number): number => bytes / mpiLimits.slowBytesP
 
 /** Frames that can be given away: a small one is often part of something larger. */
 export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
-  const alone = frames.map((frame) =>
-    frame.byteLength === frame.buffer.byteLength ? frame : frame.slice(),
-  );
+  const alone = frames.map(ownedBytes);
   const buffers = new Set(alone.map(({ buffer }) => buffer));
   return [alone, [...buffers].filter((buffer) => buffer instanceof ArrayBuffer)];
 }

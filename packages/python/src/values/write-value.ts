@@ -35,7 +35,7 @@ export function writePython(value: unknown): Serialized {
     if (payload instanceof Serialized) return payload;
   }
   if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
-    const data = value instanceof Uint8ClampedArray ? asBytes(value) : value;
+    const data = value instanceof Uint8ClampedArray ? bytesOf(value) : value;
     return encodeNumpy(data as NumpyData);
   }
   const described = typeof value === "object" && value !== null ? describedArray(value) : undefined;
@@ -50,9 +50,6 @@ export function writePython(value: unknown): Serialized {
 
 /** Elements that their typed array names by itself. */
 const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype);
-
-const asBytes = ({ buffer, byteOffset, byteLength }: Uint8ClampedArray): Uint8Array =>
-  new Uint8Array(buffer, byteOffset, byteLength);
 
 /**
  * What a pickle says of a value that is no note itself: the `convert` of a pickle writer.

@@ -2,4 +2,5 @@
 export * from "./format.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
+export { threadVariables } from "./thread-variables.js";
 export { type Reader, type Spelling, spellingFor, type Wording, worded } from "./wording.js";

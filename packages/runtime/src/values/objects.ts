@@ -31,6 +31,14 @@ export function getOrInsert<K, V>(
 export const totalBytes = (blocks: readonly Uint8Array[]): number =>
   blocks.reduce((sum, block) => sum + block.byteLength, 0);
 
+/** Bytes that share their memory with no others, and so keep nothing else alive. */
+export const ownedBytes = (frame: Uint8Array): Uint8Array =>
+  frame.byteLength === frame.buffer.byteLength ? frame : frame.slice();
+
+/** Anything that can have properties. */
+export const isReference = (value: unknown): value is object =>
+  typeof value === "object" ? value !== null : typeof value === "function";
+
 /** A copy without the fields that are undefined, which would hide others when it is spread. */
 export function definedOnly<T extends object>(fields: T): Partial<T> {
   const entries = Object.entries(fields).filter(([, value]) => value !== undefined);

@@ -10,7 +10,8 @@ import {
   wireKey,
 } from "@acme/protocol";
 import type { Failures } from "@acme/protocol/dashboard";
-import { addTo, each } from "./engine/collections.js";
+import { addTo } from "@acme/runtime/values";
+import { each } from "./engine/collections.js";
 import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";

@@ -69,7 +69,7 @@ class ForwardError extends AcmeError {
 
   constructor(address: string, cause: unknown) {
     // Dask's clients are told what the peer said and no more.
-    const text = remoteTextOf(cause);
+    const text = cause instanceof RpcError ? cause.remoteText : undefined;
     super(text ?? `${address} did not answer the request passed on to it: ${messageOf(cause)}`, {
       cause,
     });
@@ -90,9 +90,6 @@ class UnknownWorkerError extends AcmeError {
     );
   }
 }
-
-const remoteTextOf = (cause: unknown): string | undefined =>
-  cause instanceof RpcError ? cause.remoteText : undefined;
 
 /** What stands in the answer for a peer that failed. */
 type OnForwardError = (error: unknown) => WireValue;

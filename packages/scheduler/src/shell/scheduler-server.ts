@@ -38,7 +38,7 @@ import { shellLimits } from "./limits.js";
 import { Links, whyUnreachable } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
-import { errorEncoder } from "./python-replies.js";
+import { errorEncoder, messageOf } from "./python-replies.js";
 import type { MakePythonSide, PythonPickles, PythonSide } from "./python-side.js";
 import { Questions } from "./questions.js";
 import { Recordings } from "./recordings.js";
@@ -373,9 +373,8 @@ class RunningScheduler implements SchedulerServer {
       const reply = await this.#pool.call(address, request, { timeoutMs });
       this.#loop.post({ type: "call-done", callId, reply });
     } catch (error) {
-      const message = error instanceof Error ? error.message : String(error);
       const answered = error instanceof RpcError;
-      this.#loop.post({ type: "call-failed", callId, message, answered });
+      this.#loop.post({ type: "call-failed", callId, message: messageOf(error), answered });
     }
   }
 

@@ -116,17 +116,13 @@ function textRecord(thrown: unknown): ErrorRecord {
   const name = read(holder, "name");
   const stack = read(holder, "stack");
   return {
-    base: baseName(holder),
+    // The traps of a proxy may throw.
+    base: orElse(() => errorBaseName(holder), "Error"),
     name: typeof name === "string" ? name : "Error",
     message: typeof message === "string" ? message : text(thrown),
     stack: typeof stack === "string" ? stack : "",
     properties: {},
   };
-}
-
-function baseName(holder: object): string {
-  // A proxy whose traps throw.
-  return orElse(() => errorBaseName(holder), "Error");
 }
 
 /** The value itself if it can be encoded at once, its text otherwise. */

@@ -3,7 +3,7 @@
 // sent by name, where it is written.
 
 import { types } from "node:util";
-import { orElse } from "@acme/runtime/values";
+import { isReference, orElse } from "@acme/runtime/values";
 import { describeFunction } from "../functions/describe.js";
 import type { Description } from "../functions/description.js";
 import { packedBefore } from "../functions/pack-function.js";
@@ -163,10 +163,10 @@ export class Snapshot {
 
   #array(value: readonly unknown[]): object {
     const copy = value.slice();
-    if (copy.some(isChangeable)) {
+    if (copy.some(isReference)) {
       this.#unfilled.push(() => {
         for (let at = 0; at < copy.length; at++) {
-          if (isChangeable(copy[at])) copy[at] = this.#copy(copy[at]);
+          if (isReference(copy[at])) copy[at] = this.#copy(copy[at]);
         }
       });
     }
@@ -183,7 +183,7 @@ export class Snapshot {
     for (const name of names) {
       const field = value[name];
       copy[name] = field;
-      isFlat &&= !isChangeable(field);
+      isFlat &&= !isReference(field);
     }
     if (isFlat) return copy;
     const holdsFunctions = names.some((name) => typeof copy[name] === "function");
@@ -292,10 +292,6 @@ export class Snapshot {
     }
     return seen.whole;
   }
-}
-
-function isChangeable(value: unknown): boolean {
-  return typeof value === "object" ? value !== null : typeof value === "function";
 }
 
 type ViewMaker = new (memory: ArrayBufferLike, start: number, length: number) => ArrayBufferView;

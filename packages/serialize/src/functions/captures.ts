@@ -1,6 +1,7 @@
 // Decides, for every free name of a function, what travels for it: an import record, the value it
 // holds now, nothing because every process has it, or an error that says why it cannot. A variable that
 // several functions assign stays one for all of them: it travels as a small object that they all hold.
+import { getOrInsert } from "@acme/runtime/values";
 import { globalNames, moduleNames } from "../inspect/builtins.js";
 import { type FunctionScope, valueIn } from "../inspect/inspector.js";
 import { cannotBeSent, isPlatformCode, type Reached } from "../inspect/located-function.js";
@@ -252,11 +253,9 @@ const holders = new WeakMap<object, Map<string, Holder[]>>();
 /** The object that stands for a variable in one document, the same for all functions that share it. */
 export function sharedHolder(document: object, variable: SharedVariable, value: unknown): object {
   const { script, declared, name, user } = variable;
-  const known = holders.get(document) ?? new Map<string, Holder[]>();
-  holders.set(document, known);
+  const known = getOrInsert(holders, document, () => new Map<string, Holder[]>());
   const key = `${script} ${declared} ${name}`;
-  const candidates = known.get(key) ?? [];
-  known.set(key, candidates);
+  const candidates = getOrInsert(known, key, () => []);
   let holder = candidates.find((each) => isSameVariable(each, variable));
   if (holder === undefined) {
     holder = { variable, users: new Set(), held: { [shippedNames.held]: value } };
@@ -292,13 +291,11 @@ interface AssignedNames {
 const assigned = new WeakMap<AnyNode, AssignedNames>();
 
 function assignedIn(program: AnyNode): AssignedNames {
-  let names = assigned.get(program);
-  if (names === undefined) {
-    names = { anywhere: new Set(), byFunctions: new Set() };
+  return getOrInsert(assigned, program, () => {
+    const names = { anywhere: new Set<string>(), byFunctions: new Set<string>() };
     collectAssigned(program, [], names);
-    assigned.set(program, names);
-  }
-  return names;
+    return names;
+  });
 }
 
 /** Names that any code of a script assigns after they are declared. */

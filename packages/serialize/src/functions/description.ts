@@ -1,6 +1,7 @@
 // How a function travels, and for how long that is known without asking V8 again: a program may send one
 // function thousands of times. That is so while its variables hold the same values. What these contain may
 // change, and is read each time. Whatever the text of the program leaves open counts as changing.
+import { getOrInsert } from "@acme/runtime/values";
 import type { BuiltinReference } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
@@ -136,13 +137,11 @@ interface Declarations {
 const known = new WeakMap<AnyNode, Declarations>();
 
 function declarationsIn(program: AnyNode): Declarations {
-  let found = known.get(program);
-  if (found === undefined) {
-    found = { callsEval: false, declared: new Map() };
+  return getOrInsert(known, program, () => {
+    const found = { callsEval: false, declared: new Map() };
     collect(program, false, found);
-    known.set(program, found);
-  }
-  return found;
+    return found;
+  });
 }
 
 function collect(node: AnyNode, isInLoop: boolean, found: Declarations): void {

@@ -1,6 +1,7 @@
 // Finds what the text of one function needs from outside: names it uses that are declared outside of it,
 // and everything else that decides whether it can stand alone. By syntax and JavaScript's rules of scope;
 // what the names stand for is not known here.
+import { addTo, getOrInsert } from "@acme/runtime/values";
 import {
   type AnyNode,
   type ClassNode,
@@ -219,8 +220,7 @@ export class FreeVariables {
     const { object, property, computed } = node;
     if (object.type === "Identifier" && property.type === "Identifier" && !computed) {
       if (context.scope.declares(object.name)) return;
-      const known = this.#members.get(object.name) ?? new Set();
-      this.#members.set(object.name, known.add(property.name));
+      getOrInsert(this.#members, object.name, () => new Set()).add(property.name);
       this.#use(object, context, "member");
       return;
     }
@@ -422,9 +422,7 @@ export class FreeVariables {
       return;
     }
     this.names.add(name);
-    const uses = this.uses.get(name) ?? [];
-    this.uses.set(name, uses);
-    uses.push({ start, end, shorthand: this.#shorthands.has(node) });
+    addTo(this.uses, name, { start, end, shorthand: this.#shorthands.has(node) });
     if (how !== "member") this.#wholeUses.add(name);
     // Inside `with`, the name may be a property; if nothing declares it, that is what it is.
     if (how !== "typeof" && !context.inWith) this.#plainUses.add(name);

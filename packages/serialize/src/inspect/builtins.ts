@@ -2,7 +2,9 @@
 // identity only, and only from modules this process has already loaded. Other realms of this
 // thread, contexts of node:vm in which test runners load modules, have globals of their own that
 // mean the same.
+
 import { builtinModules } from "node:module";
+import { isReference } from "@acme/runtime/values";
 
 /** Where a built-in value is found again in any process. */
 export type BuiltinReference =
@@ -87,7 +89,7 @@ function globals(realm: object): Map<unknown, BuiltinReference> {
 }
 
 function addGlobal(found: Map<unknown, BuiltinReference>, value: unknown, path: string[]): void {
-  if (!isHolder(value) || found.has(value)) return;
+  if (!isReference(value) || found.has(value)) return;
   found.set(value, { kind: "global", path });
   if (path.length > globalDepth) return;
   for (const key of Object.getOwnPropertyNames(value)) {
@@ -121,7 +123,7 @@ function addModule(
   module: string,
   exported: unknown,
 ): boolean {
-  if (!isHolder(exported)) return false;
+  if (!isReference(exported)) return false;
   if (!found.has(exported)) found.set(exported, { kind: "module", module, path: [] });
   addExports(found, exported, { kind: "module", module, path: [] });
   return true;
@@ -136,7 +138,7 @@ function addExports(
   for (const key of Object.keys(exported)) {
     const property = Object.getOwnPropertyDescriptor(exported, key);
     const value: unknown = key === "promises" ? Reflect.get(exported, key) : property?.value;
-    if (!isHolder(value) || found.has(value)) continue;
+    if (!isReference(value) || found.has(value)) continue;
     const reference = { ...at, path: [...at.path, key] };
     found.set(value, reference);
     const isTable = typeof value === "object" && Object.getPrototypeOf(value) === Object.prototype;
@@ -147,10 +149,6 @@ function addExports(
 /** True for the text V8 shows in place of native code. */
 export function isNativeText(text: string): boolean {
   return /\{\s*\[native code\]\s*\}\s*$/.test(text);
-}
-
-function isHolder(value: unknown): value is object {
-  return (typeof value === "object" && value !== null) || typeof value === "function";
 }
 
 /** By the Object.prototype of their realm. */

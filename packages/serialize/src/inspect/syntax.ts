@@ -3,7 +3,7 @@
 // are acorn's; the rest of the package sees them through these types.
 
 import { createRequire } from "node:module";
-import { orElse } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { AnyNode, Options, Program } from "acorn";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
@@ -197,13 +197,11 @@ export function namesIn(pattern: AnyNode): readonly string[] {
 const cache = new WeakMap<AnyNode, Declarations>();
 
 function declarationsOf(node: AnyNode, strict: boolean): Declarations {
-  let names = cache.get(node);
-  if (names === undefined) {
-    names = new Map();
+  return getOrInsert(cache, node, () => {
+    const names = new Map<string, Declaration>();
     declare(node, strict, names);
-    cache.set(node, names);
-  }
-  return names;
+    return names;
+  });
 }
 
 function declare(node: AnyNode, strict: boolean, names: Declarations): void {

@@ -36,7 +36,9 @@ export async function importFrom(
   parentUrl: string,
   specifier: string,
 ): Promise<Record<string, unknown>> {
-  const filename = parentUrl.startsWith("file:") ? fileURLToPath(stripQuery(parentUrl)) : here();
+  const filename = fileURLToPath(
+    parentUrl.startsWith("file:") ? stripQuery(parentUrl) : import.meta.url,
+  );
   const compile = () =>
     compileWithImports("return import(specifier);", ["specifier"], { filename });
   const importer = getOrInsert(importers, filename, () => compile() as Importer);
@@ -66,10 +68,6 @@ export function namespaceOf(exported: unknown): Record<string, unknown> {
 /** Imports a module by its URL. */
 export function importUrl(url: string): Promise<Record<string, unknown>> {
   return importFrom("", url);
-}
-
-function here(): string {
-  return fileURLToPath(import.meta.url);
 }
 
 export function stripQuery(url: string): string {

@@ -2,7 +2,7 @@
 // code. A file keeps the fingerprint it had when this process first saw it, because that is what
 // this process has loaded.
 
-import { createHash } from "node:crypto";
+import { hash as digest } from "node:crypto";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
@@ -41,7 +41,7 @@ export function loadedHash(url: string, source: string): string | undefined {
     const text = readFileSync(path, "utf8");
     const edited = statSync(path).mtimeMs > performance.timeOrigin;
     if (text !== source && edited && !source.includes("sourceMappingURL=data:")) {
-      seen.set(path, digest(source));
+      seen.set(path, digest("sha256", source));
     }
   } catch {
     // The file is gone; the other process will say so.
@@ -53,11 +53,7 @@ export function loadedHash(url: string, source: string): string | undefined {
 /** Hash of a file as it is now. */
 function currentHash(path: string): string | undefined {
   // Missing or unreadable: there is nothing to compare.
-  return orElse(() => digest(readFileSync(path)), undefined);
-}
-
-function digest(content: string | Uint8Array): string {
-  return createHash("sha256").update(content).digest("hex");
+  return orElse(() => digest("sha256", readFileSync(path)), undefined);
 }
 
 /** What a module names to import, as a URL; of packages their name and version. */

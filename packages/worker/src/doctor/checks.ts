@@ -171,12 +171,9 @@ const kindOf = (type: number): string =>
 export function batchFinding(env: Readonly<Record<string, string | undefined>>): Finding | null {
   const job = env.SLURM_JOB_ID ?? env.PBS_JOBID ?? env.JOB_ID;
   if (job === undefined) return null;
-  const node = env.SLURMD_NODENAME ?? readName();
+  const readName = () => readFileSync("/etc/hostname", "utf8").trim();
+  const node = env.SLURMD_NODENAME ?? orElse(readName, "this machine");
   return ok("batch job", `${job} on ${node}`);
-}
-
-function readName(): string {
-  return orElse(() => readFileSync("/etc/hostname", "utf8").trim(), "this machine");
 }
 
 /** Everything on the way, in order; what cannot be looked at after a failure is left out. */

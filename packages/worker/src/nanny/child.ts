@@ -1,7 +1,7 @@
 // The worker process as its nanny sees it: started and signalled. When that happens, the nanny decides;
 // how much memory it takes, `ProcessTree` finds out.
 import { type ChildProcess, fork } from "node:child_process";
-import { tsxIn } from "@acme/runtime/text";
+import { threadVariables, tsxIn } from "@acme/runtime/text";
 import { inheritedExecArgv } from "../exec/start.js";
 import { mallocVariables } from "../shell/process-memory.js";
 import type {
@@ -144,12 +144,8 @@ export function spawnWorker(entry: string): ChildProcess {
   return child;
 }
 
-const defaults: Readonly<Record<string, string>> = Object.freeze({
-  // One thread per task for the usual numeric libraries.
-  OMP_NUM_THREADS: "1",
-  MKL_NUM_THREADS: "1",
-  OPENBLAS_NUM_THREADS: "1",
-});
+/** One thread per task. */
+const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
 
 /**
  * The environment of a worker process.

@@ -1,13 +1,12 @@
 // The variables that tell the libraries and programs of a call how many CPUs and which GPUs it has. Each
 // slot of a worker has variables of its own, which the processes that it starts inherit.
+import { threadVariables } from "@acme/runtime/text";
 
 /** What each call of a map was promised. */
 export interface CallShare {
   readonly threads: number | undefined;
   readonly gpus: number | undefined;
 }
-
-const threadVariables = ["OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"];
 
 /** @returns what puts them back, for the tasks that the slot runs next */
 export function setCallVariables({ threads, gpus = 0 }: CallShare): () => void {

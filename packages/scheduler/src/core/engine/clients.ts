@@ -13,12 +13,12 @@ import {
   unknownKeyReason,
   type WireKey,
 } from "@acme/protocol";
-import { getOrInsert } from "@acme/runtime/values";
+import { addTo, getOrInsert } from "@acme/runtime/values";
 import type { RequestId, SchedulerEvent } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { send } from "../outbox.js";
 import { applyPart, receiveGraph } from "./apply-graph.js";
-import { addTo, copyOf, has, sizeOf } from "./collections.js";
+import { copyOf, has, sizeOf } from "./collections.js";
 import { desire, dropIfIdle, fireAndForget, postponeKeys, report, undesire } from "./desires.js";
 import { ClientState, type Pending, type Task } from "./model.js";
 import { beginSettling, findTask, isSettling } from "./recovery.js";

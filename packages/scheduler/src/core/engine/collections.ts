@@ -82,13 +82,6 @@ export function copyOf<T extends object>(relation: Relation<T>): T[] {
   return relation instanceof Set || Array.isArray(relation) ? [...relation] : [relation];
 }
 
-/** Adds an item to those that a map has under a key. */
-export function addTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {
-  const list = lists.get(key);
-  if (list === undefined) lists.set(key, [item]);
-  else list.push(item);
-}
-
 export class PriorityHeap<T> {
   orders: number[] = [];
   items: T[] = [];

@@ -6,13 +6,7 @@ import { firstOf } from "./collections.js";
 import type { ClientState, Rare, Task, WorkerState } from "./model.js";
 
 type SchedulerErrorCode =
-  | "KILLED_WORKER"
-  | "NO_VALID_WORKER"
-  | "ACTOR_LOST"
-  | "TRANSFER_FAILED"
-  | "JS_ERROR"
-  | "BAD_GRAPH"
-  | "CYCLIC_GRAPH";
+  "KILLED_WORKER" | "NO_VALID_WORKER" | "ACTOR_LOST" | "TRANSFER_FAILED" | "JS_ERROR" | "BAD_GRAPH";
 
 function schedulerError(code: SchedulerErrorCode, message: string, fields = {}): Serialized {
   return plainErrorOf({ code, message, ...fields });

@@ -2,6 +2,7 @@
 // anything is changed. A large plan is cut into parts, in the order in which its tasks are to run: what
 // nothing desired needs is left out, what later parts need is held meanwhile and begun at once, so that the
 // last part has no more to set off than the first.
+
 import {
   type DependencyRows,
   type NativeGraph,
@@ -9,6 +10,7 @@ import {
   taskKey,
   type WireKey,
 } from "@acme/protocol";
+import { ownedBytes } from "@acme/runtime/values";
 import type { GraphCut, GraphPlan } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
@@ -107,7 +109,7 @@ function makeSlabs(graph: NativeGraph, templates: { template: Template }[]): Sla
   for (let i = 0; i < count; i++) {
     const tasks = Math.min(per, n - i * per);
     const offsets = words(frames[2 * i] as Uint8Array);
-    const bytes = owned(frames[2 * i + 1] as Uint8Array);
+    const bytes = ownedBytes(frames[2 * i + 1] as Uint8Array);
     checkOffsets(offsets, tasks + 1, bytes.byteLength);
     const own = typeof of === "number" ? pick(of) : of.slice(i * per, i * per + tasks).map(pick);
     const buffers = buffersOf(graph, i);
@@ -145,13 +147,8 @@ function checkOffsets(offsets: Uint32Array, length: number, end: number): void {
 /** A view of little-endian words, copied if it does not lie on a word. */
 function words(frame: Uint8Array): Uint32Array {
   check(frame.byteLength % 4 === 0, "offsets are not whole words");
-  const bytes = frame.byteOffset % 4 === 0 ? owned(frame) : frame.slice();
+  const bytes = frame.byteOffset % 4 === 0 ? ownedBytes(frame) : frame.slice();
   return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
-}
-
-/** Bytes that keep nothing else alive: never a view into a receive buffer. */
-function owned(frame: Uint8Array): Uint8Array {
-  return frame.byteLength === frame.buffer.byteLength ? frame : frame.slice();
 }
 
 function dependencyRows(graph: NativeGraph, limit: number): DependencyRows | null {

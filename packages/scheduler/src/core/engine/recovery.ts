@@ -1,7 +1,9 @@
 // A scheduler that takes the place of another one is empty. Workers tell it what they hold, and clients send
 // their graphs again. Clients wait a moment at first, so that what workers bring is there when the graphs
 // come, and nothing is computed again that somebody holds.
+
 import { Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol";
+import { getOrInsert } from "@acme/runtime/values";
 import type { UpdateGraph, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { bornInMemory } from "./create-task.js";
@@ -67,9 +69,7 @@ export function rememberHeld(
 }
 
 function remember({ held }: Recovery, key: TaskKey, worker: WorkerState, nbytes: number): void {
-  const known = held.get(key);
-  if (known !== undefined) known.workers.add(worker);
-  else held.set(key, { workers: new Set([worker]), nbytes });
+  getOrInsert(held, key, () => ({ workers: new Set<WorkerState>(), nbytes })).workers.add(worker);
 }
 
 /** Nobody has asked for them in time. */

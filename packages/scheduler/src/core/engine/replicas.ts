@@ -70,7 +70,7 @@ function noteRescue(turn: Turn, task: Task): void {
   for (const [worker, retirement] of retiring) {
     if (worker !== keeper) retirement.rescues.delete(task);
     else if (!retirement.rescues.has(task)) {
-      retirement.rescues.set(task, { askedMs: 0, recipient: null });
+      retirement.rescues.set(task, { askedMs: 0 });
     }
   }
 }

@@ -235,8 +235,8 @@ export function randomBelow(state: EngineState, bound: number): number {
 /** A worker that leaves: its unique results are copied elsewhere first. */
 export interface Retirement {
   worker: WorkerState;
-  /** Results that only it holds: who was asked to copy them, and when (0: nobody yet). */
-  rescues: Map<Task, { askedMs: number; recipient: WorkerState | null }>;
+  /** Results that only it holds: when somebody was asked to copy them (0: nobody yet). */
+  rescues: Map<Task, { askedMs: number }>;
   /** What it runs may end first. */
   drain: boolean;
   /** When nobody can take its results it works on, waits for somebody, or drops them. */

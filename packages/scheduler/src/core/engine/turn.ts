@@ -1,5 +1,6 @@
 // One call of `step` as the handlers see it: state, outbox, time, and the cause of what is being
 // done. Also the only way to send: a message without a current link goes nowhere.
+
 import {
   type ClientToScheduler,
   type ExtensionMessage,
@@ -11,9 +12,9 @@ import {
   type WorkerToScheduler,
   wireKey,
 } from "@acme/protocol";
+import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, FeatureEvent, RequestId, UpdateGraph } from "../events.js";
 import { type Call, type LogEntry, type Outbox, send } from "../outbox.js";
-import { addTo } from "./collections.js";
 import type { ClientState, Task, TaskStateName, WorkerState } from "./model.js";
 import { type EngineState, keepNotice } from "./state.js";
 

@@ -1,6 +1,7 @@
 // Workers come, change their status, leave in good order (what only they hold is copied to others first)
 // or are lost. Whoever registers under the address or name of another supersedes it: the old one is gone
 // first. Corresponds to dask's add_worker, remove_worker and retire_workers.
+
 import {
   acmeProtocol,
   type SchedulerToWorker,
@@ -8,10 +9,11 @@ import {
   type WorkerAddress,
   type WorkerToScheduler,
 } from "@acme/protocol";
+import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { loadChanged, openOf } from "../policy/open-workers.js";
-import { addTo, sizeOf } from "./collections.js";
+import { sizeOf } from "./collections.js";
 import { bringRuns } from "./former-runs.js";
 import { takeUpRuns, workerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
@@ -256,7 +258,7 @@ export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void
   const rescues: Retirement["rescues"] = new Map();
   turn.state.retiring.set(worker, { worker, rescues, ...way });
   for (const task of worker.hasWhat) {
-    if (isUnique(turn, task)) rescues.set(task, { askedMs: 0, recipient: null });
+    if (isUnique(turn, task)) rescues.set(task, { askedMs: 0 });
   }
   if (way.own) return;
   toWorker(turn, worker, {
@@ -317,7 +319,6 @@ function rescue(turn: Turn, { worker, rescues }: Retirement): boolean {
     if (turn.nowMs - ask.askedMs < coreLimits.acquireRetryMs) continue;
     const recipient = recipients[turnOf++ % recipients.length] as WorkerState;
     ask.askedMs = turn.nowMs;
-    ask.recipient = recipient;
     addTo(asks, recipient, task);
   }
   for (const [recipient, tasks] of asks) toWorker(turn, recipient, acquire(turn, worker, tasks));

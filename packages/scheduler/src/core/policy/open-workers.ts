@@ -1,6 +1,7 @@
 // The workers that have room for a root task, by how full their windows are, so that the least loaded one
 // is found without looking at all: bucket 0 holds idle workers, 1 to 16 the sixteenths of a window.
 // Corresponds to dask's idle and saturated.
+import { getOrInsert } from "@acme/runtime/values";
 import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
@@ -79,10 +80,5 @@ function leastLoaded(kind: Constraint, valid: ReadonlySet<WorkerState>): WorkerS
 
 /** The open workers of one language. */
 export function openOf(state: EngineState, lang: string): Buckets {
-  let buckets = state.open.get(lang);
-  if (buckets === undefined) {
-    buckets = new Buckets();
-    state.open.set(lang, buckets);
-  }
-  return buckets;
+  return getOrInsert(state.open, lang, () => new Buckets());
 }

@@ -7,7 +7,7 @@ import { type InspectOptions, inspect } from "node:util";
 import { AcmeError, type Pickled, type TaskKey } from "@acme/protocol";
 import { collectGenerator } from "@acme/runtime/task";
 import { shortenEnd } from "@acme/runtime/text";
-import { orElse } from "@acme/runtime/values";
+import { orElse, ownedBytes } from "@acme/runtime/values";
 import {
   decodeValue,
   encodeError,
@@ -64,11 +64,11 @@ async function decodeInput(input: Input): Promise<unknown> {
   if (input.primitive !== undefined) return input.primitive.value;
   const { frames, form, own } = input.command;
   if (form !== valueForms.acme) {
-    const owned = frames.map(own ? alone : copied);
+    const owned = frames.map(own ? ownedBytes : copied);
     return (await python()).readPython(payloadOf({ form, frames: owned }));
   }
   const decoded = own
-    ? decodeValue(frames.map(alone), { copyBuffers: false })
+    ? decodeValue(frames.map(ownedBytes), { copyBuffers: false })
     : decodeValue(frames, { copyBuffers: true });
   const value: unknown = await decoded;
   if (typeof value !== "object" && typeof value !== "function") input.primitive = { value };
@@ -76,11 +76,6 @@ async function decodeInput(input: Input): Promise<unknown> {
 }
 
 const copied = (frame: Uint8Array): Uint8Array => frame.slice();
-
-/** A frame that shares its memory with no other. */
-function alone(frame: Uint8Array): Uint8Array {
-  return frame.byteLength === frame.buffer.byteLength ? frame : frame.slice();
-}
 
 export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task: string): unknown {
   if (values.has(key)) return values.get(key);

@@ -3,7 +3,7 @@
 // taken nor who asks. Corresponds to distributed/profile.py.
 
 import { fileURLToPath } from "node:url";
-import { orElse } from "@acme/runtime/values";
+import { getOrInsert, orElse } from "@acme/runtime/values";
 import type { ExecLimits } from "../../limits.js";
 import { entryFiles } from "../start.js";
 
@@ -141,8 +141,7 @@ export class Samples {
 
   #count(atMs: number, functionName: string, call: Call): void {
     const { counts } = this.#stretchAt(atMs);
-    const seen = counts.get(functionName) ?? new Map<Call, number>();
-    counts.set(functionName, seen);
+    const seen = getOrInsert(counts, functionName, () => new Map<Call, number>());
     const count = seen.get(call) ?? 0;
     if (count === 0) this.#countCount += 1;
     seen.set(call, count + 1);

@@ -296,8 +296,7 @@ function standInLine(turn: Turn, id: string, holder: LockHolder, names: Set<Name
   const { locks } = turn.state.extensions;
   const lengthOf = (name: Name): number => locks.get(name)?.length ?? 0;
   for (const name of [...names].sort((a, b) => lengthOf(a) - lengthOf(b))) {
-    const line = locks.get(name) ?? [];
-    locks.set(name, line);
+    const line = getOrInsert(locks, name, () => []);
     line.push(id);
     holder.locks.add(name);
     if (line.length > 1) continue;

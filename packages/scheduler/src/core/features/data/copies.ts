@@ -4,16 +4,8 @@
 // all calls of a step are answered, the job takes its next one. dask's own algorithms and thresholds.
 
 import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
-import { orElse } from "@acme/runtime/values";
-import {
-  addTo,
-  each,
-  has,
-  heapPop,
-  heapPush,
-  PriorityHeap,
-  sizeOf,
-} from "../../engine/collections.js";
+import { addTo, orElse } from "@acme/runtime/values";
+import { each, has, heapPop, heapPush, PriorityHeap, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { addReplica, isOriginal, removeReplica } from "../../engine/replicas.js";
 import { type EngineState, randomBelow } from "../../engine/state.js";

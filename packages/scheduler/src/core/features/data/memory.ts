@@ -3,8 +3,8 @@
 // clock. Corresponds to MemoryState, MemorySamplerExtension and the policy ReduceReplicas of dask.
 
 import { type ClientId, clientId } from "@acme/protocol";
-import { getOrInsert } from "@acme/runtime/values";
-import { addTo, each, sizeOf } from "../../engine/collections.js";
+import { addTo, getOrInsert } from "@acme/runtime/values";
+import { each, sizeOf } from "../../engine/collections.js";
 import {
   flag,
   isSet,

@@ -1,6 +1,7 @@
 // Data that no task made: scattered through the scheduler, or announced by a client that put it on
 // workers itself. The core picks the workers; the bytes stay in the shell. What has arrived and is not
 // used is freed.
+
 import {
   type ClientId,
   type TaskKey,
@@ -9,7 +10,8 @@ import {
   type WorkerAddress,
   wireKey,
 } from "@acme/protocol";
-import { addTo, each, has } from "../../engine/collections.js";
+import { addTo } from "@acme/runtime/values";
+import { each, has } from "../../engine/collections.js";
 import { bornInMemory } from "../../engine/create-task.js";
 import { desire, report } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";

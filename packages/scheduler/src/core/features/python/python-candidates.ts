@@ -1,7 +1,8 @@
 // Which Python worker is best asked a question: one of the client's release with little to do. A worker
 // that runs out of memory is ended with everything it holds, so none gets more than it can take.
+
 import { smallFrameBytes } from "@acme/protocol";
-import { addTo } from "../../engine/collections.js";
+import { addTo } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import type { UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
