@@ -1,17 +1,7 @@
 // The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
 
 export * from "./limits.js";
-export {
-  type Forecast,
-  type JobReport,
-  type Notification,
-  newOutbox,
-  type ReconcileEvent,
-  type ReconcileOutbox,
-  type SubmitFailure,
-  type Untaken,
-  type WorkerSight,
-} from "./outbox.js";
+export * from "./outbox.js";
 export * as view from "./state.js";
 export { newState, type ReconcileState, slotName } from "./state.js";
 export { step } from "./step.js";
