@@ -32,7 +32,7 @@ const durationsMs: Readonly<Record<string, number>> = { load: 40, simulate: 250,
  *
  * @example
  * ```ts
- * const page = reportPage(await largeRecording({ workers: 100, tasks: 10_000 }));
+ * const page = await reportInSteps(await largeRecording({ workers: 100, tasks: 10_000 }));
  * ```
  */
 export async function largeRecording({

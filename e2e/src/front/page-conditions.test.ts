@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { Client } from "@acme/acme";
 import type { Recording } from "@acme/protocol/dashboard";
-import { reportPage } from "@acme/scheduler/report";
+import { reportInSteps } from "@acme/scheduler/report";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 import { TestBrowser, textOf } from "./browser.js";
@@ -64,7 +64,7 @@ it("stays smooth with a thousand workers", async (context) => {
   await using browser = await TestBrowser.start(context);
   using folder = new TestFolder();
   const recording = await largeRecording({ workers: 1000, tasks: 100_000 });
-  writeFileSync(folder.file("report.html"), reportPage(recording));
+  writeFileSync(folder.file("report.html"), await reportInSteps(recording));
   const page = await browser.open(`file://${folder.file("report.html")}`);
   await expect.poll(() => textOf(page, ".stream .tools")).toContain("Each row is 20 workers");
   const devtools = await page.context().newCDPSession(page);
@@ -106,7 +106,7 @@ it("can be used by keyboard alone, and is a report without a scheduler", async (
   using folder = new TestFolder();
   const made = await largeRecording({ workers: 100, tasks: 20_000 });
   const recording: Recording = JSON.parse(JSON.stringify(made).replaceAll("simulate", markup));
-  writeFileSync(folder.file("report.html"), reportPage(recording));
+  writeFileSync(folder.file("report.html"), await reportInSteps(recording));
   const page = await browser.open(`file://${folder.file("report.html")}`);
   const done = recording.status.ended.finished.toLocaleString("en");
   await expect.poll(() => textOf(page, ".headline")).toContain(`done ${done} of`);

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { play } from "../scenarios/run.js";
-import { recordingOf, reportPage } from "./report.js";
+import { recordingOf, reportInSteps } from "./report.js";
 
 const odd = "</script><script>alert(1)</script><!-- <b>$& $1 \u2028";
 
@@ -21,7 +21,7 @@ async function pageOf(state: ReturnType<typeof after>, startMs = 0) {
     workers: [],
     profile: { samples: 0, workers: 0, workerCount: 1, root },
   });
-  return { recording, page: reportPage(recording) };
+  return { recording, page: await reportInSteps(recording) };
 }
 
 it("carries what happened, as data that ends nowhere but at its end", async () => {

@@ -89,15 +89,7 @@ const require = createRequire(import.meta.url);
 export const dashboardFile = (name: string): string =>
   readFileSync(join(dirname(require.resolve("@acme/dashboard/page/index.html")), name), "utf8");
 
-/** One HTML file that shows the recording. */
-export function reportPage(recording: Recording): string {
-  const steps = dataIn(recording);
-  for (let next = steps.next(); ; next = steps.next()) {
-    if (next.done === true) return pageAround(next.value, recording.title);
-  }
-}
-
-/** The same, made a little in each turn: the history of a long run is several megabytes. */
+/** One HTML file that shows the recording, made a little in each turn: a long run has megabytes. */
 export async function reportInSteps(recording: Recording): Promise<string> {
   return pageAround(await inSteps(dataIn(recording)), recording.title);
 }

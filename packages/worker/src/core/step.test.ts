@@ -16,7 +16,7 @@ import { newOutbox, type Outbox } from "./outbox.js";
 import type { WorkerCoreOptions, WorkerState } from "./state.js";
 import { step } from "./step.js";
 import { validate } from "./validate.js";
-import { connection, executingSeconds, heldKeys, registration } from "./view.js";
+import { executingSeconds, heldKeys, registration } from "./view.js";
 
 const MiB = 2 ** 20;
 
@@ -225,7 +225,8 @@ describe("reporting", () => {
     );
     bench.step({ type: "disconnected", link: 0, reason: "test" });
     expect(bench.step(fromScheduler(0, computeTask("a"))).exec).toEqual([]);
-    expect(connection(bench.state)).toBe("disconnected");
+    expect(bench.state.link).toBeNull();
+    expect(bench.state.lastLink).toBeGreaterThanOrEqual(0);
   });
 
   it.each([true, false])("tells arguments of a failed task to our scheduler alone: %s", (acme) => {

@@ -31,10 +31,6 @@ export function registration(state: WorkerState): RegistrationView {
   return { held, running, resumes: true, workers: state.workersThere };
 }
 
-/** Whether the scheduler can be reached, as far as the core knows. */
-export const connection = (state: WorkerState): "new" | "connected" | "disconnected" =>
-  state.link !== null ? "connected" : state.lastLink < 0 ? "new" : "disconnected";
-
 /** Keys held, in memory or on disk. */
 export function heldKeys(state: WorkerState): WireKey[] {
   const keys: WireKey[] = [];
