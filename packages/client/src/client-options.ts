@@ -38,7 +38,6 @@ export interface ComputeOptions extends TaskOptions, CallLimits {
 }
 
 // Names of options are made into lists once: tasks may be submitted one by one, and be very many.
-
 const connectNames = Object.keys({
   security: true,
   directToWorkers: true,

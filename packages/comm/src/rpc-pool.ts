@@ -347,7 +347,6 @@ class PoolSlots {
 
 // A connection takes as long to make as dozens of calls. So only a few to one address are made at a time,
 // and a call that waits for its turn takes the first that another call is done with.
-
 class ConnectTurns {
   readonly #most: number;
   /** By address, while connections to it are being made. */

@@ -1,5 +1,5 @@
 // The shapes that other packages hold on to: connection, listener, security, log entries.
-// Only types; how a transport moves bytes is the business of the transport rooms.
+// Only types; how a transport moves bytes is the business of the transports.
 import type { Socket } from "node:net";
 import type { AcmeError, WireLimits, WireValue } from "@acme/protocol";
 import type { CommLimits } from "./limits.js";

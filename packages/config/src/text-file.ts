@@ -91,7 +91,6 @@ const withWindowsSigns = (latin: string): string =>
   latin.replaceAll(/[\x80-\x9f]/g, (code) => windowsSigns[code.charCodeAt(0) - 0x80] as string);
 
 // Source of Python says itself what it is in: https://peps.python.org/pep-0263.
-
 const pythonCoding = /^[ \t\f]*#.*?coding[:=][ \t]*([-\w.]+)/;
 
 /**

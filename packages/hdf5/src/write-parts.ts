@@ -141,8 +141,7 @@ function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
 }
 
 // The calls that publication makes to the operating system, in two kinds: in the background, so that
-// the thread goes on, or in the thread, which waits but pays for no hand-over. What is published,
-// and in which order, is not known here.
+// the thread goes on, or in the thread, which waits but pays for no hand-over.
 
 export type Maybe<T> = T | Promise<T>;
 

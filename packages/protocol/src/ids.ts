@@ -1,5 +1,5 @@
 // Branded ids: strings and numbers that must not be mixed up. They cost nothing at run time.
-// Also which job a worker's name stands for. Task keys have a room of their own (key.ts).
+// Also which job a worker's name stands for. Task keys have a file of their own (key.ts).
 import { assert } from "./errors.js";
 
 declare const idBrand: unique symbol;

@@ -38,8 +38,7 @@ const known = new Map<PythonTextName, string>();
  * ```
  */
 export function pythonText(name: PythonTextName): string {
-  const text = getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
-  return text;
+  return getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
 }
 
 /** Where one of them lies, for a process that is to read it. */

@@ -231,7 +231,6 @@ function tell(
 
 // Connections come and go while futures stay. A new connection hears everything that the scheduler
 // may not know: graphs it did not acknowledge, owed cancels, and the full set of desires.
-
 function connected(turn: Turn, link: Link, isNew: boolean): void {
   const { state, out, nowMs } = turn;
   state.link = link;

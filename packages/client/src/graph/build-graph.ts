@@ -130,7 +130,6 @@ function sorted(constraint: ConstraintSpec): unknown {
 // Large graphs go as several updates, so that the scheduler works on other things in between. A
 // task that a later update needs must survive until that one is applied: it is held (desired for
 // that long), and the caller releases it afterwards.
-
 interface GraphUpdates {
   /** In the order to send them; `desired` are the keys that count a desire each. */
   readonly updates: { readonly graph: NativeGraph; readonly desired: TaskKey[] }[];
@@ -219,7 +218,6 @@ function findHeld(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
 
 // Lays arguments out in slabs of equally many tasks: per slab a frame of offsets and one of bytes. A
 // slab lives in the scheduler as long as one of its tasks, so slabs are kept small.
-
 interface Slabs {
   readonly slabTasks: number;
   /** u32 offsets (count + 1) and the arguments, alternating. */
@@ -269,7 +267,6 @@ function fits(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
 
 // Which task needs which: from the keys met inside packed values to compressed sparse rows of
 // indices, where indices beyond the graph's own keys name keys outside it.
-
 class DependencyIndex {
   readonly external: TaskKey[] = [];
   readonly #own: ReadonlyMap<TaskKey, number>;

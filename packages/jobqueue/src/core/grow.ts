@@ -123,7 +123,6 @@ const slotsOf = ({ state }: Turn, submission: number): Slot[] =>
 
 // Fewer jobs: which ones go. First those that do not run yet, the newest first; then those whose
 // workers have the least to do and to hand over. A job is the smallest thing that goes.
-
 const order: readonly Phase[] = ["submitting", "queued", "starting", "silent", "up"];
 
 export function shrink(turn: Turn): void {

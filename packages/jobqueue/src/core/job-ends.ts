@@ -94,10 +94,7 @@ export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
   out.retire.push({ slot: slot.id, workers, withinMs, untaken });
 }
 
-// What is said of jobs that ended in one step: two hundred that end in the same way are one line.
-// Why they ended, and what follows, is told apart elsewhere.
-
-/** So many jobs with one ending have a line each. */
+/** So many jobs with one ending have a line each; more of them share one. */
 const linesEach = 3;
 
 function some(names: readonly string[]): string {

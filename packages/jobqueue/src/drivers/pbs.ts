@@ -132,7 +132,6 @@ const nodeOf = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): st
 
 // What the systems with the commands of PBS do not have in common. Torque is as its documentation
 // says; SLURM's qsub is a translation into sbatch, and its qstat knows no elements of arrays.
-
 interface PbsDialect {
   /** Cores, GPUs and memory of a job are one chunk of a selection; else they are those of a node. */
   readonly selects: boolean;

@@ -37,7 +37,6 @@ export async function schedulerElsewhere({ address, security }: Access): Promise
 
 // What is known of a cluster whose scheduler somebody else started. Several may have their workers
 // there, so the tag of our jobs is our own.
-
 export function foreignCluster({ directory, address }: Access): {
   directory: ClusterPlace;
   tag: string;

@@ -34,7 +34,7 @@ async function found(path: string): Promise<string> {
 }
 
 // Clears away what jobs of clusters that are long gone have printed: it was kept since something had
-// gone wrong. Must not know which cluster is about to start.
+// gone wrong.
 
 /**
  * @param logs - folder with one folder per cluster

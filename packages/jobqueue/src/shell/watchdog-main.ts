@@ -100,7 +100,6 @@ if (driver !== undefined && !isOver) {
 
 // Watches over a cluster that goes on without its client: until somebody takes over, or until its
 // scheduler is gone for good, which makes orphans of its jobs.
-
 async function guardDetached(
   driver: BatchDriver,
   { marker, directory, scheduler }: DetachedCluster,

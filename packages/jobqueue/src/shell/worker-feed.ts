@@ -1,7 +1,6 @@
 // What the scheduler knows of the workers of jobs, and the request that lets some of them leave.
 // Talks to the scheduler; decides nothing.
-import type { RpcRequest } from "@acme/comm";
-import { RpcPool, type Security } from "@acme/comm";
+import { RpcPool, type RpcRequest, type Security } from "@acme/comm";
 import { jobOfWorker, type OwnWorkers, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";

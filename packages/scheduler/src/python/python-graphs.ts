@@ -126,7 +126,6 @@ async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
 
 // What Python has imported before, so that a graph without other names need not be shown to it first:
 // a worker that cannot read what it is sent loses its connection.
-
 export class KnownNames {
   readonly #names = new Set<string>();
 

@@ -93,7 +93,6 @@ function json(make: (query: URLSearchParams) => object | Promise<object>): Page 
 // The scheduler's numbers in Prometheus' text form, under the names dask gives them, and for the
 // process under those of the Prometheus clients of Python and Node. Reads the state and the loop's
 // counters, and counts nothing itself. Corresponds to distributed/http/scheduler/prometheus.
-
 function metricsText({ state, counters }: ShellContext): string {
   const lines: string[] = [];
   const metric = (name: string, type: "gauge" | "counter", help: string) => {

@@ -1,5 +1,5 @@
 // Where the shell's log lines go: pino, to stderr, since stdout belongs to the user's program.
-// What is worth a line is decided by the core and the rooms of the shell.
+// What is worth a line is decided by the core and the rest of the shell.
 import { createRequire } from "node:module";
 import { type Logger, type LogRecord, processLogger } from "@acme/runtime";
 import type { LogEntry } from "../core/index.js";

@@ -7,7 +7,6 @@ import { shellLimits } from "./limits.js";
 
 // Files that clients uploaded: whoever unfolds graphs beside the workers needs them too, those that
 // came before it was started included. Bounded; the oldest go first.
-
 export class Uploads {
   readonly #files = new Map<string, UploadedFile>();
   readonly #onFile: Set<(file: UploadedFile) => void> = new Set();
@@ -42,7 +41,6 @@ export class Uploads {
 
 // Nannies between their first word, when they are told the plugins, and their last, when they have
 // set these up: a plugin that comes meanwhile has to wait for them. They say both on one connection.
-
 export class StartingNannies {
   readonly #starting = new Set<Promise<void>>();
 

@@ -174,7 +174,6 @@ async function taskStream(
 
 // Has workers measure their disk, their memory and the way between them, and takes averages.
 // Corresponds to benchmark_hardware of dask's Scheduler; only Python's workers know how.
-
 async function benchmarkHardware(shell: ShellContext, signal: AbortSignal): Promise<RpcReply> {
   const { pool } = shell;
   const addresses = pythonWorkers(shell);

@@ -1,4 +1,4 @@
-// Plugins of Python's workers and nannies: the core remembers them, this room gives them to those
+// Plugins of Python's workers and nannies: the core remembers them, this file gives them to those
 // that are there. Plugins of the scheduler itself would be Python in here and are refused, but for
 // those by which a client uploads files or has packages installed.
 

@@ -1,5 +1,5 @@
 // One handler per op of the scheduler: reads answer from the view, changes become events and wait
-// for the core, and what moves bytes is passed to its room. No handler writes state.
+// for the core, and what moves bytes is passed on. No handler writes state.
 import type { RpcContext, RpcHandler, RpcReply } from "@acme/comm";
 import {
   type ClientId,
@@ -269,7 +269,6 @@ function terminate(shell: ShellContext, hasSuccessor: boolean): RpcReply {
 
 // How a connection becomes the stream of a worker or a client: the registration waits for the
 // core, its reply is the first thing on the link, then the connection is a stream.
-
 function registerWorker(
   shell: ShellContext,
   registration: Request<"register-worker">,

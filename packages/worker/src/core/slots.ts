@@ -256,7 +256,6 @@ function takeForIdle(core: Core): void {
 
 // Steal requests are answered with the state before anything is released. For an execution that was
 // handed over but may not have started the executor is asked first.
-
 export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
   const execution = task?.execution ?? null;

@@ -3,8 +3,7 @@
 // decides nothing that looks at many tasks. Corresponds to dask's worker state machine.
 import { assert, type Serialized, type WireKey, type WorkerAddress } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
-import type { ValueSource } from "./outbox.js";
-import { log } from "./outbox.js";
+import { log, type ValueSource } from "./outbox.js";
 import { type Core, isWanted, type Peer, send, tell } from "./state.js";
 import { type Gather, type Task, TaskHeap, type TaskState, type Template } from "./task.js";
 import { enterMemory, leaveMemory, pinInputs, unknownBytes, unpinInputs } from "./values.js";

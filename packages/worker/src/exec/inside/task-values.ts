@@ -141,9 +141,9 @@ export function textOfArguments(
     compact: true,
     customInspect: false,
   };
-  const texts = args.slice(0, items).map((arg) => {
-    return orElse(() => inspect(arg, options), "[an object that cannot be shown]");
-  });
+  const texts = args
+    .slice(0, items)
+    .map((arg) => orElse(() => inspect(arg, options), "[an object that cannot be shown]"));
   if (args.length > items) texts.push(`${args.length - items} more`);
   const text = texts.join(", ");
   return shortenEnd(text, textLength);

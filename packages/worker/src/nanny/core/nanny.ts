@@ -4,8 +4,7 @@
 
 import type { NannyRequest } from "@acme/protocol";
 import type { DescendantMemory } from "@acme/runtime";
-import type { LogEntry } from "../../core/outbox.js";
-import { log } from "../../core/outbox.js";
+import { type LogEntry, log } from "../../core/outbox.js";
 import { exitCodes, type NannyLimits, nannyExitCodes, nannyLimits } from "../../limits.js";
 
 export { type NannyLimits, nannyExitCodes, nannyLimits };

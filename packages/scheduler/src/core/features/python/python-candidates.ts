@@ -2,7 +2,7 @@
 // that runs out of memory is ended with everything it holds, so none gets more than it can take.
 
 import { smallFrameBytes } from "@acme/protocol";
-import { addTo } from "@acme/runtime/values";
+import { groupBy } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import type { UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
@@ -31,9 +31,7 @@ interface Candidates {
 type AtWork = ReadonlyMap<unknown, readonly Asked[]>;
 
 function atWork({ open }: Candidates): AtWork {
-  const found = new Map<unknown, Asked[]>();
-  for (const question of open.values()) addTo(found, question.doer, question);
-  return found;
+  return groupBy(open.values(), ({ doer }): unknown => doer);
 }
 
 /** A worker that has not failed at it, of the same dask if there is one. */
