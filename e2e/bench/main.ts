@@ -19,6 +19,7 @@ function turnsOf(workload: Workload, options: Options): Map<SystemName, number> 
   const turns = new Map<SystemName, number>([["acme", options.reps]]);
   if (options.before !== undefined) turns.set("before", options.reps);
   for (const system of workload.others) turns.set(system, options.otherReps);
+  if (workload.once) for (const system of turns.keys()) turns.set(system, 1);
   return new Map([...turns].filter(([system]) => options.systems?.includes(system) ?? true));
 }
 
@@ -36,7 +37,7 @@ async function run(workload: Workload, options: Options): Promise<void> {
     const settings = { system, checkout, encrypted, quick, environment, pythonOf };
     await using repetition = new Repetition(settings);
     const sample = await workload.run(repetition);
-    const { foreignShare } = repetition;
+    const foreignShare = workload.once ? 0 : repetition.foreignShare;
     const [name, value] = Object.entries(sample)[0]!;
     const others = `others used ${Math.round(foreignShare * 100)} % of the machine`;
     console.log(`  ${system.padEnd(10)} ${name}: ${format(value)}; ${others}`);

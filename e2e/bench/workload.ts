@@ -20,6 +20,8 @@ export interface Workload {
   readonly insecure?: true;
   /** Left out of a quick run, unless it is named. */
   readonly slow?: true;
+  /** It takes minutes, and its batch jobs look like other programs: one repetition, never repeated. */
+  readonly once?: true;
   /** @throws if a result is wrong */
   run(repetition: Repetition): Promise<Sample>;
 }

@@ -12,6 +12,7 @@ const allocation = (name: string, calls: string, durations: readonly number[]): 
     "starts its own jobs, dask-jobqueue with adapt(), and sbatch --array with a job for each call",
   others: ["dask-jobqueue", "sbatch"],
   slow: true,
+  once: true,
   async run(repetition) {
     const seconds = repetition.quick ? durations.slice(-4) : durations;
     using farm = startFarm();

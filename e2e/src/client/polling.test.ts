@@ -69,3 +69,9 @@ it("gives the value to those who still wait when others have given up", async ()
   await expect(future.result({ signal: AbortSignal.abort() })).rejects.toThrow("aborted");
   expect((await future.result()).at(-1)).toBe(7);
 });
+
+it("a connect that was given up ends at once", async () => {
+  const startMs = performance.now();
+  await expect(Client.connect(cluster, { signal: AbortSignal.abort() })).rejects.toThrow("signal");
+  expect(performance.now() - startMs).toBeLessThan(5_000);
+});

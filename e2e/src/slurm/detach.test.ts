@@ -159,7 +159,7 @@ it("is coordinated from the submitting machine where nodes may not submit", asyn
 it.each([
   [["--gpus-per-call", "9"], /node configuration is not available/],
   [["--coordinator-option=--partition=none"], /invalid partition/i],
-  [["-p", "16GBS", "--walltime", "2:00:00"], /can never run: .*PartitionTimeLimit/],
+  [["-p", "16GBS", "--walltime", "2:00:00"], /can never run: .*Partition/],
   [["--max-walltime", "soon"], /soon/],
 ])("refuses %j before it returns", async (words, message) => {
   const { exitCode, stderr } = await acme.run(...map(2, 0), ...words);

@@ -350,7 +350,7 @@ export class Session {
         await this.#register(isLast ? leftMs : clientLimits.reconnectTryMs, signal);
         return;
       } catch (error) {
-        if (isLast || !isAcmeError(error, "CONNECT_FAILED")) throw error;
+        if (isLast || signal?.aborted || !isAcmeError(error, "CONNECT_FAILED")) throw error;
         await this.#locate();
       }
     }

@@ -213,7 +213,10 @@ function meaningOf(words: readonly string[], reason: string): Meaning {
 // Of these reasons SLURM's own documentation says that nothing but a change of the request, or of
 // the cluster's configuration, will end the wait. The words alone tell few people what to change.
 const hopeless: ReadonlyMap<string, string> = new Map([
-  ["PartitionConfig", "no node there is large enough for one job; ask for less"],
+  [
+    "PartitionConfig",
+    "the partition does not allow a job of this size or time limit; ask for less",
+  ],
   ["PartitionNodeLimit", "the partition gives no job so many nodes"],
   ["PartitionTimeLimit", "the partition lets no job run for so long; give a shorter walltime"],
   ["MaxMemPerLimit", "no job may have so much memory for each core or node; ask for less"],
