@@ -13,4 +13,4 @@ export const results = {
   daskTests: `${root}e2e/conformance/recorded/dask-tests.json`,
 };
 
-export const page = `${root}docs/python-conformance.md`;
+export const page = `${root}docs/reference/python-conformance.md`;

@@ -27,7 +27,7 @@ function install(context: SkippableContext): Promise<void> {
 
 it("runs the example of the manual, and prints nothing else", { timeout }, async (context) => {
   await install(context);
-  const [example] = examplesIn(readSource("docs/python.md").text).filter(({ code }) =>
+  const [example] = examplesIn(readSource("docs/guide/dask.md").text).filter(({ code }) =>
     code.includes("from acme_dask import LocalCluster"),
   );
   const { stdout, stderr } = await installation.run(example?.code ?? "");

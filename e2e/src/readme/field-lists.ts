@@ -1,4 +1,4 @@
-// The lists of docs/protocol.md that say which fields each op has, made from the schemas. Knows how
+// The lists of docs/internals/protocol.md that say which fields each op has, made from the schemas. Knows how
 // a schema is written down for people, nothing of what ops mean.
 import {
   clientToScheduler,

@@ -1,5 +1,5 @@
 // Where the pages of the project point to is there: files, headings, and the functions on the way that
-// docs/journey.md follows.
+// docs/internals/journey.md follows.
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
@@ -41,8 +41,8 @@ it("links lead somewhere", () => {
 });
 
 it("the journey finds each function in the file that it names", () => {
-  const { text } = readSource("docs/journey.md");
-  const steps = Array.from(text.matchAll(/^\| \[.+?\]\(\.\.\/(\S+)\) +\| `([#\w]+)`/gm));
+  const { text } = readSource("docs/internals/journey.md");
+  const steps = Array.from(text.matchAll(/^\| \[.+?\]\(\.\.\/\.\.\/(\S+)\) +\| `([#\w]+)`/gm));
   const lost = steps.filter(
     ([, file = "", name = ""]) =>
       !new RegExp(`(?<![\\w.#])${name}\\b ?[(<=]`).test(readSource(file).text),

@@ -1,4 +1,4 @@
-// Goal: docs/protocol.md is true. Every op of the schemas is explained there and no other, its fields
+// Goal: docs/internals/protocol.md is true. Every op of the schemas is explained there and no other, its fields
 // are those of the schemas, and the bytes of its example are those that are sent.
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -6,7 +6,7 @@ import { encodeBytes, encodeMessage, frameHeader } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { directions, fieldLists } from "./field-lists.js";
 
-const file = fileURLToPath(new URL("../../../docs/protocol.md", import.meta.url));
+const file = fileURLToPath(new URL("../../../docs/internals/protocol.md", import.meta.url));
 const page = readFileSync(file, "utf8");
 const begin = "<!-- fields: made by e2e/src/readme/protocol.test.ts with UPDATE_PROTOCOL=1 -->";
 const end = "<!-- end of fields -->";

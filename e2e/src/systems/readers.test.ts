@@ -1,5 +1,5 @@
 // What other programs read of our containers: each reader against each kind of content. What comes out is
-// the table of docs/results-on-disk.md, which this test writes.
+// the table of docs/reference/run-folder.md, which this test writes.
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -12,7 +12,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 
 const repository = fileURLToPath(new URL("../../../", import.meta.url));
 const script = (name: string) => `${repository}e2e/src/systems/readers/${name}`;
-const page = `${repository}docs/results-on-disk.md`;
+const page = `${repository}docs/reference/run-folder.md`;
 const folder = mkdtempSync(join(tmpdir(), "acme-readers-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 

@@ -18,7 +18,7 @@ const placeOf = itHoldsOnSpark(startYarn);
 /** With the settings that the manual gives, and no others. */
 async function submitToCluster(cwd: string, program: string) {
   const { options } = placeOf();
-  const page = readFileSync(new URL("../../../docs/spark.md", import.meta.url), "utf8");
+  const page = readFileSync(new URL("../../../docs/guide/spark.md", import.meta.url), "utf8");
   const [shown = ""] = /spark-submit --master yarn --deploy-mode cluster[^`]*/.exec(page) ?? [];
   const settings = [...shown.matchAll(/--conf (\S+)/g)].map(([, one]) => `--conf=${one}`);
   const files = readdirSync(cwd).filter((name) => name.endsWith(".mjs"));

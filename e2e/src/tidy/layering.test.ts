@@ -27,7 +27,7 @@ it("is kept by what packages depend on", () => {
     "packages/worker/package.json: depends on @acme/hdf5, which it must not know",
   ]);
   const offences = findDirectionOffences(listPackages());
-  expectNone(offences, "Dependencies go against docs/architecture.md, section 1:");
+  expectNone(offences, "Dependencies go against docs/internals/architecture.md, section 1:");
 });
 
 /** The files in which biome.json allows nothing impure. */

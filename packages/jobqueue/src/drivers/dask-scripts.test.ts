@@ -1,5 +1,5 @@
 // A site's jobqueue.yaml must give the job script that dask-jobqueue gives, but for the differences that
-// are named here and in docs/batch-systems.md. The scripts were made by dask-jobqueue 0.9.0 itself, see
+// are named here and in docs/reference/batch-systems.md. The scripts were made by dask-jobqueue 0.9.0 itself, see
 // fixtures/record-dask-scripts.py.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
