@@ -22,19 +22,19 @@ export function pageOf(
   return `${parts.join("\n\n")}\n`;
 }
 
-const heading = `# Python programs on this scheduler
+const heading = `# Conformance with Dask's Python client
 
-Made by \`pnpm conformance\` and \`pnpm conformance --dask-tests\`; do not edit. Every public name of
-dask's client classes has programs in \`e2e/conformance/topics\`, unmodified Python, which run on dask's own
-scheduler and on ours, with the same Python workers and mutual TLS. What they return or raise is compared.
-A program that differs may be run once more (\`--again\`), since many measure time on a busy machine.`;
+Every public name of Dask's client classes has test programs in \`e2e/conformance/topics\`. Each runs
+unmodified on Dask's scheduler and on acme's, with the same Python workers and mutual TLS, and what it
+returns or raises is compared. Many programs depend on timing, so one that differs can be retried with
+\`--again\`. \`pnpm conformance\` and \`pnpm conformance --dask-tests\` generate this page; do not edit it.`;
 
 function table(compared: Comparison & Recorded): string[] {
-  const { version, rows, cases, counts, caseCounts, date, versions, seconds } = compared;
+  const { version, rows, cases, counts, caseCounts, date, versions } = compared;
   const sum = (of: Record<string, number>) =>
     Object.entries(of).map((one) => `${one[1]} ${one[0]}`);
   const about = [
-    `distributed ${version}, Python ${versions.python}, ${date.slice(0, 10)}, ${seconds} s.`,
+    `Measured with distributed ${version} and Python ${versions.python} (${date.slice(0, 10)}).`,
     `Names: ${sum(counts).join(", ")}. Programs: ${sum(caseCounts).join(", ")}.`,
   ];
   const lines = rows.map(({ row, verdict, cases: count }) => {
@@ -63,33 +63,34 @@ function testsPart(found: DaskTests & Recorded): string[] {
   const isGood = (outcome: string) => outcome === "passed" || outcome === "xfailed";
   const there = tests.filter(({ dask }) => dask !== "not run" && dask !== "skipped");
   const passedThere = there.filter(({ dask }) => isGood(dask)).length;
-  const again = tests.filter(({ again }) => again);
-  const about = `All tests in dask's repository are taken that use its fixtures of a cluster in processes (\`client\`,
-\`c\`, \`s\`, \`cluster()\`), or start the command \`dask scheduler\`, and so see a scheduler from
-outside; left out are those of that command's own flags and of Jupyter. Ours takes the place of
-dask's, the workers are dask's. A test that fails is run again, alone.
-
-On our scheduler ${shareOf(found)} pass (distributed ${versions.distributed}, ${date.slice(0, 10)}); on dask's own ${
-    there.length === 0
-      ? "they were not run this time"
-      : `${passedThere} of the ${there.length} run there`
-  }. Without the tests that have the scheduler run a function of their own, found by
-the call \`run_on_scheduler\` in their text, it is ${shareOf(outside)}.`;
+  const retried = tests.filter(({ again, acme }) => again && isGood(acme)).length;
+  const hasBaseline = there.length > 0;
+  const selection = `These are the tests in Dask's repository that see a scheduler from outside: those that use its
+multi-process cluster fixtures (\`client\`, \`c\`, \`s\`, \`cluster()\`) or start \`dask scheduler\`. Tests of
+that command's own flags and of Jupyter are excluded. acme's scheduler replaces Dask's; the workers are
+Dask's. A test that fails is retried in isolation, and counts as passed if it passes then.`;
+  const results = [
+    `With distributed ${versions.distributed} (${date.slice(0, 10)}), ${shareOf(found)} pass on acme's scheduler${
+      retried === 0 ? "" : `, ${retried} of them on retry`
+    }.`,
+    `Of the tests that do not call \`run_on_scheduler\`, ${shareOf(outside)} pass.`,
+    ...(hasBaseline ? [`On Dask's scheduler, ${passedThere} of ${there.length} pass.`] : []),
+  ];
   const odd = tests.filter(({ reason, text }) => reason !== undefined || text !== undefined);
   const lines = odd.map(({ test, dask, reason }) => [
     cell(test),
-    dask,
+    ...(hasBaseline ? [dask] : []),
     cell(reason ?? "not explained"),
   ]);
-  const head = ["test that fails", "on dask's own", "why"];
+  const head = ["failing test", ...(hasBaseline ? ["on Dask's scheduler"] : []), "reason"];
   const lists = odd.length === 0 ? [] : [alignedTable([head, ...lines])];
   return [
     "## Dask's own tests",
-    about,
+    selection,
+    results.join(" "),
     ...lists,
-    ...listOf("Passed only when they were run again", again),
     ...listOf(
-      "Left out by the tests themselves",
+      "Skipped by Dask's test suite",
       tests.filter(({ acme }) => acme === "skipped"),
     ),
   ];
