@@ -1,13 +1,12 @@
-// What people read first says what the pages of all figures say.
+// What people read first says what the record of all figures says, and is from one run.
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it } from "vitest";
-import { headlines } from "./headlines.js";
+import { repository } from "#e2e/harness/circumstances.js";
+import { headlineFiles } from "./headlines.js";
 
-it("the page has the figures of the summaries", () => {
-  const made = headlines();
-  expect(made).toMatch(/^\| Node .* tasks\/s .*×/m);
-  expect(made).toMatch(/^\| Python .*×/m);
-  expect(readFileSync(new URL("../../docs/benchmarks.md", import.meta.url), "utf8")).toContain(
-    made,
-  );
+it("the README, the page and its chart have the figures of the record", () => {
+  const files = headlineFiles();
+  expect(files.get("README.md")).toMatch(/^\| SLURM: .* s .*\d×/m);
+  for (const [path, text] of files) expect(readFileSync(join(repository, path), "utf8")).toBe(text);
 });

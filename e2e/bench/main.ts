@@ -7,7 +7,7 @@ import {
   type PythonEnvironment,
 } from "#e2e/harness/python-environments.js";
 import { renewSection, summaryPath } from "#e2e/harness/summary.js";
-import { writeHeadlines } from "./headlines.js";
+import { headlineWorkloads, writeHeadlines } from "./headlines.js";
 import { type Options, parseOptions, usage } from "./options.js";
 import { Repetition, type SystemName } from "./repetition.js";
 import { type Taken, takeTurns } from "./run-workload.js";
@@ -55,12 +55,15 @@ async function run(workload: Workload, options: Options): Promise<void> {
 
   // Figures of a whole run are not replaced by those of a partial one.
   if (quick || options.insecure || options.systems !== undefined || failures.length > 0) return;
+  if (newest === undefined && headlineWorkloads.includes(workload.name) && !hasHeadlines(options)) return;
   const versions = Object.assign({}, ...[...environments.values()].map((one) => one.versions));
   const origin = circumstances({ ...versions, ...(before && { before: commitOf(before) }) });
   const page = summaryPath(newest === undefined ? "bench" : "bench-newest");
   renewSection(page, workload.name, [measures, origin, table, ...notes]);
-  writeHeadlines();
 }
+
+const hasHeadlines = ({ workloads }: Options): boolean =>
+  headlineWorkloads.every((name) => workloads.some((one) => one.name === name));
 
 function optionsOrExit(): Options {
   try {
@@ -79,5 +82,6 @@ const options = optionsOrExit();
 if (options.help) console.log(usage);
 else {
   for (const workload of options.workloads) await run(workload, options);
+  if (hasHeadlines(options) && !process.exitCode) writeHeadlines();
   console.log(`\nDone in ${Math.round(process.uptime())} s`);
 }

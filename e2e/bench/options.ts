@@ -11,8 +11,9 @@ const newestNode = 26;
 
 export const usage = `Usage: pnpm bench [suite or workload …] [options]
 
-Runs the workloads on each system in turn, prints their tables, and renews them in e2e/results and
-docs/benchmarks.md. Without a name it runs the suite "node".
+Runs the workloads on each system in turn, prints their tables, and renews them in e2e/results.
+Without a name it runs the suite "headlines", which also renews docs/benchmarks.md and the README's
+figures. These are from one run, so a part of that suite only prints.
 
   --reps N           repetitions on each system; default ${fullRepetitions}
   --other-reps N     repetitions on systems other than acme; default as --reps
@@ -57,7 +58,7 @@ export function parseOptions(args: readonly string[]) {
   if (newest !== undefined && Number.parseInt(process.versions.node, 10) < newestNode) {
     throw new Error(`--newest needs Node ${newestNode} or later, not ${process.version}`);
   }
-  const names = positionals.length > 0 ? positionals : ["node"];
+  const names = positionals.length > 0 ? positionals : ["headlines"];
   const workloads = [...new Set(names.flatMap((name) => workloadsNamed(name, quick)))];
   const reps = countOf("--reps", values.reps) ?? (quick ? 1 : fullRepetitions);
   const otherReps = countOf("--other-reps", values["other-reps"]) ?? reps;
@@ -73,7 +74,7 @@ export function parseOptions(args: readonly string[]) {
 function workloadsNamed(name: string, quick: boolean): readonly Workload[] {
   const suite = Object.hasOwn(suites, name) ? suites[name]! : undefined;
   if (suite !== undefined) return suite.filter(({ slow }) => !quick || !slow);
-  const all = Object.values(suites).flat();
+  const all = [...new Set(Object.values(suites).flat())];
   const named = all.filter((workload) => workload.name === name);
   if (named.length === 0) throw new Error(`no suite or workload is called ${name}`);
   return named;

@@ -1,4 +1,5 @@
 // All workloads by suite, in the order in which they run.
+import { headlineWorkloads } from "../headlines.js";
 import type { Workload } from "../workload.js";
 import { allocations } from "./allocation.js";
 import { data } from "./data.js";
@@ -18,7 +19,7 @@ import { requests, userCode } from "./single-process.js";
 import { start } from "./start.js";
 import { zero } from "./zero.js";
 
-export const suites: Readonly<Record<string, readonly Workload[]>> = {
+const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   node: [maps, latency, graphs, zero, data, quality, start, parallelMap, programs].flat(),
   "python-overheads": pythonOverheads,
   "python-programs": pythonPrograms,
@@ -31,4 +32,11 @@ export const suites: Readonly<Record<string, readonly Workload[]>> = {
   queue,
   allocation: allocations,
   launchers,
+};
+
+const all = Object.values(byTopic).flat();
+
+export const suites: typeof byTopic = {
+  headlines: all.filter(({ name }) => headlineWorkloads.includes(name)),
+  ...byTopic,
 };

@@ -26,6 +26,6 @@ export function circumstances(versions: Readonly<Record<string, string>> = {}): 
   ].join("\n");
 }
 
-export function factIn(text: string, name: "date" | "machine" | "versions"): string {
+export function factIn(text: string, name: "date" | "commit" | "machine" | "versions"): string {
   return new RegExp(`^- ${name}: (.*)$`, "m").exec(text)?.[1] ?? "";
 }

@@ -63,7 +63,7 @@ export function install(
 
 /** The packages of those environments that tests, soaks and benchmarks share. */
 const shared = {
-  python: ["dask", "distributed", "numpy", "pandas", "pyarrow"],
+  python: ["dask", "distributed", "numpy", "pandas", "pyarrow", "matplotlib"],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
