@@ -32,7 +32,6 @@ const jobs: readonly Headline[] = [
   ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)", acme],
   ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"], true],
   ["Dask program: a pipeline", "python-pipeline", time, dask, true],
-  ["Dask program: arrays", "python-arrays", time, dask],
   ["Dask program: the client's own data", "python-inputs", time, dask],
 ];
 
