@@ -11,7 +11,13 @@ const opening = "<!-- headlines: made by e2e/bench/headlines.ts -->";
 const closing = "<!-- end of headlines -->";
 
 type Peer = readonly [system: string, label: string];
-type Headline = readonly [what: string, workload: string, figure: string, peer: Peer, inReadme?: true];
+type Headline = readonly [
+  what: string,
+  workload: string,
+  figure: string,
+  peer: Peer,
+  inReadme?: true,
+];
 
 const acme: Peer = ["dask", "ACME"];
 const dask: Peer = ["dask", "Dask"];
@@ -78,7 +84,10 @@ function rowsOf(sections: ReadonlyMap<string, string>, headlines: readonly Headl
 }
 
 const tableOf = (rows: readonly Row[]): string =>
-  alignedTable([["job", "acme", "beside", "its figure", "ratio"], ...rows.map(({ cells }) => cells)]);
+  alignedTable([
+    ["job", "acme", "beside", "its figure", "ratio"],
+    ...rows.map(({ cells }) => cells),
+  ]);
 
 /** @throws Error unless all figures are of one commit on one machine */
 function originOf(sections: ReadonlyMap<string, string>) {

@@ -55,7 +55,8 @@ async function run(workload: Workload, options: Options): Promise<void> {
 
   // Figures of a whole run are not replaced by those of a partial one.
   if (quick || options.insecure || options.systems !== undefined || failures.length > 0) return;
-  if (newest === undefined && headlineWorkloads.includes(workload.name) && !hasHeadlines(options)) return;
+  if (newest === undefined && headlineWorkloads.includes(workload.name) && !hasHeadlines(options))
+    return;
   const versions = Object.assign({}, ...[...environments.values()].map((one) => one.versions));
   const origin = circumstances({ ...versions, ...(before && { before: commitOf(before) }) });
   const page = summaryPath(newest === undefined ? "bench" : "bench-newest");

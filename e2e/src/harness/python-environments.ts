@@ -1,7 +1,7 @@
 // The newest releases of what we are compared with, in virtual environments below the user's cache
 // folder, on the Python that the system brings (others may be built without optimisation).
 import { execFileSync } from "node:child_process";
-import { existsSync, mkdirSync, rmdirSync, statSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 
@@ -51,12 +51,12 @@ export function install(
       run(base, ["-m", "venv", "--clear", folder]);
     }
     const mark = join(folder, "updated");
-    if (ageMs(mark) < freshMs) return;
+    if (ageMs(mark) < freshMs && readFileSync(mark, "utf8") === requirements.join()) return;
     const quiet = ["--quiet", "--disable-pip-version-check"];
     run(python, ["-m", "pip", "install", ...quiet, "--no-compile", "--upgrade", ...requirements]);
     // All that lies there would take long to compile; what nobody has compiled, each start of dask.
     run(python, ["-c", importEach, ...packages], { keepsCompiled: true });
-    writeFileSync(mark, "");
+    writeFileSync(mark, requirements.join());
   });
   return { python, versions: versionsOf(python, packages) };
 }
