@@ -19,6 +19,12 @@ def by_name(
     except (TypeError, ValueError):
         # Built-in functions may not tell.
         return args, keywords
+    # The row of a table, followed by named inputs: f(subject, age, resamples) means both.
+    row = args[-2] if len(args) > 1 else None
+    if type(row) is dict and row.keys().isdisjoint(named):
+        receiver = list(signature.parameters)[len(args) - 2 :][:1]
+        if receiver and receiver[0] in {**row, **named}:
+            return args[:-2], {**keywords, **row, **named}
     if _takes_dict(signature, args, keywords):
         return args, keywords
     return args[:-1], {**keywords, **named}
