@@ -245,6 +245,8 @@ it("named inputs are keyword arguments on Dask's workers too", async (context) =
     [2, 6],
     [1, 3],
   ]);
+  const rowAndShared = new ParallelMap(python.source(text, "f"), [{ lr: 5 }], { depth: 2 });
+  expect(await rowAndShared.compute(options)).toEqual([10]);
 });
 
 const nap = python.source("import time\ndef nap(s):\n    time.sleep(s)\n    return s\n", "nap");
