@@ -160,7 +160,8 @@ async function exported(target: string): Promise<AnyFunction> {
       `name a function of the file, as ${script}#compute; to run it whole: --command "python3 ${script} {0}"`,
     );
   }
-  if (script !== undefined) return python(`${script}:${inScript}`);
+  // Stored with the run, and read by `keywords.py`: `--input x=…` is then the value of `def f(x)`.
+  if (script !== undefined) return python(`${script}:${inScript}`).with({ "<named inputs>": true });
   const at = target.lastIndexOf("#");
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))

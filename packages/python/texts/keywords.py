@@ -11,6 +11,9 @@ def by_name(
     function: Callable[..., Any], args: Sequence[Any], keywords: Mapping[str, Any]
 ) -> tuple[Sequence[Any], Mapping[str, Any]]:
     """Makes keywords of a dict that is the last argument, unless the function takes that dict."""
+    keywords = dict(keywords)
+    # Set by `acme map`. In a program, f(x) has always got the object { x } as it is.
+    is_from_shell = keywords.pop("<named inputs>", False)
     named = args[-1] if args else None
     if type(named) is not dict or not all(isinstance(name, str) for name in named):
         return args, keywords
@@ -25,7 +28,8 @@ def by_name(
         receiver = list(signature.parameters)[len(args) - 2 :][:1]
         if receiver and receiver[0] in {**row, **named}:
             return args[:-2], {**keywords, **row, **named}
-    if _takes_dict(signature, args, keywords):
+    is_exact = is_from_shell and len(args) == 1 and named.keys() == signature.parameters.keys()
+    if not is_exact and _takes_dict(signature, args, keywords):
         return args, keywords
     return args[:-1], {**keywords, **named}
 
