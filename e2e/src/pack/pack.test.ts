@@ -17,6 +17,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { expectNone } from "../tidy/offences.js";
 import { readManifest, repositoryRoot } from "../tidy/repository.js";
+import { unpackOlderStudy } from "./older-runs.js";
 import {
   installTarballs,
   isNetworkFailure,
@@ -214,6 +215,29 @@ describe("installed from the tarballs alone", () => {
     const { stderr } = await acme("results", "out", "--verify");
     expect(stderr).toMatch(/done +4 \(100 %\)[\s\S]*verified: 4 files, 0 problems/);
   });
+
+  const acme = "../node_modules/.bin/acme";
+  it.for([
+    ["by its script", [["main.mjs", "true"]]],
+    ["by its script, with update", [["main.mjs", '{ "update": true }']]],
+    [
+      "by acme resume",
+      [
+        [acme, "resume", "score", "--update", "-w", "1"],
+        [acme, "resume", "closure", "-w", "1"],
+      ],
+    ],
+  ] as const)(
+    "a run of 0.1.0 goes on %s, with only the failed calls",
+    async ([, lines], context) => {
+      requireSuccess(context, packing, installation);
+      const cwd = unpackOlderStudy(installed);
+      for (const words of lines) await execa(process.execPath, words, { cwd, timeout: 60_000 });
+      const calls = readFileSync(join(cwd, "calls.txt"), "utf8").trim().split("\n");
+      const ofProgram = lines[0][0] === acme ? [] : ["program 2"];
+      expect(calls).toEqual(["score 2", "closure 2", ...ofProgram]);
+    },
+  );
 
   it("acme spark pack takes all along that a map needs", { timeout: 300_000 }, async (context) => {
     requireSuccess(context, packing, installation);

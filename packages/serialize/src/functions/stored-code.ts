@@ -1,7 +1,7 @@
 // Edits packed values that were stored on disk, without loading them: for a project that has moved,
 // and for modules that have been edited since. Does not know who stores them.
-import { urlHere } from "../modules/installed-here.js";
-import { firstSeenHash } from "../modules/versions.js";
+import { ourModuleDefining, urlHere } from "../modules/installed-here.js";
+import { firstSeenHash, withoutOurVersion } from "../modules/versions.js";
 import {
   mark,
   packGraph,
@@ -72,6 +72,22 @@ export function withCurrentModules(frames: Frames): Frames {
     functions.push(table.push([mark, tag.modules, sources, packages]) - 1);
   }
   return [packGraph({ ...document, table, functions }), ...frames.slice(1)];
+}
+
+/** A stored value with its paths moved, and its needs of acme met by the release that the module `from` sees. */
+export function relocate(stored: Frames, from: string, move?: (text: string) => string): Frames {
+  const frames = move === undefined ? stored : mapTexts(stored, move);
+  const document = unpackDocument(frames[0]);
+  if (document.plain || document.functions.length === 0) return frames;
+  const table = [...document.table] as Node[];
+  for (const at of document.functions) {
+    const node = table[at] as Node;
+    if (node[1] === tag.modules) table[at] = node.with(3, (node[3] as []).map(withoutOurVersion));
+    const record = node[2] as ReferenceRecord;
+    const url = node[1] === tag.moduleRef && ourModuleDefining(record.url, record.path[0], from);
+    if (url) table[at] = node.with(2, { ...record, url, sha256: firstSeenHash(url) ?? null });
+  }
+  return [packGraph({ ...document, table }), ...frames.slice(1)];
 }
 
 /**

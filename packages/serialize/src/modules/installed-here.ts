@@ -1,9 +1,10 @@
 // Machines need not share a folder: a module of a package is the same wherever the package is installed, and
 // an archive may have brought those of the program. Whether the content is the same, those check who load it.
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { orElse } from "@acme/runtime/values";
 import { filePath } from "./specifiers.js";
 
 const require = createRequire(import.meta.url);
@@ -20,6 +21,16 @@ export function urlHere(url: string): string {
   const here = pathToFileURL(place).href;
   found.set(url, here);
   return here;
+}
+
+/** Where a function from a bundle of ours is now: each release names the parts of its bundles anew. */
+export function ourModuleDefining(url: string, name = "", from = url): string | undefined {
+  const manifest = `${/.*\/(@acme\/[^/]+)\/dist\/bundle\//.exec(url)?.[1]}/package.json`;
+  const folder = orElse(() => join(createRequire(from).resolve(manifest), "../dist/bundle"), "");
+  const defines = new RegExp(`^(async )?(function\\*?|var) ${name}\\b[^]*^  ${name},?$`, "m");
+  const files = folder === "" ? [] : readdirSync(folder).map((file) => join(folder, file));
+  const file = files.find((path) => defines.test(readFileSync(path, "utf8")));
+  return file && pathToFileURL(file).href;
 }
 
 function placesOf(path: string): string[] {

@@ -159,11 +159,14 @@ function versionIn(folder: string): string | undefined {
   return versions.get(folder);
 }
 
+/** An update of acme is no change of the user's code: our packages keep the version of the first run folders. */
+export const withoutOurVersion = (id: string) => id.replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
+
 function readVersion(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
   try {
     const { name, version } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
-    return `${name}@${version}`;
+    return withoutOurVersion(`${name}@${version}`);
   } catch {
     // A package that cannot be read is known by its place.
     return pathToFileURL(path).href;

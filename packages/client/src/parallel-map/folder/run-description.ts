@@ -4,7 +4,7 @@
 import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
 import type { Wording } from "@acme/runtime/text";
-import { decodeValue, type EncodedValue, encodeValue, hashFrames, mapTexts } from "@acme/serialize";
+import { decodeValue, type EncodedValue, encodeValue, hashFrames, relocate } from "@acme/serialize";
 import { mapLimits, recordLimits } from "../../limits.js";
 import { readFrames, writeFrames } from "../calls/frame-files.js";
 import type { CallLayout } from "../calls/make-calls.js";
@@ -230,9 +230,8 @@ export async function restoreInputs(
   try {
     const frames = readFrames(paths.inputs);
     if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
-    document = (await decodeValue(move ? mapTexts(frames, move) : frames, {
-      skipsCode,
-    })) as InputsDocument;
+    const here = relocate(frames, import.meta.url, move);
+    document = (await decodeValue(here, { skipsCode })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
   }

@@ -9,8 +9,8 @@ import {
   decodeValue,
   encodeValue,
   formerCodeHash,
-  mapTexts,
   packFunction,
+  relocate,
   type Snapshot,
   withCurrentModules,
 } from "@acme/serialize";
@@ -77,7 +77,7 @@ async function readCode(
 ): Promise<Code & { readonly command?: CommandSpec }> {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
   const read = readFrames(codePath(paths, stored));
-  const frames = move === undefined ? read : mapTexts(read, move);
+  const frames = relocate(read, import.meta.url, move);
   // Earlier versions packed a command as a function of their own installation.
   const bound = boundArgument(frames, "runCommand");
   const command = bound ? ((await decodeValue(bound)) as CommandSpec) : await commandIn(frames);
