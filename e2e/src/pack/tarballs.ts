@@ -36,7 +36,7 @@ export async function packAll(
 }
 
 /** The pnpm that runs this test, or the one that the README names. */
-function pnpmCommand(): string[] {
+export function pnpmCommand(): string[] {
   const running = process.env.npm_execpath ?? "";
   return /pnpm[^/\\]*$/.test(running) ? [process.execPath, running] : ["npx", "-y", "pnpm@10"];
 }

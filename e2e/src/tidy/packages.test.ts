@@ -4,7 +4,13 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { expectNone } from "./offences.js";
-import { listPackages, type Package, readManifest, repositoryRoot } from "./repository.js";
+import {
+  listPackages,
+  type Package,
+  readManifest,
+  readSource,
+  repositoryRoot,
+} from "./repository.js";
 
 const packages = listPackages();
 
@@ -23,6 +29,7 @@ function judge({ folder, shortName, manifest }: Package): string[] {
   demand(manifest.name === `@acme/${shortName}`, `is not named @acme/${shortName}`);
   demand(/^\d+\.\d+\.\d+/.test(manifest.version ?? ""), "has no version");
   demand((manifest.description ?? "").length >= 20, "has no description of a sentence");
+  demand(manifest.publishConfig?.access === "public", 'publishConfig.access is not "public"');
   demand(manifest.engines?.node === ">=20.19", 'engines.node is not ">=20.19"');
   const built = shortName === "dashboard" ? "dist/page" : "dist/bundle";
   demand(manifest.files?.includes(built) === true, `files does not list ${built}`);
@@ -56,6 +63,27 @@ function judge({ folder, shortName, manifest }: Package): string[] {
 it("every package can be published, and nothing else can", () => {
   expect(packages.length).toBeGreaterThan(9);
   expectNone(packages.flatMap(judge), "Correct these manifests:");
+});
+
+it("the npm packages and the Python package have one version", () => {
+  const inFile = (path: string) =>
+    [path, /^_*version_* = "(.*)"$/m.exec(readSource(path).text)?.[1]] as const;
+  const versions = [
+    ...packages
+      .filter(({ folder }) => folder.startsWith("packages/"))
+      .map(({ folder, manifest }) => [`${folder}/package.json`, manifest.version] as const),
+    inFile("python/pyproject.toml"),
+    inFile("python/src/acme_js/__init__.py"),
+  ];
+  const { version } = readManifest("packages/acme");
+  expectNone(
+    versions.filter(([, own]) => own !== version).map(([path, own]) => `${path}: ${own}`),
+    `@acme/acme has version ${version}; set it here too:`,
+  );
+});
+
+it("the Python package has the project's licence", () => {
+  expect(readSource("python/LICENSE").text).toBe(readSource("LICENSE").text);
 });
 
 it("the root is private, has no version, and floats on any pnpm of a major version", () => {

@@ -26,6 +26,7 @@ export interface Manifest {
   description?: string;
   license?: string;
   type?: string;
+  publishConfig?: { access?: string };
   engines?: Record<string, string>;
   files?: string[];
   bin?: Record<string, string>;

@@ -36,7 +36,7 @@ __all__ = [
     "python_only",
     "submit",
 ]
-__version__ = "0.1.0"
+__version__ = "0.2.0"
 
 JS: Final[Mapping[str, float]] = {"LANG-js": 1}
 """What a task asks for that JavaScript workers have: one of their threads."""
