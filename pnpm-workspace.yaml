@@ -57,6 +57,7 @@ catalog:
   tar-stream: 3.1.7
   tinyglobby: 0.2.17
   tsx: 4.23.16
+  typedoc: 0.28.20
   typescript: 7.1.2
   uplot: 1.6.32
   vitest: 4.1.12

@@ -49,7 +49,7 @@ const measuring = [
 
 /** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
-  "e2e/src/{commands,fuzz,pack,rerun,sim}/**/*.test.ts",
+  "e2e/src/{commands,fuzz,pack,reference,rerun,sim}/**/*.test.ts",
   "e2e/src/client/{forgotten-futures,large-maps,new-scheduler,no-idle-slots}.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",

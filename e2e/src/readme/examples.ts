@@ -9,6 +9,7 @@ import { clustersFolder } from "@acme/credentials";
 import { execa } from "execa";
 import { expect } from "vitest";
 import { pythonFor } from "../python/site.js";
+import { generatedMark } from "../reference/markdown.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
 import { listPaths, readSource, repositoryRoot } from "../tidy/repository.js";
@@ -31,7 +32,10 @@ const exampleMs = 60_000;
 export function pagesWithExamples(): ReadonlyMap<string, readonly Example[]> {
   const pages = listPaths().filter((path) => path.endsWith(".md"));
   const found = pages.map((path) => {
-    const examples = examplesIn(readSource(path).text).filter(({ reason }) => reason === "");
+    const { text } = readSource(path);
+    // The code of generated pages is signatures and excerpts.
+    const all = text.startsWith(generatedMark) ? [] : examplesIn(text);
+    const examples = all.filter(({ reason }) => reason === "");
     return [path, examples] as const;
   });
   return new Map(found.filter(([, examples]) => examples.length > 0));

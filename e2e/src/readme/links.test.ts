@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
+import { anchorsFor } from "../reference/markdown.js";
 import { listPaths, readSource, repositoryRoot } from "../tidy/repository.js";
 
 const pages = listPaths().filter((path) => path.endsWith(".md"));
@@ -12,12 +13,15 @@ const withoutCode = (text: string): string => text.replace(/^```[\s\S]*?^```$/gm
 /** As GitHub names them. */
 function anchorsOf(text: string): string[] {
   const headings = withoutCode(text).matchAll(/^#+ (.+)$/gm);
-  return Array.from(headings, ([, heading = ""]) =>
-    heading
-      .toLowerCase()
-      .replace(/[^\p{L}\p{N}_ -]/gu, "")
-      .replaceAll(" ", "-"),
-  );
+  return anchorsFor(Array.from(headings, ([, heading = ""]) => heading));
+}
+
+/** The API reference has a thousand links to itself. */
+const anchors = new Map<string, readonly string[]>();
+
+function hasAnchor(path: string, anchor: string): boolean {
+  if (!anchors.has(path)) anchors.set(path, anchorsOf(readSource(path).text));
+  return anchors.get(path)?.includes(anchor) === true;
 }
 
 function deadLinks(path: string): string[] {
@@ -26,13 +30,13 @@ function deadLinks(path: string): string[] {
   return Array.from(links).flatMap(([link, file = "", anchor]) => {
     const target = file === "" ? path : join(dirname(path), file);
     if (!existsSync(join(repositoryRoot, target))) return [`${path}: ${link}`];
-    const isThere = anchor === undefined || anchorsOf(readSource(target).text).includes(anchor);
+    const isThere = anchor === undefined || hasAnchor(target, anchor);
     return isThere ? [] : [`${path}: ${link}`];
   });
 }
 
 it("finds headings, and links to nowhere", () => {
-  expect(anchorsOf("# A `b`: c\n```sh\n# no\n```\n## d")).toEqual(["a-b-c", "d"]);
+  expect(anchorsOf("# A `b`: c\n```sh\n# no\n```\n## d\n## D")).toEqual(["a-b-c", "d", "d-1"]);
   expect(pages.length).toBeGreaterThan(10);
 });
 

@@ -1,0 +1,230 @@
+// Writes one export of the API page from TypeDoc's model: description, signatures, members, examples.
+// Not with typedoc-plugin-markdown: it gives the parameters and the result of each method headings of
+// their own, and one page with some hundred exports has to be more compact than that.
+import {
+  type Comment,
+  type CommentDisplayPart,
+  type DeclarationReflection as Declaration,
+  ReflectionKind as Kind,
+  type ParameterReflection,
+  type SignatureReflection as Signature,
+  type SomeType,
+  type TypeParameterReflection,
+} from "typedoc";
+import { code, fenced, prose, table } from "./markdown.js";
+
+export interface Context {
+  /** The anchor of each export on the page. */
+  readonly anchors: ReadonlyMap<string, string>;
+  /** The page of these anchors; empty on that page itself. */
+  readonly page: string;
+  /** Collects the names that lack a description. */
+  readonly undescribed: string[];
+}
+
+export const headingOf = ({ name, kind }: Declaration): string =>
+  kind === Kind.Function ? `${name}()` : name;
+
+/** Classes that extend `Error`, directly or not. */
+export function isErrorClass({ kind, name, extendedTypes = [] }: Declaration): boolean {
+  const names = [name, ...extendedTypes.map(String)];
+  return kind === Kind.Class && names.some((one) => one.endsWith("Error"));
+}
+
+export function entryBlocks(entry: Declaration, context: Context): string[] {
+  const heading = `### ${headingOf(entry)}`;
+  if (entry.kind === Kind.Function) return [heading, ...callable(entry, entry.name, context)];
+  if (summaryOf(entry.comment, context) === "") context.undescribed.push(entry.name);
+  const members = membersOf(entry, context);
+  const methods = members.filter(({ signatures }) => signatures !== undefined);
+  const properties = members.filter((member) => !methods.includes(member));
+  const rows = properties.flatMap((one) => propertyRows(one, [entry.name], context));
+  return [
+    heading,
+    declarationOf(entry, context),
+    ...commentBlocks(entry.comment, context),
+    ...(entry.signatures ?? []).flatMap((one) => signatureBlocks([one], "", context)),
+    table(["Property", "Type", "Description"], rows),
+    ...properties.flatMap((one) => examplesOf(commentOf(one))),
+    ...methods.flatMap((method) => methodBlocks(entry, method, context)),
+  ];
+}
+
+/** Its own members, and those that it inherits from something that is not on the page. */
+function membersOf(entry: Declaration, { anchors }: Context): Declaration[] {
+  const parents = (entry.extendedTypes ?? []).flatMap((type) =>
+    type.type === "reference" && anchors.has(type.name) ? (type.reflection ?? []) : [],
+  ) as Declaration[];
+  const ofParents = new Set(parents.flatMap((one) => one.children ?? []).map(({ name }) => name));
+  const isError = isErrorClass(entry);
+  return (entry.children ?? fieldsOf(entry.type)).filter((member) => {
+    const { name, kind, flags } = member;
+    // Constructors without a comment are those that only the library calls.
+    if (kind === Kind.Constructor) return !isError && commentOf(member) !== undefined;
+    if (flags.isInherited && ofParents.has(name)) return false;
+    if (isError && (name === "code" || name === "name")) return false;
+    return !/^[[_]/.test(name) || /^\[(async)?(iterator|dispose)\]$/i.test(name);
+  });
+}
+
+/** The fields of the object literals in a type. */
+function fieldsOf(type: SomeType | undefined): Declaration[] {
+  if (type?.type === "reflection") return type.declaration.children ?? [];
+  if (type?.type === "intersection") return type.types.flatMap(fieldsOf);
+  if (type?.type !== "union") return [];
+  const objects = type.types.filter((one) => fieldsOf(one).length > 0);
+  return objects.length === 1 ? fieldsOf(objects[0]) : [];
+}
+
+export const commentOf = (member: Declaration): Comment | undefined =>
+  member.comment ?? member.getSignature?.comment ?? member.signatures?.[0]?.comment;
+
+function declarationOf(entry: Declaration, context: Context): string {
+  const name = `${entry.name}${typeParameters(entry.typeParameters)}`;
+  if (entry.kind === Kind.Variable) return fenced("ts", `const ${name}: ${entry.type}`);
+  if (entry.type !== undefined) return fenced("ts", `type ${name} = ${entry.type}`);
+  const parents = (entry.extendedTypes ?? []).flatMap((type) =>
+    type.type === "reference" && context.anchors.has(type.name) ? linkTo(type.name, context) : [],
+  );
+  const kind = `${entry.kind === Kind.Class ? "Class" : "Interface"} ${code(name)}`;
+  const literal = entry.children?.find((member) => member.name === "code")?.type;
+  const hasCode = isErrorClass(entry) && literal?.type === "literal";
+  const extended = parents.length === 0 ? "" : `, extends ${parents.join(", ")}`;
+  return `${kind}${extended}${hasCode ? `, code ${code(String(literal.value))}` : ""}.`;
+}
+
+function propertyRows(member: Declaration, owners: string[], context: Context): string[][] {
+  const path = [...owners, member.name];
+  const comment = commentOf(member);
+  const text = [summaryOf(comment, context), ...notesOf(comment, context)].join(" ").trim();
+  // The fields of a nested object may be explained by the comment of that object.
+  if (text === "" && owners.length === 1) context.undescribed.push(path.join("."));
+  const type = member.type ?? member.getSignature?.type;
+  const name = `${member.flags.isStatic ? "static " : ""}${path.slice(1).join(".")}`;
+  const { isOptional } = member.flags;
+  const fields = fieldsOf(type).filter((field) => commentOf(field) !== undefined);
+  return [
+    [code(isOptional ? `${name}?` : name), typeCell(type, isOptional, context), text],
+    ...fields.flatMap((field) => propertyRows(field, path, context)),
+  ];
+}
+
+const typeText = (type: SomeType | undefined, isOptional: boolean): string =>
+  type?.type === "union" && isOptional
+    ? `${type}`.replace(/^undefined \| | \| undefined$/, "")
+    : `${type}`;
+
+/** A type that is an export, or a list of one, links to it. */
+function typeCell(type: SomeType | undefined, isOptional: boolean, context: Context): string {
+  const text = typeText(type, isOptional);
+  return linkTo(/^(?:readonly )?(\w+)(?:<.*>|\[\])?$/.exec(text)?.[1] ?? "", context, text);
+}
+
+function methodBlocks(owner: Declaration, method: Declaration, context: Context): string[] {
+  const isConstructor = method.kind === Kind.Constructor;
+  const own = method.name.replace(/^\[/, "[Symbol.");
+  const name = isConstructor
+    ? `new ${owner.name}`
+    : `${method.flags.isStatic ? "static " : ""}${own}`;
+  const title = isConstructor ? name : `${owner.name}${own.startsWith("[") ? "" : "."}${own}`;
+  return [`#### ${code(`${title}()`)}`, ...callable(method, name, context, title)];
+}
+
+/** Overloads without a comment of their own stand with the one before them. */
+function callable(fn: Declaration, name: string, context: Context, title = name): string[] {
+  const groups: Signature[][] = [];
+  for (const signature of fn.signatures ?? []) {
+    const last = groups.at(-1);
+    const text = summaryOf(signature.comment, context);
+    if (last && ["", summaryOf(last[0]?.comment, context)].includes(text)) last.push(signature);
+    else groups.push([signature]);
+  }
+  const described = [fn.comment, groups[0]?.[0]?.comment].some(
+    (comment) => summaryOf(comment, context) !== "" || comment?.getTag("@returns") !== undefined,
+  );
+  // The comment of its class describes a constructor.
+  if (!described && fn.kind !== Kind.Constructor) context.undescribed.push(title);
+  const blocks = groups.flatMap((group) => signatureBlocks(group, name, context));
+  return [...commentBlocks(fn.comment, context), ...blocks];
+}
+
+function signatureBlocks(overloads: Signature[], name: string, context: Context): string[] {
+  const [{ comment, parameters = [] }] = overloads as [Signature];
+  const rows = parameters.map((one) => [
+    code(parameterName(one)),
+    typeCell(one.type, one.flags.isOptional, context),
+    summaryOf(one.comment, context),
+  ]);
+  const saysMore = rows.some(([, type, text]) => text !== "" || type?.startsWith("["));
+  return [
+    fenced("ts", overloads.map((one) => signatureText(one, name)).join("\n")),
+    summaryOf(comment, context),
+    saysMore ? table(["Parameter", "Type", "Description"], rows) : "",
+    ...notesOf(comment, context),
+    ...examplesOf(comment),
+  ];
+}
+
+function parameterName({ name, flags, defaultValue }: ParameterReflection): string {
+  const own = name === "__namedParameters" ? "options" : name;
+  return flags.isOptional || defaultValue !== undefined ? `${own}?` : own;
+}
+
+const signatureColumns = 100;
+
+function signatureText(signature: Signature, name: string): string {
+  const list = (signature.parameters ?? []).map(
+    (one) => `${parameterName(one)}: ${typeText(one.type, one.flags.isOptional)}`,
+  );
+  const start = `${name}${typeParameters(signature.typeParameters)}(`;
+  const end = name.startsWith("new ") ? ")" : `): ${signature.type}`;
+  const line = `${start}${list.join(", ")}${end}`;
+  if (line.length <= signatureColumns || list.length === 0) return line;
+  return [start, ...list.map((one) => `  ${one},`), end].join("\n");
+}
+
+function typeParameters(list: readonly TypeParameterReflection[] = []): string {
+  const texts = list.map(({ name, type }) => (type ? `${name} extends ${type}` : name));
+  return texts.length === 0 ? "" : `<${texts.join(", ")}>`;
+}
+
+const commentBlocks = (comment: Comment | undefined, context: Context): string[] => [
+  summaryOf(comment, context),
+  ...notesOf(comment, context),
+  ...examplesOf(comment),
+];
+
+export const summaryOf = (comment: Comment | undefined, context: Context): string =>
+  textOf(comment?.summary ?? [], context);
+
+/** Tags such as `@returns` and `@throws`, a paragraph each. */
+function notesOf(comment: Comment | undefined, context: Context): string[] {
+  const tags = (comment?.blockTags ?? []).filter(({ tag }) => tag !== "@example");
+  return tags.map(({ tag, content }) => {
+    const text = textOf(content, context).replace(/`[^`]*`|\b[A-Z]\w+Error\b/g, (word) =>
+      context.anchors.has(word) ? linkTo(word, context) : word,
+    );
+    return `**${tag.charAt(1).toUpperCase()}${tag.slice(2)}** ${text}`;
+  });
+}
+
+function examplesOf(comment: Comment | undefined): string[] {
+  return (comment?.getTags("@example") ?? []).map(({ content }) => {
+    const text = content.map((part) => part.text).join("");
+    return `Example:\n\n${text.includes("```") ? text.trim() : fenced("ts", text.trim())}`;
+  });
+}
+
+function textOf(parts: readonly CommentDisplayPart[], context: Context): string {
+  const texts = parts.map(({ kind, text }) => {
+    if (kind === "inline-tag") return linkTo(text.trim().replace(/\..*/, ""), context, text.trim());
+    return kind === "text" ? prose(text) : text;
+  });
+  return texts.join("").trim();
+}
+
+/** Plain code if the name is no export. */
+export function linkTo(name: string, { anchors, page }: Context, text = name): string {
+  const anchor = anchors.get(name);
+  return anchor === undefined ? code(text) : `[${code(text)}](${page}#${anchor})`;
+}

@@ -1,0 +1,66 @@
+// docs/reference/commands.md: the real --help of every command, with subcommands found in that help.
+// Runs the built programs, so the page cannot differ from what users see.
+import { join } from "node:path";
+import { execa } from "execa";
+import { repositoryRoot } from "../tidy/repository.js";
+import { anchorOf, code, fenced, type Page, pageText, prose, table } from "./markdown.js";
+import { matches } from "./product-source.js";
+
+const programs: Readonly<Record<string, string>> = {
+  acme: "packages/acme/bin/acme.js",
+  "acme-scheduler": "packages/scheduler/bin/acme-scheduler.js",
+  "acme-worker": "packages/worker/bin/acme-worker.js",
+};
+
+interface Help {
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The help of a command, followed by those of its subcommands. */
+async function helpsOf(name: string): Promise<Help[]> {
+  const [program = "", ...words] = name.split(" ");
+  const path = join(repositoryRoot, programs[program] as string);
+  const env = { NO_COLOR: "1", FORCE_COLOR: undefined };
+  const { stdout: text } = await execa(process.execPath, [path, ...words, "--help"], { env });
+  const below = await Promise.all(
+    subcommandsIn(name, text).map((one) => helpsOf(`${name} ${one}`)),
+  );
+  return [{ name, text }, ...below.flat()];
+}
+
+/** Those in commander's lists, whatever their titles, and those with a usage line of their own. */
+function subcommandsIn(name: string, help: string): string[] {
+  const lists = help
+    .split(/\n\n+/)
+    .filter((block) => /^(?!Arguments|Usage|Example|Exit|Environment)\S.*:\n/.test(block));
+  const listed = /^Usage:.*\[command\]/.test(help)
+    ? matches(lists.join("\n"), /^ {2}([a-z][\w-]*)(?: [[<]| {2})/gm)
+    : [];
+  const [usage = ""] = help.split("\n\n");
+  const apart = matches(usage, new RegExp(`^ +${name} ([a-z][\\w-]*)`, "gm"));
+  return [...listed, ...apart].filter((one) => one !== "help");
+}
+
+/** The first sentence of the paragraph below the usage. */
+function purposeOf({ text }: Help): string {
+  const [, paragraph = ""] = text.split("\n\n");
+  return /:\n {2}/.test(paragraph) ? "" : (paragraph.split(/(?<=\.)\s/)[0] as string);
+}
+
+export async function commandsPage(): Promise<Page> {
+  const helps = (await Promise.all(Object.keys(programs).map(helpsOf))).flat();
+  const index = helps.map((help) => [
+    `[${code(help.name)}](#${anchorOf(help.name)})`,
+    prose(purposeOf(help)),
+  ]);
+  const text = pageText("the --help of each command", [
+    "# Command reference",
+    "The output of `--help` for every command. In a project that has installed `@acme/acme`, run " +
+      "them with `npx`, as in `npx acme map --help`.",
+    table(["Command", "Purpose"], index),
+    ...helps.flatMap(({ name, text }) => [`## ${name}`, fenced("text", text.trimEnd())]),
+  ]);
+  const undescribed = helps.filter((help) => purposeOf(help) === "");
+  return { text, problems: undescribed.map(({ name }) => `${name} has no description`) };
+}

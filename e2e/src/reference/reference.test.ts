@@ -1,0 +1,72 @@
+// The generated reference is up to date and complete, and the generator notices what is missing.
+import { beforeAll, expect, it } from "vitest";
+import { expectNone } from "../tidy/offences.js";
+import { readSource, type SourceFile } from "../tidy/repository.js";
+import { type Api, readApi } from "./api-model.js";
+import { apiPage, contextOf } from "./api-page.js";
+import { configurationPage } from "./configuration-page.js";
+import { errorsPage } from "./errors-page.js";
+import type { Page } from "./markdown.js";
+import { referencePages } from "./pages.js";
+import { productSources } from "./product-source.js";
+
+let api: Api;
+let pages: ReadonlyMap<string, Page>;
+
+beforeAll(async () => {
+  api = await readApi();
+  pages = await referencePages(api);
+});
+
+it("the pages are up to date", () => {
+  const outdated = [...pages].filter(([path, { text }]) => readSource(path).text !== text);
+  expectNone(
+    outdated.map(([path]) => path),
+    "These pages are outdated. Run `pnpm docs:reference`:",
+  );
+});
+
+it("every export, member, command, setting and error code has a description", () => {
+  const problems = [...pages.values()].flatMap((page) => page.problems);
+  expectNone(problems, "Correct these, then run `pnpm docs:reference`:");
+});
+
+it.for([
+  ["api", ["### asCompleted()", "#### `Client.submit()`", "| `walltime?` |"]],
+  ["commands", ["## acme map", "## acme jobs clean", "## acme-worker doctor"]],
+  ["configuration", ["| `job-cpu`, `ncpus` | `jobCpu` |", "`slurm`"]],
+  ["errors", ["| `MAP_FAILED` | [`MapError`](api.md#maperror) |", "| `MODULE_MISMATCH` |"]],
+] as const)("%s.md has what is known to be there", ([name, parts]) => {
+  const text = pages.get(`docs/reference/${name}.md`)?.text ?? "";
+  expect(parts.filter((part) => !text.includes(part))).toEqual([]);
+});
+
+const withSource = (text: string): SourceFile[] => [
+  ...productSources(),
+  { path: "packages/client/src/new.ts", text, isTest: false, isFixture: false },
+];
+
+it("reports a new key, a computed key and a new variable", () => {
+  const text = 'config.getNumber("client.new", 1); config.get(name); process.env.ACME_NEW;';
+  expect(configurationPage(withSource(text), api, contextOf(api, "")).problems).toEqual([
+    expect.stringContaining("new.ts computes configuration keys"),
+    "client.new is not in settings.ts",
+    "ACME_NEW is not in settings.ts",
+  ]);
+});
+
+it("reports an error class without a comment", () => {
+  const sources = withSource('class NewError extends AcmeError { readonly code = "NEW"; }');
+  const { problems } = errorsPage(sources, contextOf(api, ""), () => false);
+  expect(problems).toContainEqual(expect.stringMatching(/^NEW .* has no description$/));
+});
+
+it("reports an export and a member without a comment", ({ onTestFinished }) => {
+  for (const name of ["JobOptions", "JobOptions.cores"]) {
+    const reflection = api.project.getChildByName(name)!;
+    const { comment } = reflection;
+    onTestFinished(() => void Object.assign(reflection, { comment }));
+    delete reflection.comment;
+    expect(apiPage(api).problems).toContain(`${name} has no description`);
+  }
+});
