@@ -75,8 +75,8 @@ function jobRows(text: string, { project }: Api, context: Context): string[][] {
   });
 }
 
-const sourcesOfSettings = `acme reads Dask's configuration files and variables, and its own in the same format. An option in
-code or on the command line overrides them all. From lowest to highest precedence:
+const sourcesOfSettings = `acme reads Dask's configuration files and variables, and its own in the same format.
+An option in code or on the command line overrides them all. From lowest to highest precedence:
 
 1. \`/etc/dask\`, \`etc/dask\` in the active conda or virtual environment, \`~/.config/dask\`, \`$DASK_CONFIG\`
 2. \`/etc/acme\`, \`etc/acme\` in that environment, \`~/.config/acme\`, \`$ACME_CONFIG\`
@@ -91,8 +91,9 @@ jobqueue:
     queue: short
     memory: 8 GB`;
 
-const asVariables = `In a variable, \`__\` separates the levels: \`ACME_JOBQUEUE__SLURM__QUEUE=short\`. In keys, \`-\` and \`_\`
-are the same. Sizes are bytes or have a unit (\`4 GiB\`); durations are seconds or have a unit (\`2min\`).`;
+const asVariables = `In a variable, \`__\` separates the levels: \`ACME_JOBQUEUE__SLURM__QUEUE=short\`.
+In keys, \`-\` and \`_\` are the same.
+Sizes are bytes or have a unit (\`4 GiB\`); durations are seconds or have a unit (\`2min\`).`;
 
 export function configurationPage(
   sources: readonly SourceFile[],
@@ -121,8 +122,10 @@ export function configurationPage(
     fenced("yaml", example),
     asVariables,
     "## Batch jobs",
-    `These keys go below \`jobqueue.<system>\`, where the system is one of ${systems.map(code).join(", ")}. ` +
-      `They are the defaults for ${linkTo("JobOptions", context)}. Of two keys in a row, the first that is set is used.`,
+    `These keys go below \`jobqueue.<system>\`, where the system is one of ` +
+      `${systems.map(code).join(", ")}. ` +
+      `They are the defaults for ${linkTo("JobOptions", context)}. ` +
+      "Of two keys in a row, the first that is set is used.",
     table(["Key", "Option", "Meaning and default"], jobs),
     "These say where the scheduler of such a cluster listens:",
     settings(jobqueue, listed.listenSettings),
