@@ -93,19 +93,17 @@ export interface MapActions {
 }
 
 const mapHelp = `
-Inputs, in the order of the function's parameters:
-  --input 0:21            numbers from 0 up to 21, which is left out; 0:21:3 in steps of 3,
-                          0:1:0.25 in steps of a quarter
-  --input 1,2,3           values; a function gets numbers and true, false as such, a program
-                          always the text
-  --files 'data/*.nii'    the names of files and folders, sorted; quoted or expanded by the shell
-  --input values.json     the entries of a list; so does '[[1,2],[3,4]]'
-  --input @subjects.txt   the lines of a file; @- those of standard input
-  --input people.tsv      the rows of a table (.tsv, .csv, .xlsx) whose first line names the
-                          columns: a function gets objects, a program has {column}
-  --share 0.5             one value for all calls; JSON and files too
-  --input subject=@s.txt  a field of an object, which is the last argument
-  --type subject=text     the type of an input (by name, or 0, 1, … by position) or of a column
+Input syntax (inputs are passed in the order of the function's parameters):
+  --input 0:21            a range: 0 up to but excluding 21; with a step: 0:21:3, 0:1:0.25
+  --input 1,2,3           a list; a function receives numbers and booleans, a program text
+  --files 'data/*.nii'    file and folder names, sorted; quoted or expanded by the shell
+  --input values.json     the entries of a JSON array; also inline, as '[[1,2],[3,4]]'
+  --input @subjects.txt   the lines of a file; @- reads standard input
+  --input people.tsv      the rows of a table (.tsv, .csv, .xlsx) with a header line:
+                          a function receives objects, a program uses {column}
+  --share 0.5             one value for all calls; also accepts JSON and files
+  --input subject=@s.txt  a named input: a field of an object passed as the last argument
+  --type subject=text     the type of a column or an input (by name, or by position from 0)
 
 Examples:
   acme map ./analysis.ts#computeConnectome --input 0:21 --workers 4 --result-shape 28,28,_
@@ -114,10 +112,13 @@ Examples:
   acme map --command "Rscript fit.R {participant_id} {age}" --input participants.tsv
   acme map --command "Rscript fit.R {0}" --reads numbers --input 1:100 --result-shape _,3
 
-No shell reads the line of --command: for > | && * $HOME ~ write sh -c '…' around it.
+--command is not run by a shell: to use > | && * $HOME or ~, wrap it in sh -c '…'.
 
-Standard output gets the path of the results alone (with --output memory: one JSON value per line).
-Exit code: 0 all is done, 1 calls failed, 2 the words make no sense, 130 Ctrl-C.`;
+Only the path of the results is printed to stdout (with --output memory: one JSON value per line).
+Exit codes: 0 success, 1 some calls failed, 2 invalid usage, 130 interrupted by Ctrl-C.`;
+
+const folderHelp = "run folder (the --output-dir of acme map)";
+const nameHelp = "select a run by function name, if the folder holds several";
 
 export function addMapCommands(acme: Command, actions: MapActions): void {
   addMap(acme, actions);
@@ -125,9 +126,9 @@ export function addMapCommands(acme: Command, actions: MapActions): void {
   addResults(acme, actions);
   acme
     .command("cancel")
-    .description("end a detached run and all its jobs; finished results stay")
-    .argument("<folder>", "of the run")
-    .option("--name <function>", "where the folder holds runs of several")
+    .description("cancel a detached run and its jobs; finished results are kept")
+    .argument("<folder>", folderHelp)
+    .option("--name <function>", nameHelp)
     .action((folder: string, options) => actions.cancel(folder, options));
 }
 
@@ -147,35 +148,21 @@ function addMap(acme: Command, actions: MapActions): void {
     patterns = [];
     return inputs.push({ text, isShared: false, morePatterns: patterns });
   };
+  const [input, types] = [noteInput(false), valueTypes.join(", ")];
   const map = acme
     .command("map")
-    .description("call a function, or a program, once per input on a cluster")
-    .argument(
-      "[function]",
-      "file and function, as ./analysis.ts#compute or analysis.py#compute; the default export without #",
-    )
-    .option("-c, --command <line>", "call this program instead: {0}, {name} are its inputs")
-    .option(
-      "-i, --input <values>",
-      "one value per call; may be given several times",
-      noteInput(false),
-    )
-    .option("--files <patterns...>", "one file per call, by its name; likewise", noteFiles)
-    .option("-s, --share <value>", "one value for all calls; likewise", noteInput(true))
-    .option("--grid", "a call for every combination of the inputs' values")
-    .option("--times <n>", "so many calls, where no input says how many", count)
-    .option("--type <name=type>", `of an input or column: ${valueTypes.join(", ")}`, statedType)
-    .option(
-      "--needs <path>",
-      "a file, folder or glob that each call reads: data/{subject}.nii",
-      more,
-    )
-    .option(
-      "--makes <path>",
-      "one that each call must write; both may be given several times",
-      more,
-    )
-    .option("--seed <n>", "from which the seeds of the calls are made (default: a new one)", count);
+    .description("run a function or program once per input, locally or on a cluster")
+    .argument("[function]", "function to run, as a.ts#compute, a.py#compute or a.ts (default export)")
+    .optionsGroup("Inputs:")
+    .option("-i, --input <values>", "values to map over, one per call; repeatable", input)
+    .option("--files <patterns...>", "file names to map over, one per call; repeatable", noteFiles)
+    .option("-s, --share <value>", "value passed to every call; repeatable", noteInput(true))
+    .option("--grid", "run every combination of the inputs (parameter sweep)")
+    .option("--times <n>", "number of calls, if no input determines it", count)
+    .option("--type <name=type>", `type of an input or column: ${types}`, statedType)
+    .option("--needs <path>", "file, folder or glob each call reads, as {0}.nii; repeatable", more)
+    .option("--makes <path>", "file, folder or glob each call must write; repeatable", more)
+    .option("--seed <n>", "base seed for the per-call random seeds (default: random)", count);
   addOutput(map);
   addProgram(map);
   addCluster(map);
@@ -204,28 +191,25 @@ function statedType(text: string, before: Readonly<Record<string, ValueType>> = 
 
 function addOutput(map: Command): void {
   map
-    .option("-o, --output-dir <folder>", "for the results (default: a new ./ACME_<time>)")
+    .optionsGroup("Results:")
+    .option("-o, --output-dir <folder>", "run folder for the results (default: ./ACME_<time>)")
     .addOption(
-      new Option("--output <kind>", "where results go")
+      new Option("--output <kind>", "how results are stored")
         .choices(["files", "single", "serialized", "memory", "none"])
         .default("files"),
     )
-    .option("--result-shape <sizes>", "of all results as one array, as 28,28,_: stacked at _")
-    .option("--result-dtype <name>", "numpy's name of the element type")
-    .option(
-      "--result-dims <names>",
-      "of the dimensions of that array, as region,time,subject",
-      list,
-    )
-    .option("--units <text>", "of its numbers, as mV")
+    .option("--result-shape <sizes>", "stack results into one array, as 28,28,_ (_: the call axis)")
+    .option("--result-dtype <name>", "NumPy dtype of the stored results, as float32")
+    .option("--result-dims <names>", "dimension names for --result-shape, as x,y,subject", list)
+    .option("--units <text>", "physical unit of the stacked array, as mV")
     .addOption(containerOption())
-    .option("--cleanup-payload", "remove the files of the calls once the container holds all");
+    .option("--cleanup-payload", "delete the per-call files once the container holds all results");
 }
 
 const containerOption = (): Option =>
   new Option(
     "--container <kind>",
-    "linked: it refers to the files of the calls, instead of holding a copy",
+    "whether the HDF5 container copies the results (auto) or links to the per-call files",
   ).choices(["auto", "linked"]);
 
 const more = (text: string, before: readonly string[] = []): string[] => [...before, text];
@@ -233,31 +217,26 @@ const more = (text: string, before: readonly string[] = []): string[] => [...bef
 const list = (text: string): string[] => text.split(",").map((name) => name.trim());
 
 function addProgram(map: Command): void {
+  const reads = new Option("--reads <kind>", "how to parse the program's stdout (default: text)");
   map
-    .addOption(
-      new Option("--reads <kind>", "what the program's output is (default: text)").choices([
-        "text",
-        "lines",
-        "json",
-        "numbers",
-        "none",
-      ]),
-    )
-    .option("--exit-codes <codes>", "of the program that mean success (default: 0)", codes)
-    .option("--env <name=value>", "variable for the program; may be given several times", variable)
-    .option("--cwd <folder>", "that the program runs in")
-    .option("--stdin <text>", "what the program reads, as {0}")
-    .option("--log <file>", "for what the program writes, as logs/{subject}.log");
+    .optionsGroup("Programs:")
+    .option("-c, --command <line>", "run a program; {0} and {name} are replaced by inputs")
+    .addOption(reads.choices(["text", "lines", "json", "numbers", "none"]))
+    .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", codes)
+    .option("--env <name=value>", "environment variable for the program; repeatable", variable)
+    .option("--cwd <folder>", "working directory of the program")
+    .option("--stdin <text>", "text for the program's standard input, as {0}")
+    .option("--log <file>", "file for the program's stdout and stderr, as logs/{subject}.log");
 }
 
 function addResume(acme: Command, actions: MapActions): void {
   const resume = acme
     .command("resume")
-    .description("go on with a run: compute what is missing or failed, and nothing else")
-    .argument("<folder>", "of the run")
-    .option("--name <function>", "where the folder holds runs of several")
-    .option("--function <function>", "as it is now, after a change: ./analysis.ts#compute")
-    .addOption(containerOption());
+    .description("resume a run: compute only the calls that are missing or failed")
+    .argument("<folder>", folderHelp)
+    .option("--name <function>", nameHelp)
+    .option("--function <function>", "use the current version of the function, as ./a.ts#compute")
+    .addOption(containerOption().helpGroup("Results:"));
   addCluster(resume);
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
@@ -265,78 +244,71 @@ function addResume(acme: Command, actions: MapActions): void {
 function addResults(acme: Command, actions: MapActions): void {
   acme
     .command("results")
-    .description("show what is in the folder of a run, and what failed")
-    .argument("<folder>", "of the run")
-    .option("--name <function>", "where the folder holds runs of several")
+    .description("show the progress, results and failures of a run")
+    .argument("<folder>", folderHelp)
+    .option("--name <function>", nameHelp)
     .addOption(
-      new Option("--table [format]", "print a row per call, with inputs and results, to stdout")
+      new Option("--table [format]", "print a table of inputs and results, one row per call")
         .choices(["csv", "tsv", "jsonl"])
         .preset("csv")
         .conflicts(["json", "paths", "verify", "consolidate", "tidy"]),
     )
-    .option("--wait", "first wait until the run has ended; the exit code is that of acme map")
-    .option("--json", "print it for programs, to stdout")
+    .option("--wait", "wait for the run to end, and exit with the code of acme map")
+    .option("--json", "print JSON to stdout")
     .option("--paths", "print the paths of result files, to stdout")
-    .option("--verify", "read all files and compare checksums; exit code 1 if one is not whole")
-    .option("--consolidate", "copy all results into the container")
-    .option("--tidy", "do so, and remove the files of the calls, which are not needed then")
+    .option("--verify", "verify the checksums of all result files; exit with 1 if any is damaged")
+    .option("--consolidate", "copy all results into the HDF5 container")
+    .option("--tidy", "consolidate, then delete the per-call files")
     .action((folder: string, options) => actions.results(folder, options));
 }
 
 function addCluster(command: Command): void {
+  const systems = "slurm (default if available), pbs, sge, lsf, moab, htcondor, oar";
   command
-    .option("-w, --workers <n>", "of a cluster that is started for it", count)
-    .option("-p, --partition <name>", "where that cluster's jobs go")
-    .option("-m, --mem <size>", 'memory of each worker, which its calls share, as "8 GB"')
+    .optionsGroup("Resources and jobs:")
+    .option("-w, --workers <n>", "number of workers to start", count)
+    .option("-p, --partition <name>", "partition (queue) to submit the jobs to")
+    .option("-m, --mem <size>", "memory per worker, shared by its calls, as 8GB")
     .option("--cpus-per-call <n>", "CPUs that each call needs; sets OMP_NUM_THREADS", count)
     .option("--mem-per-call <size>", "memory that each call needs, as 8GB")
     .option("--gpus-per-call <n>", "GPUs that each call needs; sets CUDA_VISIBLE_DEVICES", count)
-    .option(
-      "--batch-system <name>",
-      "slurm (default if it answers), pbs, sge, lsf, moab, htcondor, oar",
-    )
+    .option("--batch-system <name>", `batch system: ${systems}`)
     .option("--walltime <time>", "time limit of each job, as 2:00:00")
-    .option("--max-mem <size>", "calls killed for memory run again with twice as much, up to this")
-    .option("--max-walltime <time>", "likewise for calls killed at the time limit of their job")
-    .option("--account <name>", "that the jobs are charged to")
-    .option("--prologue <line>", "run first in each job, as 'module load fsl'; repeatable", more)
-    .option("--job-option <option>", "for each job, as --constraint=avx512; repeatable", more)
-    .option("--detach", "submit the run and return; see acme results and acme cancel")
-    .option("--then <command>", "run once when a detached run has ended; a summary is on its stdin")
+    .option("--account <name>", "account to charge the jobs to")
+    .option("--prologue <line>", "job setup line, as 'module load fsl'; repeatable", more)
+    .option("--job-option <option>", "extra job directive, as --qos=long; repeatable", more)
+    .option("--local", "run on this machine even if a batch system is available")
+    .option("--python <interpreter>", "Python interpreter (default: the active environment's)")
+    .option("--setup-timeout <seconds>", "how long to wait for the first worker", seconds)
+    .option("--cluster <name>", "use a running cluster by name (see acme list)")
+    .option("--scheduler <address>", "use a running cluster by scheduler address");
+  const where = "run the coordinator as a batch job (default) or as a background process here";
+  command
+    .optionsGroup("Detaching:")
+    .option("--detach", "submit the run and exit; see acme results and acme cancel")
+    .option("--then <command>", "shell command to run when the run ends; gets a summary on stdin")
+    .addOption(new Option("--coordinator <where>", where).choices(["job", "here"]))
+    .option("--coordinator-option <option>", "replaces --job-option for the coordinator job", more)
+    .optionsGroup("Failures:")
     .addOption(
-      new Option("--coordinator <where>", "of a detached run (default: job)").choices([
-        "job",
-        "here",
-      ]),
-    )
-    .option(
-      "--coordinator-option <option>",
-      "for its job, in place of --job-option; repeatable",
-      more,
-    )
-    .option("--local", "start them on this machine, also where there is a batch system")
-    .option("--python <interpreter>", "for a Python function (default: of the active environment)")
-    .option("--setup-timeout <seconds>", "that its first worker may take", seconds)
-    .option("--no-interactive", "ask nothing, also on a terminal")
-    .option("--cluster <name>", "use this one of your clusters, see acme list")
-    .option("--scheduler <address>", "use the cluster at this address")
-    .addOption(
-      new Option("--on-error <what>", "what a failed call does to the others")
+      new Option("--on-error <what>", "when a call fails: fail at the end, continue, or stop now")
         .choices(["throw", "continue", "fail-fast"])
         .default("throw"),
     )
-    .option("--retries <n>", "further attempts of a call that failed", count)
-    .option("--time-limit <seconds>", "that one attempt of a call may take", seconds)
-    .option("--grace-period <seconds>", "between SIGTERM and SIGKILL (default: 5)", seconds)
-    .option(
-      "--update",
-      "compute what is new or has changed since the run in the folder, keep the rest",
-    )
-    .option("--dry-run", "print what --update would do, and compute nothing")
-    .option("--redo <calls>", "compute these calls again, as 3,7", codes)
-    .option("--accept-new-code", "keep results of an earlier version of the function")
+    .option("--retries <n>", "number of times to retry a failed call (default: 0)", count)
+    .option("--time-limit <seconds>", "time limit for each attempt of a call", seconds)
+    .option("--grace-period <seconds>", "delay between SIGTERM and SIGKILL (default: 5)", seconds)
+    .option("--max-mem <size>", "retry out-of-memory calls with double the memory, up to this size")
+    .option("--max-walltime <time>", "retry calls that hit the walltime with double, up to this")
+    .optionsGroup("Reruns:")
+    .option("--update", "compute only new and outdated calls; keep the other results")
+    .option("--dry-run", "show what --update would compute, without running anything")
+    .option("--redo <calls>", "recompute the calls with these numbers, as 3,7", codes)
+    .option("--accept-new-code", "keep existing results although the function has changed")
+    .optionsGroup("Output:")
     .option("--paths", "print the path of each call's result instead of the container's")
-    .option("-q, --quiet", "tell nothing but errors");
+    .option("--no-interactive", "never prompt, even on a terminal")
+    .option("-q, --quiet", "print no progress messages, only errors");
 }
 
 function count(text: string): number {

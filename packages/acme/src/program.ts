@@ -24,39 +24,39 @@ export interface ConnectFlags {
 
 export function program(actions: Actions, version: string): Command {
   const acme = new Command("acme")
-    .description("Maps functions and programs over inputs, and looks after clusters.")
+    .description("Run functions and programs over many inputs, and monitor clusters.")
     .version(version, "--version")
     .exitOverride();
   addMapCommands(acme, actions);
   acme
     .command("env")
-    .description('print what a Python client or worker needs, for: eval "$(acme env NAME)"')
-    .argument("[name]", "of the cluster", defaultClusterName)
+    .description('print the environment for Python Dask clients: eval "$(acme env NAME)"')
+    .argument("[name]", "cluster name", defaultClusterName)
     .action((name: string) => actions.env(name));
   acme
     .command("list")
-    .description("show all clusters of this user")
-    .option("--json", "print it for programs, to stdout")
+    .description("list your clusters")
+    .option("--json", "print JSON to stdout")
     .action((options) => actions.list(options));
   acme
     .command("status")
-    .description("show what a cluster does, and the link to its dashboard")
-    .argument("[name]", "of the cluster, or its address", defaultClusterName)
-    .option("--json", "print it for programs, to stdout")
+    .description("show a cluster's workers, tasks and dashboard link")
+    .argument("[name]", "cluster name or scheduler address", defaultClusterName)
+    .option("--json", "print JSON to stdout")
     .action((name: string, options) => actions.status(name, options));
   acme
     .command("top")
-    .description("watch what a cluster does: progress, functions, failures, jobs, workers")
-    .argument("[name]", "of the cluster, or its address", defaultClusterName)
-    .option("--once", "print it once, to stdout")
+    .description("monitor a cluster live: progress, functions, failures, jobs, workers")
+    .argument("[name]", "cluster name or scheduler address", defaultClusterName)
+    .option("--once", "print one snapshot to stdout and exit")
     .action((name: string, options) => actions.top(name, options));
   acme
     .command("connect")
     .description("open an ssh tunnel to a cluster on another machine, until Ctrl-C")
-    .argument("<target>", "user@login, as for ssh")
-    .argument("[name]", "of the cluster there", defaultClusterName)
-    .option("--as <name>", "what it is called on this machine (default: the same)")
-    .option("--ssh-config <file>", "instead of your own ssh configuration")
+    .argument("<target>", "ssh destination, as user@login-node")
+    .argument("[name]", "cluster name on the remote machine", defaultClusterName)
+    .option("--as <name>", "local name for the cluster (default: its remote name)")
+    .option("--ssh-config <file>", "ssh configuration file to use instead of your own")
     .action((target: string, name: string, options) => actions.connect(target, name, options));
   addJobs(acme, actions);
   addSparkCommands(acme, actions);
@@ -66,13 +66,13 @@ export function program(actions: Actions, version: string): Command {
 function addJobs(acme: Command, actions: Actions): void {
   const jobs = acme
     .command("jobs")
-    .description("show the jobs of your clusters in the queue, and who they belong to")
-    .option("--json", "print it for programs, to stdout")
+    .description("list the batch jobs of your clusters")
+    .option("--json", "print JSON to stdout")
     .action((options) => actions.jobs(options));
   jobs
     .command("clean")
-    .description("cancel jobs whose cluster is gone, or all jobs of one cluster")
-    .argument("[cluster]", "all jobs of this one, whether it lives or not")
-    .option("-y, --yes", "do not ask")
+    .description("cancel orphaned jobs, or all jobs of one cluster")
+    .argument("[cluster]", "cancel all jobs of this cluster, even if it is still running")
+    .option("-y, --yes", "do not ask for confirmation")
     .action((cluster: string | undefined, options) => actions.cleanJobs(cluster, options));
 }

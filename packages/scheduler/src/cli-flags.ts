@@ -36,44 +36,38 @@ export interface Flags extends SecurityFiles {
 export function command(): Command {
   const many = (value: string, before: string[]) => [...before, value];
   const program = new Command("acme-scheduler")
-    .description("Starts a scheduler that workers and clients connect to.")
+    .description("Start a Dask-compatible scheduler that workers and clients connect to.")
     .version(packageVersion, "--version")
-    .option("--host <host>", "listen here: a name, an address or a URI; may be repeated", many, [])
-    .option(
-      "--port <port>",
-      "port of the scheduler; 0 takes a free one (default: 8786, or a free one if that is taken)",
-    )
+    .option("--host <host>", "host name, address or URI to listen on; repeatable", many, [])
+    .option("--port <port>", "port to listen on; 0: any (default: 8786, or any if that is in use)")
     .option("--interface <name>", "network interface to listen on, such as ib0")
-    .option("--towards <host>", "listen on the address that this machine has on the way there")
-    .option("--job <id>", "batch job that this scheduler runs in, for the contact file")
-    .option("--job-restarts <n>", "how often that job was started again (default: 0)")
-    .option("--protocol <scheme>", "tls or wss; with --insecure also tcp or ws (default: tls)")
-    .option("--name <name>", "of the cluster: its credentials are in ~/.acme/clusters/<name>")
-    .option(
-      "--take-over",
-      "take the place of the cluster's scheduler, if one runs, with all its work",
-    )
-    .option("--insecure", "no encryption: whoever reaches the port can run code as you")
-    .option("--tls-ca-file <file>", "authority of the certificates (PEM)")
+    .option("--towards <host>", "listen on the local address that routes to this host")
+    .option("--job <id>", "id of the scheduler's batch job, recorded in the scheduler file")
+    .option("--job-restarts <n>", "number of times the scheduler's job was requeued (default: 0)")
+    .option("--protocol <scheme>", "protocol: tls (default) or wss; with --insecure, tcp or ws")
+    .option("--name <name>", "cluster name; credentials are stored in ~/.acme/clusters/<name>")
+    .option("--take-over", "replace the cluster's running scheduler and take over its work")
+    .option("--insecure", "disable TLS: anyone who can reach the port can run code as you")
+    .option("--tls-ca-file <file>", "CA certificate file (PEM)")
     .option("--tls-cert <file>", "certificate of this scheduler (PEM)")
     .option("--tls-key <file>", "private key of this scheduler (PEM)")
-    .option("--dashboard", "serve /status, /metrics and /health over HTTP", true)
-    .option("--no-dashboard", "do not serve HTTP")
-    .option("--dashboard-address <host:port>", "address of the HTTP server", "127.0.0.1:8787")
-    .option("--pid-file <file>", "write the process id here")
-    .option("--scheduler-file <file>", "write the contact file here")
-    .option("--python <executable>", "unfolds graphs of Python clients; none: only workers do")
-    .option("--idle-timeout <time>", "end when nothing happened for this long, such as 1h")
-    .option("--no-restart", "end when the scheduler dies, instead of starting it again")
+    .option("--dashboard", "serve the dashboard (/status), /metrics and /health over HTTP", true)
+    .option("--no-dashboard", "disable the dashboard and all HTTP endpoints")
+    .option("--dashboard-address <host:port>", "address of the dashboard", "127.0.0.1:8787")
+    .option("--pid-file <file>", "file to write the process id to")
+    .option("--scheduler-file <file>", "file to write the connection information to (JSON)")
+    .option("--python <executable>", "Python that materializes Dask graphs; none: use workers")
+    .option("--idle-timeout <time>", "shut down after being idle for this long, such as 1h")
+    .option("--no-restart", "exit if the scheduler crashes instead of restarting it")
     .addOption(
       new Option(
         "--temporary",
-        "for programs that start a scheduler: it has a cluster of its own, prints no instructions, " +
-          "and ends when its standard input is closed",
+        "run as a child of another program: use a private cluster, print no instructions, " +
+          "and exit when standard input closes",
       ).conflicts("name"),
     )
     .addOption(
-      new Option("--log-level <level>").choices(["debug", "info", "warn", "error"]).default("info"),
+      new Option("--log-level <level>", "minimum level of log messages").choices(["debug", "info", "warn", "error"]).default("info"),
     );
   return withDasksOwn(program).exitOverride();
 }
@@ -107,7 +101,7 @@ function withDasksOwn(program: Command): Command {
 /** The batch job that the flags name. @throws UsageError */
 export function jobOf({ job, jobRestarts = "0" }: Flags): JobLife | undefined {
   if (!/^\d{1,9}$/.test(jobRestarts)) {
-    throw new UsageError(`--job-restarts: ${JSON.stringify(jobRestarts)} is no number`);
+    throw new UsageError(`--job-restarts: ${JSON.stringify(jobRestarts)} is not a number`);
   }
   return job === undefined ? undefined : { id: job, restarts: Number(jobRestarts) };
 }
@@ -191,7 +185,7 @@ export function listenAddresses({ hosts, protocols, ports }: ListenFlags): strin
 function portOf(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
   throw new ListenFlagsError(
-    `--port: ${JSON.stringify(text)} is no port; give 0 to 65535, where 0 takes a free one`,
+    `--port: ${JSON.stringify(text)} is not a port; give 0 to 65535, where 0 takes a free one`,
   );
 }
 
@@ -203,7 +197,7 @@ function addressOf(text: string, protocol: string, port: number, asked: readonly
   if (rest.split(":").length > 2 && !rest.startsWith("[")) return `${scheme}://[${rest}]:${port}`;
   const place = /^(\[[^\]]+\]|[^:[\]]*)(?::(\d{1,5}))?\/?$/.exec(rest);
   if (place === null) {
-    throw new ListenFlagsError(`--host: ${JSON.stringify(text)} is no host, address or URI`);
+    throw new ListenFlagsError(`--host: ${JSON.stringify(text)} is not a host, address or URI`);
   }
   if (place[2] !== undefined && asked.length > 0 && Number(place[2]) !== port) {
     throw new ListenFlagsError(`--host ${text} and --port ${port} name different ports`);

@@ -34,41 +34,37 @@ export interface Flags extends SecurityFiles {
 /** The command line; parsing it throws UsageError for what is refused. */
 export function command(): Command {
   const program = new Command("acme-worker")
-    .description("Starts workers that run the tasks of a scheduler.")
+    .description("Start workers that run the tasks of a scheduler.")
     .version(packageVersion, "--version")
     .argument("[scheduler]", "address of the scheduler, such as tls://10.0.0.1:8786")
-    .option("--tls-ca-file <file>", "authority of the certificates (PEM)")
+    .option("--tls-ca-file <file>", "CA certificate file (PEM)")
     .option("--tls-cert <file>", "certificate of this worker (PEM)")
     .option("--tls-key <file>", "private key of this worker (PEM)")
-    .option("--worker-port <port>", "port for other workers, or a range 3000:3026")
-    .option("--nanny-port <port>", "port of the nanny, or a range 3000:3026")
-    .option("--listen-address <address>", "where to listen, such as tls://0.0.0.0:9000")
-    .option("--contact-address <address>", "what others are told instead of the listen address")
-    .option("--host <host>", "host or address to listen on; auto: the one towards the scheduler")
+    .option("--worker-port <port>", "worker port, or a range such as 3000:3026")
+    .option("--nanny-port <port>", "nanny port, or a range such as 3000:3026")
+    .option("--listen-address <address>", "address to listen on, such as tls://0.0.0.0:9000")
+    .option("--contact-address <address>", "address to advertise instead of the listen address")
+    .option("--host <host>", "host to listen on; auto: the address that routes to the scheduler")
     .option("--interface <name>", "network interface to listen on, such as ib0")
-    .option("--protocol <scheme>", "tcp, tls, ws or wss (default: that of the scheduler)")
-    .option("--nthreads <n>", "tasks that each worker runs at once", positive)
-    .option("--nworkers <n>", "worker processes; -1: one per core, or auto", "1")
-    .option("--name <name>", "a name that is unique in the cluster")
-    .option("--memory-limit <size>", 'of each worker: "4 GiB", 0.5, auto, or 0 for none', "auto")
-    .option("--nanny", "restart workers that die", true)
-    .option("--no-nanny", "run one worker in this very process")
-    .option("--pid-file <file>", "write the process id here")
-    .option("--local-directory <folder>", "where values that do not fit in memory go")
-    .option("--resources <list>", 'such as "GPU=2 MEM=1e9"')
-    .option(
-      "--gpus <n>",
-      "GPUs for these workers, unless CUDA_VISIBLE_DEVICES names them",
-      positive,
-    )
+    .option("--protocol <scheme>", "protocol: tcp, tls, ws or wss (default: the scheduler's)")
+    .option("--nthreads <n>", "number of tasks that each worker runs at once", positive)
+    .option("--nworkers <n>", "number of worker processes, auto, or -1 for one per core", "1")
+    .option("--name <name>", "worker name, unique in the cluster")
+    .option("--memory-limit <size>", 'memory per worker: 4GiB, 0.5, auto, or 0 (no limit)', "auto")
+    .option("--nanny", "supervise workers and restart them if they crash", true)
+    .option("--no-nanny", "run a single worker in this process, without restarts")
+    .option("--pid-file <file>", "file to write the process id to")
+    .option("--local-directory <folder>", "folder for data spilled to disk")
+    .option("--resources <list>", 'abstract resources of each worker, such as "GPU=2 MEM=1e9"')
+    .option("--gpus <n>", "number of GPUs, unless CUDA_VISIBLE_DEVICES lists them", positive)
     .option("--cluster <name>", "name or directory of the cluster (default: ACME_CLUSTER)")
-    .option("--scheduler-file <file>", "find the scheduler through its contact file")
-    .option("--death-timeout <time>", "give up when there is no scheduler for this long")
-    .option("--finish-tasks", "without a scheduler, do not give up while tasks are running")
-    .option("--lifetime <time>", "leave after this long, handing over what is held")
-    .option("--lifetime-stagger <time>", "vary the lifetime by up to this much", "0 s")
+    .option("--scheduler-file <file>", "read the scheduler's address from this file")
+    .option("--death-timeout <time>", "exit if the scheduler is unreachable for this long")
+    .option("--finish-tasks", "finish running tasks before exiting on --death-timeout")
+    .option("--lifetime <time>", "retire gracefully after this long, handing over results")
+    .option("--lifetime-stagger <time>", "vary --lifetime randomly by up to this much", "0 s")
     .addOption(
-      new Option("--log-level <level>").choices(["debug", "info", "warn", "error"]).default("info"),
+      new Option("--log-level <level>", "minimum level of log messages").choices(["debug", "info", "warn", "error"]).default("info"),
     );
   return withDasksOwn(program).exitOverride();
 }

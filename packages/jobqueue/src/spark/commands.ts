@@ -24,34 +24,34 @@ export type SparkActions = typeof sparkActions;
 
 /** Adds `spark` and `emr` to a command line. */
 export function addSparkCommands(acme: Command, actions: SparkActions): void {
-  const spark = acme.command("spark").description("prepare for clusters on Apache Spark");
+  const spark = acme.command("spark").description("tools for running on Apache Spark");
   spark
     .command("launcher")
-    .description("print the file for: spark-submit $(acme spark launcher) program.mjs")
+    .description("print the launcher's path: spark-submit $(acme spark launcher) program.mjs")
     .action(() => actions.sparkLauncher());
   spark
     .command("pack")
-    .description("put node, a program's modules and packages in an archive for machines without")
-    .argument("<archive>", "to write, as acme-node.tar.gz")
-    .option("--from <folder>", "of the program", ".")
-    .option("--node <which>", "a path, an archive of nodejs.org, or a version (default: this one)")
+    .description("bundle Node.js, a program and its packages for machines without Node.js")
+    .argument("<archive>", "archive to write, as acme-node.tar.gz")
+    .option("--from <folder>", "folder that contains the program", ".")
+    .option("--node <which>", "Node.js path, nodejs.org archive or version (default: current)")
     .action((archive: string, flags: SparkPackFlags) => actions.sparkPack(archive, flags));
-  const emr = acme.command("emr").description("prepare for clusters on Amazon EMR");
+  const emr = acme.command("emr").description("tools for running on Amazon EMR");
   emr
     .command("render")
-    .description("make the scripts that run a program on Amazon EMR; starts nothing")
-    .requiredOption("--bucket <name>", "of S3, for the program, its packages, results and logs")
-    .option("--program <file>", "to run; the files beside it come along", "model.mjs")
-    .option("--prefix <folder>", "in the bucket", "acme")
-    .option("--key <name>", "EC2 key pair, to reach the machines with ssh")
-    .option("--subnet <id>", "in which the machines start (default: that of your default VPC)")
-    .option("--release <label>", "of EMR 7", newestRelease)
-    .option("--master-type <type>", "EC2 instance that runs the program", "m5.xlarge")
-    .option("--core-type <type>", "EC2 instances with workers", "m5.xlarge")
-    .option("--core-nodes <n>", "how many of those", count, 4)
-    .option("--region <name>", "of AWS (default: that of your configuration)")
-    .option("--archive <file>", "made by acme spark pack", "acme-node.tar.gz")
-    .option("-o, --output <folder>", "write the scripts there instead of printing them")
+    .description("generate the scripts that run a program on Amazon EMR; starts nothing")
+    .requiredOption("--bucket <name>", "S3 bucket for the program, packages, results and logs")
+    .option("--program <file>", "program to run; uploaded with the files next to it", "model.mjs")
+    .option("--prefix <folder>", "key prefix in the bucket", "acme")
+    .option("--key <name>", "EC2 key pair for ssh access")
+    .option("--subnet <id>", "subnet of the instances (default: that of your default VPC)")
+    .option("--release <label>", "EMR 7 release label", newestRelease)
+    .option("--master-type <type>", "EC2 instance type that runs the program", "m5.xlarge")
+    .option("--core-type <type>", "EC2 instance type of the worker nodes", "m5.xlarge")
+    .option("--core-nodes <n>", "number of worker nodes", count, 4)
+    .option("--region <name>", "AWS region (default: from your AWS configuration)")
+    .option("--archive <file>", "archive made by acme spark pack", "acme-node.tar.gz")
+    .option("-o, --output <folder>", "write the scripts to this folder instead of printing them")
     .action((flags: EmrFlags) => actions.emrRender(flags));
 }
 

@@ -50,12 +50,12 @@ export async function doctor(words: readonly string[]): Promise<number> {
 
 function doctorCommand(): Command {
   return new Command("acme-worker doctor")
-    .description("Looks whether workers can run on this machine and reach their scheduler.")
+    .description("Check that workers can run on this machine and reach their scheduler.")
     .argument("[scheduler]", "address of the scheduler, such as tls://10.0.0.1:8786")
     .option("--cluster <name>", "name or directory of the cluster (default: ACME_CLUSTER)")
-    .option("--scheduler-file <file>", "find the scheduler through its contact file")
-    .option("--local-directory <folder>", "where values that do not fit in memory would go")
-    .option("--json", "print it for programs")
+    .option("--scheduler-file <file>", "read the scheduler's address from this file")
+    .option("--local-directory <folder>", "folder for data spilled to disk")
+    .option("--json", "print JSON to stdout")
     .exitOverride();
 }
 
