@@ -17,7 +17,7 @@ import { asThrown, callModel, type ModelJob, thrownBy } from "./call-model.js";
 import { BackendClosedError, BackendInCallError } from "./errors.js";
 import { ParallelData } from "./parallel-data.js";
 
-/** A function that a backend calls with each item, and with what {@link TaskContext} tells of the call. */
+/** A function that {@link Backend.map} calls with each item and its {@link TaskContext}. */
 export type Model<T, R> = (item: T, context: TaskContext) => R;
 
 /** What a backend is made from. */
@@ -38,7 +38,7 @@ export interface BackendParts {
 }
 
 /**
- * Runs the calls of an inference program, wherever it was started; made by {@link openBackend}.
+ * An ABCpy-style parallel backend that runs locally, under MPI or on Spark; created by {@link openBackend}.
  *
  * @example
  * ```ts
@@ -75,22 +75,20 @@ export class Backend {
     return this.#own;
   }
 
-  /** How many calls of a map run at the same time, as of when the backend was opened. */
+  /** Number of calls that can run at once, as of when the backend was opened. */
   get size(): number {
     return this.#size;
   }
 
-  /** The client that does the work, for all else that a cluster can do. */
+  /** The underlying client, for other cluster operations. */
   get client(): Client {
     return this.#parts.client;
   }
 
   /**
-   * Makes a list ready for maps.
+   * Turns an iterable, which is read immediately, into data for {@link Backend.map}.
    *
-   * @param items - anything that can be iterated; read at once
-   * @param options - `parallelism`: how many of its items are computed at a time at most, such as the
-   *   number of licences; default: that of `openBackend()`, else as many as there are workers
+   * @param options - `parallelism`: the most items to compute at once; default: the backend's
    */
   parallelize<T>(
     items: Iterable<T>,
@@ -110,8 +108,7 @@ export class Backend {
   }
 
   /**
-   * Calls a function with each item, when the result is collected. Variables that it captures are taken
-   * as they are now.
+   * Lazily applies a function to each item; it runs on `collect()`. Captured variables are snapshotted now.
    *
    * @param model - gets an item, then what is known of the call: `seed`, `signal`, `log`, `comm`
    * @param data - what `parallelize()` or another `map()` gave
@@ -145,9 +142,9 @@ export class Backend {
   }
 
   /**
-   * The items as a list, in order. Computes what is not there yet; a map that has failed runs again.
+   * Computes the items if necessary and returns them in order. A map that failed runs again.
    *
-   * @throws of the calls that failed what the first one threw, when all have ended; BackendClosedError
+   * @throws the error of the first failed call, once all calls have ended; BackendClosedError
    */
   async collect<T>(data: ParallelData<T>): Promise<T[]> {
     expectData("what collect() is given", data, "backend.collect(backend.map(simulate, data))");
@@ -156,7 +153,7 @@ export class Backend {
   }
 
   /**
-   * Gives a value to each worker, once. Functions of maps read it with `value()`.
+   * Sends a value to each worker once. Mapped functions read it with `value()`.
    *
    * @throws FunctionShipError if it cannot be sent, BackendClosedError
    */
@@ -170,13 +167,13 @@ export class Backend {
     return broadcast;
   }
 
-  /** Ends the backend, and all that was started for it. Safe to call again. */
+  /** Closes the backend and everything that was started for it. Safe to call twice. */
   close(): Promise<void> {
     this.#closing ??= this.#parts.close();
     return this.#closing;
   }
 
-  /** Closes it at the end of an `await using` block. */
+  /** Closes the backend at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

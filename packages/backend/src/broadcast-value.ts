@@ -14,8 +14,8 @@ const given = new WeakMap<object, Given>();
 const received = new Map<string, { readonly value: unknown }>();
 
 /**
- * A value that each worker has once; made by {@link Backend.broadcast}. Functions of maps capture it and
- * read it with `value()`. They are not to change it, since later calls see the same one.
+ * A value stored once per worker; created by {@link Backend.broadcast}. Mapped functions capture it and read it with
+ * `value()`. They must not modify it, because later calls share the same copy.
  *
  * @example
  * ```ts
@@ -24,7 +24,7 @@ const received = new Map<string, { readonly value: unknown }>();
  * ```
  */
 export class BroadcastValue<T> {
-  /** Begins with who has broadcast it. */
+  /** Unique name of the broadcast value. */
   readonly name: string;
 
   /** @internal Made by backends. */
@@ -32,11 +32,7 @@ export class BroadcastValue<T> {
     this.name = name;
   }
 
-  /**
-   * The value; in the program the very one that was given.
-   *
-   * @throws BroadcastLostError if it was deleted
-   */
+  /** Returns the value; in the main program, the original object. @throws BroadcastLostError if it was deleted */
   value(): T {
     const held = given.get(this) ?? received.get(this.name);
     if (held !== undefined) return held.value as T;
@@ -48,7 +44,7 @@ export class BroadcastValue<T> {
     return true;
   }
 
-  /** Frees the copies of workers. One that the program has forgotten is freed by itself. */
+  /** Frees the workers' copies. This also happens when the object is garbage-collected. */
   delete(): void {
     given.get(this)?.free();
     given.delete(this);

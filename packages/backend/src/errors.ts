@@ -2,10 +2,12 @@
 // arrive as they were thrown, not wrapped in these.
 import { AcmeError } from "@acme/protocol";
 
-/** The launcher started as many processes as cannot be dealt out. */
+/** Thrown when the number of processes started by the MPI launcher does not fit `processPerModel`. */
 export class WorldSizeError extends AcmeError {
   readonly code = "WORLD_SIZE";
+  /** Number of processes that were started. */
   readonly size: number;
+  /** Number of processes that each call needs. */
   readonly processPerModel: number;
 
   constructor(size: number, processPerModel: number) {
@@ -22,12 +24,12 @@ export class WorldSizeError extends AcmeError {
   }
 }
 
-/** The ranks of a run did not find each other. */
+/** Thrown when the ranks of an MPI run cannot connect to each other. */
 export class RanksApartError extends AcmeError {
   readonly code = "RANKS_APART";
 }
 
-/** A value that was broadcast is not there any more. */
+/** Thrown when a broadcast value is read after it was deleted or lost. */
 export class BroadcastLostError extends AcmeError {
   readonly code = "BROADCAST_LOST";
 
@@ -36,7 +38,7 @@ export class BroadcastLostError extends AcmeError {
   }
 }
 
-/** The backend was closed. */
+/** Thrown when a backend is used after `close()`. */
 export class BackendClosedError extends AcmeError {
   readonly code = "BACKEND_CLOSED";
 
@@ -45,7 +47,7 @@ export class BackendClosedError extends AcmeError {
   }
 }
 
-/** A model has used the backend, which it holds only as a copy without a cluster. */
+/** Thrown when a mapped function uses the backend, which works only in the main program. */
 export class BackendInCallError extends AcmeError {
   readonly code = "BACKEND_IN_CALL";
 
@@ -57,7 +59,7 @@ export class BackendInCallError extends AcmeError {
   }
 }
 
-/** The ranks of a launcher serve one backend, and end with it. */
+/** Thrown when {@link openBackend} is called a second time under `mpirun` or `srun`. */
 export class RanksInUseError extends AcmeError {
   readonly code = "RANKS_IN_USE";
 
@@ -69,7 +71,7 @@ export class RanksInUseError extends AcmeError {
   }
 }
 
-/** A launcher has told this process its rank, but not how many ranks there are. */
+/** Thrown when a launcher has set the rank of this process but not the number of ranks. */
 export class UnknownLauncherError extends AcmeError {
   readonly code = "UNKNOWN_LAUNCHER";
   /** The environment variable that holds the rank. */

@@ -25,19 +25,15 @@ import { type RankOptions, setThreads } from "./ranks/rank-options.js";
 
 /** Options of {@link openBackend}. */
 export interface BackendOptions extends RankOptions {
-  /** Run on the cluster of this client, which stays open. */
+  /** Client whose cluster to run on; it stays open when the backend is closed. */
   readonly client?: Client | undefined;
-  /** Run on this cluster, of Spark or any other kind; it stays open when the backend is closed. */
+  /** Cluster to run on, Spark or any other; it stays open when the backend is closed. */
   readonly spark?: ClusterHandle | undefined;
-  /**
-   * How many items of each list are computed at a time at most, unless `parallelize()` says otherwise; default:
-   * as many as there are workers. Spark's `numSlices` has the same effect, since it computes one item of each
-   * slice at a time.
-   */
+  /** Default limit on the items of a list computed at once, like Spark's `numSlices`; default: one per worker. */
   readonly parallelism?: number | undefined;
-  /** A whole number below 2^32 from which the `seed` of each call is made; default: another each time. */
+  /** Base seed (an integer below 2^32) for the per-call seeds; default: random. */
   readonly seed?: number | undefined;
-  /** Show on standard error what models print, and the progress of each map; default false. */
+  /** Whether to print the models' output and each map's progress to stderr; default false. */
   readonly verbose?: boolean | undefined;
 }
 
@@ -57,15 +53,12 @@ const known: Readonly<Record<keyof BackendOptions, true>> = {
 };
 
 /**
- * Opens what a program computes on. Under `mpirun` or `srun` the process of rank 0 goes on from here,
- * and the others compute until it closes the backend: they never get past this call. Elsewhere it is the
- * cluster of `client`, `spark` or the current client, one of the system that started the program, as
- * `spark-submit` does, or that of dask's setting `scheduler-address`, else processes on this machine, which
- * are those of MPI where several make a call together.
+ * Opens a backend that suits how the program was launched. Under `mpirun` or `srun`, only rank 0 returns; the other
+ * ranks work until the backend is closed. Otherwise it uses `client`, `spark`, the current client, the launching system
+ * (`spark-submit`), Dask's `scheduler-address` setting or, failing those, local processes.
  *
- * @throws WorldSizeError if the launcher started a number of processes that cannot be dealt out,
- *   RanksApartError if they do not find each other, RanksInUseError if they have had a backend,
- *   UnknownLauncherError if their number is unknown; ArgumentError; what `Client.connect` throws
+ * @throws WorldSizeError, RanksApartError, RanksInUseError, UnknownLauncherError, ArgumentError; what
+ *   `Client.connect` throws
  * @example
  * ```ts
  * // node model.mjs, or mpirun -np 5 node model.mjs

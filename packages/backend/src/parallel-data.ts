@@ -4,16 +4,13 @@ import { BackendInCallError } from "./errors.js";
 
 const notHere = () => Promise.reject(new BackendInCallError("a list of the backend"));
 
-/**
- * A list for maps; made by {@link Backend.parallelize} and {@link Backend.map}. What a map gives is
- * computed when it is collected, or needed by a map that is, and then kept.
- */
+/** A lazily computed, cached list; created by {@link Backend.parallelize} and {@link Backend.map}. */
 export class ParallelData<T> {
   readonly #make: () => Promise<readonly T[]>;
   #made: Promise<readonly T[]> | undefined;
-  /** Items that are there from the start, and are taken as they are when something is mapped over them. */
+  /** The items, if they are available without computation. */
   readonly items: readonly T[] | undefined;
-  /** How many items are computed at a time at most; undefined: as many as there are workers. */
+  /** Maximum number of items computed at once; undefined means one per worker. */
   readonly parallelism: number | undefined;
 
   /** @internal Made by backends; without arguments, the copy that a model gets. */

@@ -7,33 +7,29 @@ import type { All } from "./known-options.js";
 import type { ConnectOptions } from "./target.js";
 import { type CallLimits, ofLimits, ofTasks, type TaskOptions } from "./task-options.js";
 
+/** Options of {@link Client.submit}. */
 export interface SubmitOptions extends TaskOptions, CallLimits {
-  /** Key of the task. The same key names the same task, whatever it would compute. */
+  /** Key that identifies the task. Calls with the same key share one task, even if their functions differ. */
   readonly key?: string | undefined;
-  /**
-   * false (default): each call runs. true: the function gives the same for the same arguments, so
-   * that equal calls share one task as long as one of their futures is there. An answer may then
-   * be as old as the oldest of them.
-   */
+  /** Whether identical calls share one task and its result for as long as a future of it exists. Default false. */
   readonly pure?: boolean | undefined;
 }
 
+/** Options of {@link Client.map}. */
 export interface MapOptions<B extends readonly unknown[] = []> extends TaskOptions, CallLimits {
   /** A prefix for the keys, or one key per call. */
   readonly key?: string | readonly string[] | undefined;
-  /** As for `submit`, call by call. */
+  /** Whether identical calls share one task, as in {@link SubmitOptions.pure}. Default false. */
   readonly pure?: boolean | undefined;
-  /** Arguments that all calls share, after those of the lists. */
+  /** Extra arguments passed to every call, after those from the lists. */
   readonly args?: Futures<B> | undefined;
 }
 
+/** Options of {@link Client.compute}. */
 export interface ComputeOptions extends TaskOptions, CallLimits {
-  /** Keys of an explicit graph whose results are wanted; default: all. */
+  /** Keys of an explicit graph to compute; default: all. */
   readonly keys?: readonly string[] | undefined;
-  /**
-   * false (default): all calls run anew. true: tasks go by the keys that they have in the graph, so
-   * that those of an earlier graph with the same keys are shared as long as their futures are there.
-   */
+  /** Whether tasks keep their graph keys, and so reuse live results of earlier graphs. Default false. */
   readonly pure?: boolean | undefined;
 }
 

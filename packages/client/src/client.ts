@@ -56,7 +56,7 @@ import {
 } from "./target.js";
 
 /**
- * A connection to a cluster.
+ * A connection to a cluster, through which tasks are submitted and results fetched, like Dask's `Client`.
  *
  * @example
  * ```ts
@@ -79,15 +79,13 @@ export class Client {
   }
 
   /**
-   * Connects to a cluster.
+   * Connects to a cluster, or starts one that `close()` shuts down again. Credentials are found from the target.
    *
-   * @param target - an address, the name of a cluster under `~/.acme/clusters` or the path of its
-   *   directory, `{ schedulerFile }`, `{ name }`, or a cluster object; default: inside of a task the
-   *   cluster that runs it, elsewhere a new one of the system that started the program (Spark), else the
-   *   setting `scheduler-address` (`DASK_SCHEDULER_ADDRESS`), else a new local cluster. `close()` ends new ones.
-   *   Credentials are found with the target; those of the user's own clusters also by address
-   * @throws ConnectError, HandshakeError, TlsError, RegistrationError, ContactFileError,
-   *   NoCredentialsError, CredentialsError, LooseCredentialsError, ArgumentError, TlsRequiredError
+   * @param target - a scheduler address, a cluster name or directory, `{ schedulerFile }`, `{ name }`, or a cluster
+   *   object. Default, in this order: the cluster running the current task, a new cluster of the system that launched
+   *   the program (Spark), the setting `scheduler-address` (`DASK_SCHEDULER_ADDRESS`), a new local cluster
+   * @throws ConnectError, HandshakeError, TlsError, RegistrationError, ContactFileError, NoCredentialsError,
+   *   CredentialsError, LooseCredentialsError, ArgumentError, TlsRequiredError
    */
   static async connect(target?: ConnectTarget, options: ConnectOptions = {}): Promise<Client> {
     checkConnectOptions(options);
@@ -117,19 +115,19 @@ export class Client {
     }
   }
 
-  /** Name under which the scheduler knows this client. */
+  /** The id under which the scheduler knows this client. */
   get id(): string {
     return this.#session.id;
   }
 
+  /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   get schedulerAddress(): string {
     return this.#session.address;
   }
 
   /**
-   * Opens the dashboard of the cluster in a browser, as dask's `dashboard_link`; it contains the
-   * dashboard's token. Null: the cluster has none, or was found by its address alone and is not one of
-   * this user's. Over SSH, `npx @acme/acme status` says how to get there.
+   * URL of the dashboard, including its access token. Null if there is no dashboard, or if the cluster belongs to
+   * another user and was reached by address. `npx @acme/acme status` shows how to open it over SSH.
    */
   get dashboardLink(): string | null {
     return this.#session.dashboard?.link ?? null;
@@ -140,22 +138,18 @@ export class Client {
     return this.#session;
   }
 
-  /**
-   * False after `close()`, and when the scheduler is gone for good. A client that has lost its
-   * scheduler and looks for it is open: see {@link Client.health}.
-   */
+  /** Whether the client is usable. True while reconnecting; false after `close()` or once it has given up. */
   get isOpen(): boolean {
     return this.#session.isOpen;
   }
 
   /**
-   * Runs a function on the cluster. Keep the future: a task whose future is gone may be dropped
-   * before it runs, unless it was given to `fireAndForget`.
+   * Submits one function call to the cluster and returns its future. Keep the future: a task without one may be dropped
+   * before it runs, unless it was passed to `fireAndForget`.
    *
-   * @param fn - any function that can be sent; its results are awaited there
-   * @param args - its arguments; futures anywhere inside stand for their values
-   * @throws ArgumentError if `args` is no array or there is no such option, ClientClosedError. A call
-   *   that cannot be sent fails its future.
+   * @param fn - any serializable function; async results are awaited on the worker
+   * @param args - its arguments; futures nested anywhere inside are replaced by their values
+   * @throws ArgumentError for invalid `args` or options, ClientClosedError. Serialization errors fail the future.
    * @example
    * ```ts
    * const future = client.submit((a: number, b: number) => a + b, [1, 2]);
@@ -184,7 +178,7 @@ export class Client {
   }
 
   /**
-   * Runs a function once per element of its lists, as one graph.
+   * Submits one call per element of the argument lists, as one graph, and returns their futures.
    *
    * @param lists - for each argument the list of its values; all of one length
    * @param options - `args`: further arguments that all calls share and that are sent once
@@ -200,6 +194,7 @@ export class Client {
     lists: Fitting<P, NoInfer<ArgumentLists<A>>>,
     options?: MapOptions,
   ): Future<Awaited<R>>[];
+  /** Submits one call per element of the argument lists, with `options.args` appended to each. */
   map<A extends unknown[], R, B extends unknown[] = []>(
     fn: (...args: [...A, ...B]) => R,
     lists: ArgumentLists<A>,
@@ -233,10 +228,10 @@ export class Client {
   }
 
   /**
-   * Sends delayed calls with everything below them, or an explicit graph, as one graph.
+   * Submits delayed calls with their dependencies, or an explicit task graph, as one graph.
    *
-   * @returns a future per call; for a graph an object of futures by key, of `keys` if those are given
-   * @throws ClientClosedError; what is wrong with the graph fails its futures
+   * @returns a future per call; for a graph, an object of futures by key (only `keys`, if given)
+   * @throws ClientClosedError; an invalid graph fails its futures
    * @example
    * ```ts
    * const add = delayed((a: number, b: number) => a + b);
@@ -245,11 +240,14 @@ export class Client {
    * ```
    */
   compute<T>(call: Delayed<T>, options?: ComputeOptions): Future<T>;
+  /** Submits a list of delayed calls and returns a future for each. */
   compute<T>(calls: readonly Delayed<T>[], options?: ComputeOptions): Future<T>[];
+  /** Submits a task graph and returns the futures of `options.keys`. */
   compute<K extends string>(
     graph: TaskGraph,
     options: ComputeOptions & { readonly keys: readonly K[] },
   ): Record<K, Future>;
+  /** Submits a task graph and returns the futures of all its keys. */
   compute<G extends TaskGraph>(graph: G, options?: ComputeOptions): { [K in keyof G]: Future };
   compute(
     what: Delayed | readonly Delayed[] | TaskGraph,
@@ -259,24 +257,24 @@ export class Client {
   }
 
   /**
-   * Fetches the values of all futures in a nested structure with one request.
+   * Waits for all futures in a nested structure and fetches their values in one request.
    *
-   * @param nested - a future, or arrays, plain objects, maps and sets that hold some
-   * @returns the same structure with values in place of futures; `undefined` for those that are skipped
-   * @throws the first error met, unless `errors` is `"skip"`; WaitTimeoutError
+   * @param nested - a future, or arrays, plain objects, maps and sets that contain futures
+   * @returns the same structure with values in place of futures; `undefined` for skipped ones
+   * @throws the first error encountered, unless `errors` is `"skip"`; WaitTimeoutError
    */
   gather<T>(nested: T, options?: WaitOptions & { readonly errors?: "raise" }): Promise<Gathered<T>>;
+  /** Fetches the values of futures; with `errors: "skip"`, failed ones become `undefined`. */
   gather<T>(nested: T, options: GatherOptions): Promise<Gathered<T, undefined>>;
   gather<T>(nested: T, options: GatherOptions = {}): Promise<Gathered<T, undefined>> {
     return gather(this.#session, nested, options);
   }
 
   /**
-   * Puts values on workers and gives futures for them, to be used as arguments.
+   * Sends data to the workers and returns futures that can be passed as task arguments.
    *
-   * @param data - an array or plain object of values, which gives as many futures, or one value. Put
-   *   an object into an array for one future of the whole. Large buffers are not copied: leave them
-   *   as they are until the promise resolves
+   * @param data - an array or plain object (one future per entry), or a single value. Wrap an object in an array to
+   *   get one future for it. Large buffers are not copied: do not modify them until the promise resolves
    * @example
    * ```ts
    * const [table] = await client.scatter([bigTable], { broadcast: true });
@@ -284,16 +282,18 @@ export class Client {
    * ```
    */
   scatter<T>(data: readonly T[], options?: ScatterOptions): Promise<Future<T>[]>;
+  /** Sends each field of an object to the workers and returns an object of futures. */
   scatter<T extends Record<string, unknown>>(
     data: T,
     options?: ScatterOptions,
   ): Promise<{ [K in keyof T]: Future<T[K]> }>;
+  /** Sends one value to the workers and returns its future. */
   scatter<T>(data: T, options?: ScatterOptions): Promise<Scattered<T>>;
   scatter(data: unknown, options?: ScatterOptions): Promise<unknown> {
     return scatter(this.#session, data, options);
   }
 
-  /** Gives tasks up. @param options - `force`: also for other clients that want them */
+  /** Cancels tasks. @param options - `force`: cancel them even if other clients still need them */
   async cancel(futures: KeyLike | Iterable<KeyLike>, options: CancelOptions = {}): Promise<void> {
     checkOptions(cancelNames, options);
     const handles = keysLike("cancel()", futures);
@@ -303,13 +303,13 @@ export class Client {
     await cancelFutures(this.#session, rest, options.force ?? false);
   }
 
-  /** Runs failed tasks once more. */
+  /** Reruns failed tasks. */
   async retry(futures: KeyLike | Iterable<KeyLike>): Promise<void> {
     const keys = await inspection.keysOf(keysLike("retry()", futures), "retry()");
     await this.#session.call({ op: "retry", keys, client: this.id });
   }
 
-  /** Addresses of the workers that hold each key. */
+  /** Returns the addresses of the workers that hold each key. */
   whoHas(
     futures?: KeyLike | Iterable<KeyLike>,
     options?: inspection.AskOptions,
@@ -317,7 +317,7 @@ export class Client {
     return inspection.askAboutKeys(this.#session, "who_has", futures, options);
   }
 
-  /** Keys that each worker holds. */
+  /** Returns the keys that each worker holds. */
   hasWhat(
     workers?: readonly string[],
     options?: inspection.AskOptions,
@@ -325,7 +325,7 @@ export class Client {
     return inspection.askAboutWorkers(this.#session, "has_what", workers, options);
   }
 
-  /** Threads of each worker. */
+  /** Returns the number of threads of each worker. */
   ncores(
     workers?: readonly string[],
     options?: inspection.AskOptions,
@@ -333,7 +333,7 @@ export class Client {
     return inspection.askAboutWorkers(this.#session, "ncores", workers, options);
   }
 
-  /** Bytes of each value in memory. */
+  /** Returns the size in bytes of each result in memory. */
   nbytes(
     futures?: KeyLike | Iterable<KeyLike>,
     options?: inspection.AskOptions,
@@ -341,7 +341,7 @@ export class Client {
     return inspection.askAboutKeys(this.#session, "nbytes", futures, options);
   }
 
-  /** Keys of the tasks that each worker has been given. */
+  /** Returns the keys of the tasks assigned to each worker. */
   processing(
     workers?: readonly string[],
     options?: inspection.AskOptions,
@@ -349,20 +349,20 @@ export class Client {
     return inspection.askAboutWorkers(this.#session, "processing", workers, options);
   }
 
-  /** What happened to tasks: rows of key, from, to, details, cause and seconds. */
+  /** Returns the state transitions of tasks, as rows of key, old state, new state, details, cause and time. */
   async story(...futures: KeyLike[]): Promise<unknown[]> {
     const keys = await inspection.keysOf(futures, "story()");
     const question = { op: "get_story", keys_or_stimuli: keys };
     return (await inspection.ask(this.#session, question)) as unknown[];
   }
 
-  /** Why a task is where it is, in words. */
+  /** Explains in plain text why a task is in its current state. */
   async explain(future: KeyLike): Promise<string> {
     const [key] = (await inspection.keysOf([future], "explain()")) as string[];
     return String(await inspection.ask(this.#session, { op: "explain", key }));
   }
 
-  /** The scheduler and its workers. @param nWorkers - list at most that many; default all */
+  /** Returns information about the scheduler and its workers. @param nWorkers - most to list; default all */
   schedulerInfo(
     nWorkers?: number,
     options?: inspection.AskOptions,
@@ -371,8 +371,8 @@ export class Client {
   }
 
   /**
-   * How the client and its cluster are, for a service that is asked the same. Never fails because of
-   * them, and answers within a second, or `timeoutMs`.
+   * Checks the connection and the cluster, for a service's health endpoint. Resolves within a second (or `timeoutMs`),
+   * even if the cluster is down.
    *
    * @example
    * ```ts
@@ -384,14 +384,13 @@ export class Client {
   }
 
   /**
-   * Runs a function, and writes what the cluster did meanwhile into one HTML file that opens without a
-   * network: which thread ran what when, which functions took the time, what failed, and how much memory
-   * there was. When the function throws, the report is written all the same.
+   * Runs a function and writes a performance report of the cluster's activity meanwhile: one self-contained HTML file
+   * with task stream, profile, failures and memory use. The report is also written if the function throws.
    *
-   * @param file - its name ends with `.html`; the folder must exist, and an older file is replaced
-   * @param run - whatever is to be looked at; it may wait for maps and futures, of other clients too
-   * @returns what the function returns
-   * @throws what the function throws; ReportError if there can be no report
+   * @param file - path ending in `.html`; its folder must exist, and an existing file is replaced
+   * @param run - the work to record; it may wait for maps and futures, including those of other clients
+   * @returns the function's return value
+   * @throws whatever the function throws; ReportError if the report cannot be written
    * @example
    * ```ts
    * const total = await client.report("run.html", async () => {
@@ -404,35 +403,33 @@ export class Client {
     return report(this.#session, file, run);
   }
 
-  /** Has workers leave after moving what only they hold. @returns their addresses */
+  /** Retires workers gracefully, after moving the results that only they hold. @returns their addresses */
   retireWorkers(options: inspection.RetireOptions = {}): Promise<string[]> {
     return inspection.retireWorkers(this.#session, options);
   }
 
-  /** Restarts all workers and forgets all tasks: every future is cancelled. */
+  /** Restarts all workers and clears all tasks, which cancels every future. */
   restart(options: inspection.RestartOptions = {}): Promise<void> {
     return inspection.restart(this.#session, options);
   }
 
   /**
-   * Waits until at least that many workers accept tasks.
+   * Waits until at least the given number of workers accept tasks.
    *
-   * @throws WaitTimeoutError; WorkersNotStartedError as soon as those who start workers know that so many will
-   *   not come, with the batch system's reason
+   * @throws WaitTimeoutError; WorkersNotStartedError, with the batch system's reason, once they cannot start
    */
   waitForWorkers(count: number, options: WaitOptions = {}): Promise<void> {
     return inspection.waitForWorkers(this.#session, count, options);
   }
 
-  /** Versions of client, scheduler and workers. A worker that is silent for 10 s is left out. */
+  /** Returns the versions of client, scheduler and workers. Workers that do not respond in 10 s are omitted. */
   getVersions(): Promise<Record<string, unknown>> {
     return inspection.versions(this.#session);
   }
 
   /**
-   * Lets the process end when the program has nothing left to do, although the client is open: then
-   * it closes by itself. Until then results that are waited for keep the process alive, and nothing
-   * else of it, nor of a cluster that ends with it. So are the clients of the setup functions.
+   * Lets the process exit while the client is open; the client then closes itself. Only results that are being awaited
+   * keep the process alive. Clients returned by the setup functions already behave this way.
    */
   unref(): this {
     this.#session.unref();
@@ -442,10 +439,9 @@ export class Client {
   }
 
   /**
-   * Ends the connection; pending futures are cancelled and their tasks stopped, but for those that
-   * others want and those of `fireAndForget`. A local cluster that `connect()` started ends too, and
-   * one that was given with `closesCluster`. An open client keeps the process alive unless {@link unref}
-   * was called, a closed one does not.
+   * Closes the connection and cancels pending futures, except those that other clients need or that were passed to
+   * `fireAndForget`. Also shuts down a cluster that `connect()` started or that was passed with `closesCluster`. An
+   * open client keeps the process alive unless {@link unref} was called.
    */
   async close(): Promise<void> {
     forget(this);
@@ -464,7 +460,7 @@ export class Client {
     };
   }
 
-  /** Closes at the end of an `await using` block. */
+  /** Closes the client at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -8,21 +8,20 @@ import { localSize, thisMachine } from "./local-size.js";
 import { type KeptCluster, type ProvideOptions, provideNames } from "./provide-options.js";
 import type { ClusterHandle } from "./target.js";
 
-/** Makes clusters of one kind. */
+/** A plugin that starts one kind of cluster on demand; see {@link registerClusterProvider}. */
 export interface ClusterProvider {
-  /** Short and unique, such as `"slurm"`. */
+  /** Short unique name, such as `"slurm"`. */
   readonly name: string;
-  /** What users are told they got, such as `"SLURM jobs"`; default: the name. */
+  /** Label shown to users, such as `"SLURM jobs"`; default: the name. */
   readonly title?: string | undefined;
-  /** Whether such a cluster can be had here; cheap, asked before {@link start}. */
+  /** Whether this kind of cluster can be started here. Called before {@link start}, so it should be cheap. */
   isAvailable(options: ProvideOptions): boolean | Promise<boolean>;
   /**
-   * Whether this program was started by the system itself, as `spark-submit` does; told by the environment
-   * alone. Then it is asked before all others, also by those who would else stay on this machine:
-   * `Client.connect()` and `openBackend()`.
+   * Whether this system launched the program, as `spark-submit` does, judging by the environment alone. Such a provider
+   * takes precedence, even in `Client.connect()` and `openBackend()`, which otherwise run locally.
    */
   startedProgram?(): boolean;
-  /** Starts a cluster for about that many workers. The client that asked closes it. */
+  /** Starts a cluster of about the requested size. The requesting client closes it. */
   start(options: ProvideOptions): Promise<ClusterHandle>;
   /** @internal Without it, runs cannot be detached. `module`: the URL of one that registers this provider. */
   readonly detaching?: { readonly module: string; jobsOf(run: KeptCluster): RunJobs } | undefined;
@@ -57,12 +56,13 @@ export interface RunJobs {
   cancel(which: (job: RunJob) => boolean): Promise<void>;
 }
 
-/** A cluster, and what kind it is of. */
+/** A cluster started by a provider. */
 export interface ProvidedCluster {
-  /** Of its provider; undefined for this machine. */
+  /** Name of the provider; undefined for a local cluster. */
   readonly name?: string | undefined;
+  /** The running cluster. */
   readonly cluster: ClusterHandle;
-  /** In words, such as `"SLURM jobs"` or `"this machine"`. */
+  /** Label shown to users, such as `"SLURM jobs"` or `"this machine"`. */
   readonly title: string;
 }
 
@@ -81,7 +81,7 @@ export const providerNamed = (name: string | undefined): ClusterProvider | undef
   registry().find((provider) => provider.name === name);
 
 /**
- * Adds a provider; it is asked before those added earlier are. One of the same name is replaced.
+ * Registers a cluster provider. It takes precedence over earlier ones and replaces one of the same name.
  *
  * @example
  * ```ts

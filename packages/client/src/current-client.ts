@@ -60,14 +60,14 @@ function stack(): Client[] {
   return shared[currentKey];
 }
 
-/** The newest client made by a setup helper that is still open; undefined if there is none. */
+/** Returns the default client: the most recent open one from a setup function, or undefined. */
 export function currentClient(): Client | undefined {
   const clients = stack();
   while (clients.length > 0 && clients.at(-1)?.isOpen === false) clients.pop();
   return clients.at(-1);
 }
 
-/** Makes a client the current one until it is closed; for setup helpers. @throws ArgumentError */
+/** Makes a client the current (default) one until it is closed. @throws ArgumentError */
 export function setCurrentClient(client: Client): void {
   if (!isClient(client)) {
     throw wrongArgument("the argument of setCurrentClient()", client, "a Client");
@@ -81,10 +81,10 @@ export function setCurrentClient(client: Client): void {
 const told = new Set<string>();
 
 /**
- * For setup helpers: inside of a task nothing is to be started, since a cluster is there, the one that
- * runs the task. Gives a client of it, which becomes the current one; undefined outside of tasks.
+ * Connects to the cluster that runs the current task, and makes that client the current one. Resolves with undefined
+ * outside a task. Setup functions use it to avoid starting a nested cluster.
  *
- * @param setup - name of the helper, for a line that says so; default: nothing is said
+ * @param setup - name of the setup function, to print a notice; default: print nothing
  */
 export async function clientOfTask(setup?: string): Promise<Client | undefined> {
   if (!isInTask()) return undefined;
@@ -98,10 +98,11 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
   return client;
 }
 
+/** Options of {@link localClusterSetup}. */
 export interface LocalSetupOptions {
-  /** Worker processes; default: as many as there are cores. */
+  /** Number of worker processes; default: one per core. */
   readonly nWorkers?: number | undefined;
-  /** Memory limit of each, in bytes or such as `"2 GB"`; default: this machine's, shared out. */
+  /** Memory limit per worker, in bytes or such as `"2 GB"`; default: an equal share of the machine's. */
   readonly memPerWorker?: string | number | undefined;
 }
 
@@ -111,12 +112,10 @@ const setupNames = Object.keys({
 } satisfies All<LocalSetupOptions>);
 
 /**
- * Starts workers on this machine. The client becomes the current one, which maps use unless told
- * otherwise; closing it ends the workers, and so does the end of the program. Inside of a task it
- * starts nothing, and gives a client of the cluster that runs the task.
+ * Starts a local cluster and returns its client, which becomes the default for maps. The workers stop when the client
+ * is closed or the program exits. Inside a task, it connects to that task's cluster instead.
  *
- * @throws LocalClusterError for a memory limit that cannot be read, ArgumentError for an option that
- *   does not exist
+ * @throws LocalClusterError for an invalid memory limit, ArgumentError for an unknown option
  * @example
  * ```ts
  * const client = await localClusterSetup({ nWorkers: 4 });
@@ -141,11 +140,10 @@ export async function localClusterSetup(options: LocalSetupOptions = {}): Promis
 }
 
 /**
- * Closes a client and ends the cluster that a set-up helper made for it: local workers and jobs of
- * a batch system alike. Without a client there is nothing to do, and a line says so.
+ * Closes a client and shuts down the local workers or batch jobs that a setup function started for it.
  *
- * @param client - default: the current client
- * @throws ArgumentError for something else than a client
+ * @param client - default: the current client; if there is none, only a notice is printed
+ * @throws ArgumentError if the argument is not a client
  * @example
  * ```ts
  * await slurmClusterSetup({ nWorkers: 10 });
@@ -165,8 +163,9 @@ export async function clusterCleanup(client?: Client): Promise<void> {
   standardError.write(`acme: the client of ${address} is closed\n`);
 }
 
+/** Options of {@link compute}. */
 export interface ComputeCallsOptions {
-  /** Default: the current client. */
+  /** Client to compute on; default: the current client. */
   readonly client?: Client | undefined;
 }
 
@@ -175,7 +174,7 @@ type Values<D extends readonly Delayed[]> = {
 };
 
 /**
- * Computes delayed calls together, so that what they share runs once, and gives their values.
+ * Computes delayed calls as one graph, so that shared dependencies run once, and returns their values.
  *
  * @param callsAndOptions - delayed calls; the last argument may be `{ client }`
  * @throws NoClusterError without a client; what a function threw
@@ -188,6 +187,7 @@ type Values<D extends readonly Delayed[]> = {
 export function compute<D extends readonly Delayed[]>(
   ...callsAndOptions: [...calls: D, options: ComputeCallsOptions]
 ): Promise<Values<D>>;
+/** Computes delayed calls on the current client and returns their values. */
 export function compute<D extends readonly Delayed[]>(...calls: D): Promise<Values<D>>;
 export async function compute(
   ...callsAndOptions: readonly (Delayed | ComputeCallsOptions)[]

@@ -18,7 +18,7 @@ type Whole =
   | Error
   | RemoteValue;
 
-/** A value, or what stands for it; inside arrays, objects, maps and sets too. */
+/** A value, or a future or delayed call in its place, also nested in arrays, objects, maps and sets. */
 export type Futurable<T> = T | Future<T> | Delayed<T> | Nested<T>;
 
 type Nested<T> = T extends Whole
@@ -38,7 +38,7 @@ export type Futures<A extends readonly unknown[]> = {
   readonly [K in keyof A]: Futurable<A[K]>;
 };
 
-/** For each argument of a function a list or typed array of its values, one per call. */
+/** One list or typed array per function parameter, with one entry per call. */
 export type ArgumentLists<A extends readonly unknown[]> = {
   readonly [K in keyof A]: readonly Futurable<A[K]>[] | (ArrayBufferView & ArrayLike<A[K]>);
 };
@@ -65,9 +65,9 @@ export type ParametersForLists<P extends readonly ArrayLike<unknown>[]> = [
 type Defaults = any[];
 
 /**
- * What remains when every future is replaced by its value.
+ * A type with every future replaced by its value.
  *
- * @typeParam Missing - what stands for a value that there is not
+ * @typeParam Missing - the type of a skipped value
  */
 export type Gathered<T, Missing = never> =
   T extends Future<infer R>
@@ -96,8 +96,9 @@ export type Scattered<T> = T extends Whole
       : Future<T>
     : Future<T>;
 
-/** A call that has not been made; see {@link delayed}. */
+/** A lazy function call, which runs when it is computed; see {@link delayed}. */
 export class Delayed<T = unknown> extends RemoteValue {
+  /** Key of the call's task. */
   readonly key: TaskKey;
   /** @internal */
   readonly fn: AnyFunction;
@@ -116,6 +117,7 @@ export class Delayed<T = unknown> extends RemoteValue {
     this.options = options;
   }
 
+  /** Returns a short description for messages. */
   describe(): string {
     return `the delayed call ${this.key}`;
   }
@@ -126,13 +128,10 @@ export class Delayed<T = unknown> extends RemoteValue {
 }
 
 /**
- * Makes a function lazy: its calls are written down, not made. Results of other delayed calls and
- * futures may be among the arguments, also inside arrays and objects. Arguments are looked at when the
- * call is computed, not when it is written down.
+ * Makes a function lazy, like `dask.delayed`: calling it returns a {@link Delayed} node of a task graph. Arguments
+ * may contain futures and other delayed calls, and are read only when the call is computed.
  *
- * @param fn - any function that `Client.submit` would take
- * @param options - how its tasks are to run
- * @returns a function that gives a {@link Delayed} call each time it is called
+ * @param options - scheduling options of its tasks
  * @example
  * ```ts
  * const add = delayed((a: number, b: number) => a + b);

@@ -4,14 +4,12 @@ import { AcmeError, type Death } from "@acme/protocol";
 
 export { ArgumentError, WorkersNotStartedError } from "@acme/protocol";
 
-/** The future was cancelled: by `cancel()`, by a restart, with a lost input, or at the end. */
+/** Thrown when a future was cancelled: by `cancel()`, a cluster restart, a lost dependency or closing the client. */
 export class CancelledError extends AcmeError {
   readonly code = "CANCELLED";
+  /** Key of the task. */
   readonly key: string;
-  /**
-   * Why, in a word or two: `"cancelled"`, `"restart"`, `"lost dependencies"`, `"closed"`, or
-   * `"unknown key"` from a scheduler that was started anew.
-   */
+  /** The cause: `"cancelled"`, `"restart"`, `"lost dependencies"`, `"closed"` or `"unknown key"` (new scheduler). */
   readonly reason: string;
 
   constructor(key: string, reason: string, message = "") {
@@ -21,9 +19,10 @@ export class CancelledError extends AcmeError {
   }
 }
 
-/** A task failed, and not by its own error: the scheduler refused it, or Python raised it. */
+/** Thrown when the scheduler rejects a task, or a task fails with an error reported by Python. */
 export class TaskError extends AcmeError {
   readonly code = "TASK_FAILED";
+  /** Key of the task. */
   readonly key: string;
   /** The scheduler's own code, such as `"NO_VALID_WORKER"`, if it gave one. */
   readonly remoteCode: string | undefined;
@@ -42,16 +41,18 @@ interface LastWorker {
   readonly memoryLimitBytes?: number | undefined;
 }
 
-/** The workers that ran this task died of it, time and again. */
+/** Thrown when the workers running a task died repeatedly, for example because it ran out of memory. */
 export class KilledWorker extends AcmeError {
   readonly code = "KILLED_WORKER";
+  /** Key of the task. */
   readonly key: string;
-  /** Address of the last worker it killed. */
+  /** Address of the last worker that died. */
   readonly lastWorker: string;
+  /** Number of workers that died while running the task. */
   readonly deaths: number;
-  /** How the last one ended; undefined if nobody said. */
+  /** How the last worker died, if known. */
   readonly death: Death | undefined;
-  /** Bytes that the last worker might use; undefined if it had no limit. */
+  /** Memory limit of the last worker in bytes; undefined if it had none. */
   readonly memoryLimitBytes: number | undefined;
 
   constructor(key: string, message: string, last: LastWorker) {
@@ -64,9 +65,10 @@ export class KilledWorker extends AcmeError {
   }
 }
 
-/** A finished value could not be fetched, however often it was tried. */
+/** Thrown when the result of a finished task cannot be fetched despite retries. */
 export class LostDataError extends AcmeError {
   readonly code = "LOST_DATA";
+  /** Key of the task. */
   readonly key: string;
 
   constructor(key: string, message: string) {
@@ -77,9 +79,10 @@ export class LostDataError extends AcmeError {
   }
 }
 
-/** Something did not happen within the given time; it may still happen. */
+/** Thrown when a wait exceeds its `timeoutMs`. The awaited operation is not cancelled. */
 export class WaitTimeoutError extends AcmeError {
   readonly code = "TIMEOUT";
+  /** The timeout that expired, in milliseconds. */
   readonly timeoutMs: number;
 
   constructor(what: string, timeoutMs: number) {
@@ -88,9 +91,10 @@ export class WaitTimeoutError extends AcmeError {
   }
 }
 
-/** A call took longer than its `timeLimitMs`. */
+/** Thrown when a call exceeds its `timeLimitMs`. */
 export class CallTimeoutError extends AcmeError {
   readonly code = "CALL_TIMEOUT";
+  /** The time limit that was exceeded, in milliseconds. */
   readonly timeLimitMs: number;
 
   constructor(timeLimitMs: number) {
@@ -122,11 +126,12 @@ export class CallInterruptedError extends AcmeError {
   }
 }
 
-/** More calls of this client are unfinished than it allows: nothing was submitted. */
+/** Thrown when a submission would exceed `maxPending` unfinished calls. Nothing is submitted. */
 export class TooManyPendingError extends AcmeError {
   readonly code = "TOO_MANY_PENDING";
-  /** Unfinished calls of this client. */
+  /** Number of unfinished calls of this client. */
   readonly pending: number;
+  /** The limit that applied. */
   readonly maxPending: number;
 
   constructor(pending: number, maxPending: number) {
@@ -139,7 +144,7 @@ export class TooManyPendingError extends AcmeError {
   }
 }
 
-/** The client is closed, or its scheduler is gone for good. */
+/** Thrown when a client is used after it was closed or has permanently lost its scheduler. */
 export class ClientClosedError extends AcmeError {
   readonly code = "CLIENT_CLOSED";
 
@@ -148,9 +153,10 @@ export class ClientClosedError extends AcmeError {
   }
 }
 
-/** The peer is no acme scheduler, or refuses this client. */
+/** Thrown when the server at an address is not a scheduler, or rejects the client. */
 export class RegistrationError extends AcmeError {
   readonly code = "REGISTRATION_FAILED";
+  /** The address that was contacted. */
   readonly address: string;
 
   constructor(address: string, why: string) {
@@ -159,19 +165,20 @@ export class RegistrationError extends AcmeError {
   }
 }
 
-/** There is no cluster to connect to under what was given. */
+/** Thrown when an operation needs a cluster or client and none is found. */
 export class NoClusterError extends AcmeError {
   readonly code = "NO_CLUSTER";
 }
 
-/** A future was used where it cannot be: released, of another client, or not yet named. */
+/** Thrown when a future is used after its release, with another client, or before its key is known. */
 export class FutureUseError extends AcmeError {
   readonly code = "FUTURE_USE";
 }
 
-/** Somebody pressed Ctrl-C, or a signal asks the process to end: what went on was given up. */
+/** Thrown when an operation is interrupted by Ctrl-C or a termination signal. */
 export class InterruptedError extends AcmeError {
   readonly code = "INTERRUPTED";
+  /** Name of the signal, such as `"SIGINT"`. */
   readonly signalName: string;
 
   constructor(signalName: string) {

@@ -113,11 +113,10 @@ export class Loans {
 }
 
 /**
- * The result of a task, here or still to come. Give it as an argument to other tasks; read it with
- * {@link Future.result}. A future that is released or forgotten lets the cluster free its value.
+ * A handle to the result of a task. Pass it as an argument to other tasks, or fetch its value with
+ * {@link Future.result}. Releasing or dropping it lets the cluster free the value.
  *
- * A task runs for somebody who holds its future: if the program keeps none, the task may be dropped
- * before it has run. Keep futures in an array and `wait` for them, or give them to `fireAndForget`.
+ * A task without a live future may be dropped before it runs: keep its future, or pass it to `fireAndForget`.
  *
  * @example
  * ```ts
@@ -151,26 +150,25 @@ export class Future<T = unknown> extends RemoteValue {
     );
   }
 
-  /** `pending`, `finished`, `error`, `cancelled`, or `lost` while a lost value is computed again. */
+  /** The task's state: `pending`, `finished`, `error`, `cancelled`, or `lost` while it is being recomputed. */
   get status(): FutureStatus {
     const { record, submission } = this.#hold;
     if (submission.hasFailed || (record?.givenUp ?? null) !== null) return "error";
     return record?.status ?? "pending";
   }
 
-  /** True if nothing more will happen by itself. */
+  /** Whether the task has finished, failed or been cancelled. */
   get isDone(): boolean {
     return this.#hold.submission.hasFailed || this.#hold.record?.isSettled === true;
   }
 
-  /** True once {@link Future.release} was called. */
+  /** Whether {@link Future.release} has been called. */
   get isReleased(): boolean {
     return this.#hold.released;
   }
 
   /**
-   * Resolves with the key when the call is packed. Large arrays among its arguments may be written
-   * to from then on, not before.
+   * Resolves with the key once the call is serialized. Do not modify large array arguments before then.
    *
    * @throws FunctionShipError if function or arguments cannot be sent
    */
@@ -185,13 +183,12 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /**
-   * Waits for the value and fetches it. Each call decodes a copy of its own.
+   * Waits for the task and fetches its value. Each call returns a separate copy.
    *
-   * @throws what the function threw, with its remote stack: a built-in error such as RangeError with
-   *   its class, any other as a RemoteError that has its name, message, properties and cause, so ask
-   *   for `error.name` or `error.code`, not `instanceof`. CancelledError, KilledWorker,
-   *   CallTimeoutError, LostDataError, FunctionShipError; WaitTimeoutError or the signal's reason, in
-   *   which case the task goes on, after all that somebody waits for
+   * @throws the function's error, with its remote stack. Built-in errors keep their class; others become a
+   *   RemoteError, so check `error.name` or `error.code` instead of `instanceof`. Also CancelledError, KilledWorker,
+   *   CallTimeoutError, LostDataError, FunctionShipError; WaitTimeoutError or the signal's reason, in which case the
+   *   task continues at lower priority
    */
   result(options: WaitOptions = {}): Promise<T> {
     const what = () => `the result of ${this.describe()}`;
@@ -199,7 +196,7 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /**
-   * Waits until the task is done; gives its error, undefined if it has none.
+   * Waits for the task and returns its error, or undefined if it succeeded.
    *
    * @throws CancelledError; WaitTimeoutError or the signal's reason
    */
@@ -208,17 +205,13 @@ export class Future<T = unknown> extends RemoteValue {
     return limitedWait((ifGivenUp) => this.#exception(options, ifGivenUp), what, options);
   }
 
-  /** Waits until the task is done in whatever way; fetches nothing and throws no error of it. */
+  /** Waits until the task is done, without fetching its value or throwing its error. */
   wait(options: WaitOptions = {}): Promise<void> {
     const what = () => `the end of ${this.describe()}`;
     return limitedWait((ifGivenUp) => this.#settled(options, ifGivenUp), what, options);
   }
 
-  /**
-   * Gives the task up; it is stopped if nobody else wants it, here or elsewhere.
-   *
-   * @param options - `force`: also for others that want it
-   */
+  /** Cancels the task, unless others still need it. @param options - `force`: cancel it even then */
   async cancel(options: CancelOptions = {}): Promise<void> {
     checkOptions(cancelNames, options);
     await this.#hold.submission.done;
@@ -226,7 +219,7 @@ export class Future<T = unknown> extends RemoteValue {
     await cancelFutures(this.#hold.session, [this], options.force ?? false);
   }
 
-  /** Runs a failed task once more. */
+  /** Reruns the task if it failed. */
   async retry(): Promise<void> {
     const key = await this.submitted();
     await this.#hold.session.call({ op: "retry", keys: [key], client: this.#hold.session.id });
@@ -240,15 +233,14 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /**
-   * Says that this handle is not needed any more. The last one lets the cluster free the value, once the
-   * tasks that were given it are done. A `ParallelMap` sends its calls bit by bit: keep its futures until
-   * it has ended.
+   * Releases this handle. The cluster frees the value once all its handles are released and its dependents are done. A
+   * `ParallelMap` submits its calls gradually, so keep futures that it uses until it has finished.
    */
   release(): void {
     this.#hold.release();
   }
 
-  /** Releases at the end of a `using` block. */
+  /** Releases the future at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.release();
   }
@@ -264,6 +256,7 @@ export class Future<T = unknown> extends RemoteValue {
     return "return its value: await future.result()";
   }
 
+  /** Returns a short description for messages. */
   describe(): string {
     return this.#key ?? "a future that is being packed";
   }
@@ -394,26 +387,23 @@ export async function cancelFutures(
     );
 }
 
+/** Options of {@link Client.cancel} and {@link Future.cancel}. */
 export interface CancelOptions {
-  /** true: also for other clients that want the tasks. */
+  /** Whether to cancel tasks even if other clients still need them. */
   readonly force?: boolean | undefined;
 }
 
 export const cancelNames = Object.keys({ force: true } satisfies All<CancelOptions>);
 
-/** Futures or keys. */
+/** A future or a task key. */
 export type KeyLike = Future | string;
 
 /**
- * Has tasks run to their end although their futures are dropped, and although the client is closed
- * meanwhile. For functions whose work is what they leave behind, such as files. A task that nobody
- * holds a future of, and that was not given here, may be dropped before it runs.
+ * Lets tasks run to completion even if their futures are dropped or the client is closed. Use it for tasks with side
+ * effects, such as writing files. Their errors are logged as warnings (`onLog`) while the client is open. If the
+ * cluster shuts down with the client, wait for the tasks first.
  *
- * An error of such a task is a warning of the client (`onLog`) as long as that is open. A cluster that
- * ends with the client takes its tasks along: wait for them first.
- *
- * @param futures - one future, or any number of them
- * @throws FutureUseError for a future that was released
+ * @throws FutureUseError for a released future
  * @example
  * ```ts
  * for (const subject of subjects) fireAndForget(client.submit(saveFigure, [subject]));

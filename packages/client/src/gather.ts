@@ -11,8 +11,9 @@ import { type IfGivenUp, limitedWait, ofWaiting, type WaitOptions } from "./shel
 import type { Session } from "./shell/session.js";
 import { type Collector, collect } from "./values.js";
 
+/** Options of {@link Client.gather}. */
 export interface GatherOptions extends WaitOptions {
-  /** What to do about tasks without value: reject (default), or leave them out (`undefined`). */
+  /** How to handle failed tasks: reject (default), or skip them and return `undefined` in their place. */
   readonly errors?: "raise" | "skip" | undefined;
 }
 

@@ -23,11 +23,9 @@ export async function clusterOfTask(): Promise<TaskCluster | undefined> {
 export const holdExecutor = (): (() => void) | undefined => runningTask()?.hold?.();
 
 /**
- * Gives the slot of the task that calls this to others while the task goes on, as dask's `secede` does.
- * A task that waits for futures of the cluster that runs it does so by itself. Call it before a task
- * waits for something else that other tasks do: a `Queue`, an `Event`, a file.
- * Each one that has left keeps a thread or process of its own until it ends. Does nothing outside of
- * a task.
+ * Frees the current task's slot for other tasks while it keeps running, like Dask's `secede`. Call it before blocking
+ * on a `Queue`, `Event` or file; waiting for futures secedes automatically. A seceded task keeps its thread or process
+ * until it ends. Does nothing outside a task.
  *
  * @example
  * ```ts

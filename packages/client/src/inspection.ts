@@ -33,7 +33,7 @@ export async function keysOf(
   return Promise.all(named);
 }
 
-/** How long to wait for an answer: `timeoutMs`, default 30 s, or a `signal`. */
+/** Options of scheduler queries: `timeoutMs` (default 30 s) and `signal`. */
 export type AskOptions = CallOptions;
 
 /** A question that is answered at once, or not at all. */
@@ -73,14 +73,21 @@ function expectWorkers(workers: unknown): void {
   if (workers !== undefined) expectKind(["workers", workers], "texts", '["tls://10.0.0.1:4000"]');
 }
 
-/** The scheduler as it describes itself. Addresses of workers are keys of `workers`. */
+/** Information about the scheduler and its workers; see {@link Client.schedulerInfo}. */
 export interface SchedulerInfo {
+  /** Unique id of the scheduler. */
   readonly id: string;
+  /** Address of the scheduler. */
   readonly address: string;
+  /** Ports of the scheduler's services, by name. */
   readonly services: Readonly<Record<string, number>>;
+  /** Details of each worker, by address. */
   readonly workers: Readonly<Record<string, Readonly<Record<string, unknown>>>>;
+  /** Number of connected workers. */
   readonly nWorkers: number;
+  /** Total number of worker threads. */
   readonly totalThreads: number;
+  /** Total memory limit of all workers, in bytes. */
   readonly totalMemoryBytes: number;
 }
 
@@ -107,21 +114,19 @@ export async function schedulerInfo(
   };
 }
 
-/** How a client and its cluster are; see {@link Client.health}. */
+/** The state of a client and its cluster; see {@link Client.health}. */
 export interface ClientHealth {
-  /** True if the scheduler answers and has workers. */
+  /** Whether the scheduler responds and has workers. */
   readonly ok: boolean;
-  /**
-   * `"connected"`; `"silent"`: connected, but without an answer in time; `"reconnecting"`: the
-   * scheduler is away, and is being looked for; `"closed"`: for good, connect another client.
-   */
+  /** Connection state: `"connected"`, `"silent"` (no reply in time), `"reconnecting"` or `"closed"` (permanently). */
   readonly state: "connected" | "silent" | "reconnecting" | "closed";
-  /** Workers of the cluster, and their threads; 0 while the scheduler says nothing. */
+  /** Number of connected workers; 0 while the scheduler does not respond. */
   readonly workers: number;
+  /** Total number of worker threads. */
   readonly threads: number;
-  /** Tasks of all clients that wait for a worker; null if the scheduler does not say. */
+  /** Number of tasks, of all clients, that wait for a worker; null if unknown. */
   readonly waiting: number | null;
-  /** Calls of this client that have not ended. */
+  /** Number of unfinished calls of this client. */
   readonly pending: number;
 }
 
@@ -147,14 +152,15 @@ export async function health(session: Session, options: CallOptions): Promise<Cl
   }
 }
 
-/** Which workers to retire. */
+/** Options of {@link Client.retireWorkers}. */
 export interface RetireOptions extends CallOptions {
-  /** Addresses. */
+  /** Addresses of the workers to retire. */
   readonly workers?: readonly string[] | undefined;
+  /** Names of the workers to retire. */
   readonly names?: readonly (string | number)[] | undefined;
-  /** That many of the scheduler's choice. */
+  /** Number of workers to retire, chosen by the scheduler. */
   readonly n?: number | undefined;
-  /** Also end their processes; default true. */
+  /** Whether to also shut down the worker processes; default true. */
   readonly closeWorkers?: boolean | undefined;
 }
 
@@ -177,8 +183,9 @@ export async function retireWorkers(session: Session, options: RetireOptions): P
   return [...retired.keys()] as string[];
 }
 
+/** Options of {@link Client.restart}. */
 export interface RestartOptions extends CallOptions {
-  /** Return only when the workers are back; default true. */
+  /** Whether to wait until the workers have reconnected; default true. */
   readonly waitForWorkers?: boolean | undefined;
 }
 

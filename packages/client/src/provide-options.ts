@@ -2,30 +2,32 @@
 // Must not know which providers there are.
 import type { All } from "./known-options.js";
 
-/** What one call needs of its worker. */
+/** The resources that one call requires. */
 export interface CallNeeds {
+  /** Number of CPUs. */
   readonly cpus?: number | undefined;
-  /** With what the worker itself takes. */
+  /** Memory in bytes, including the worker's own overhead. */
   readonly memoryBytes?: number | undefined;
+  /** Number of GPUs. */
   readonly gpus?: number | undefined;
 }
 
-/** What the jobs of a cluster ask for that is started for a map. */
+/** Options for the batch jobs that a map submits. */
 export interface JobWish {
   /**
-   * `"slurm"`, `"pbs"`, `"sge"`, `"lsf"`, `"moab"`, `"htcondor"`, `"oar"`, or the name of another provider.
-   * Default: SLURM where it answers, else this machine.
+   * Batch system: `"slurm"`, `"pbs"`, `"sge"`, `"lsf"`, `"moab"`, `"htcondor"`, `"oar"` or the name of a registered
+   * provider. Default: SLURM if available, else the local machine.
    */
   readonly batchSystem?: string | undefined;
   /** Time limit of each job, such as `"2:00:00"` or `"90 min"`, or seconds; default: the queue's own. */
   readonly walltime?: string | number | undefined;
-  /** Calls that are killed at that limit run again in jobs of twice the time, up to this much. */
+  /** Upper limit for retrying calls that hit the walltime in jobs with double the time. */
   readonly maxWalltime?: string | number | undefined;
-  /** That the jobs are charged to. */
+  /** Account to charge the jobs to. */
   readonly account?: string | undefined;
   /** Shell lines that run in each job before its worker, such as `"module load fsl"`. */
   readonly prologue?: string | readonly string[] | undefined;
-  /** Further directives of the jobs, such as `"--constraint=avx512"`. */
+  /** Extra job directives, such as `"--constraint=avx512"`. */
   readonly jobOptions?: string | readonly string[] | undefined;
 }
 
@@ -36,15 +38,15 @@ export interface KeptCluster {
   readonly folder: string;
 }
 
-/** What a provider is asked for. */
+/** The request passed to {@link ClusterProvider.start}. */
 export interface ProvideOptions extends JobWish {
-  /** Each worker is to be of this size; undefined: of the usual one. */
+  /** Resources that each worker must have; undefined for the provider's default. */
   readonly needs?: CallNeeds | undefined;
-  /** Workers wanted; undefined leaves it to the provider. */
+  /** Number of workers; undefined leaves it to the provider. */
   readonly workers?: number | undefined;
-  /** How many calls there are to make: more workers would have nothing to do. */
+  /** Number of calls to run, and so the most workers that are useful. */
   readonly calls?: number | undefined;
-  /** Part of a cluster of machines; where there are none, it means nothing. */
+  /** Partition (queue) to use; ignored by systems that have none. */
   readonly partition?: string | undefined;
   /** Memory of one worker, such as `"8 GB"`. */
   readonly memPerWorker?: string | number | undefined;
@@ -52,18 +54,19 @@ export interface ProvideOptions extends JobWish {
   readonly host?: string | undefined;
   /** Network interface between the machines, such as `"ib0"`. */
   readonly interface?: string | undefined;
-  /** Seconds that the first worker may take; undefined: as long as its job waits in the queue. */
+  /** Seconds to wait for the first worker; undefined waits as long as its job is pending. */
   readonly setupTimeout?: number | undefined;
-  /** false: nobody is asked what to do when it takes longer, also on a terminal. */
+  /** Whether to prompt on a terminal when workers are late. */
   readonly interactive?: boolean | undefined;
-  /** Finds out what memory a worker needs, by a few calls here; undefined: nobody can tell. */
+  /** Estimates a worker's memory need by running a few calls locally, if that is possible. */
   readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
   /** @internal */
   readonly kept?: KeptCluster | undefined;
-  /** The cluster is closed at once: its jobs are submitted, and not waited for. */
+  /** Whether the cluster will be closed immediately, so that its jobs need not be waited for. */
   readonly isTrial?: boolean | undefined;
-  /** Print nothing about the start. */
+  /** Whether to suppress startup messages. */
   readonly isQuiet?: boolean | undefined;
+  /** Aborts the start of the cluster. */
   readonly signal?: AbortSignal | undefined;
 }
 

@@ -8,10 +8,10 @@ import { AcmeError, expectKind, isAcmeError, type WireValue } from "@acme/protoc
 import { assertFunction } from "./graph/call-keys.js";
 import type { SchedulerCall, Session } from "./shell/session.js";
 
-/** A report could not be recorded or written. */
+/** Thrown when {@link Client.report} cannot record or write its report. */
 export class ReportError extends AcmeError {
   readonly code = "REPORT_FAILED";
-  /** The file that was to be written. */
+  /** Path of the report file. */
   readonly path: string;
 
   constructor(path: string, message: string, cause?: unknown) {

@@ -26,15 +26,13 @@ import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
 import { bytesOf, type WorkerPeers } from "./shell/worker-peers.js";
 
+/** Options of {@link Client.scatter}. */
 export interface ScatterOptions extends CallOptions {
-  /** Addresses or names of the workers to use; default: all, in turn. */
+  /** Addresses or names of the target workers; default: all, round-robin. */
   readonly workers?: readonly string[] | undefined;
-  /**
-   * true: a copy on every worker; a number: on that many. Default false. As in Dask, copies that no
-   * waiting task needs are dropped within two seconds, and fetched again when one does.
-   */
+  /** Whether to copy the data to every worker, or to how many. As in Dask, unneeded replicas are soon dropped. */
   readonly broadcast?: boolean | number | undefined;
-  /** true: the same value has the same key, so that it is kept once. Default false. */
+  /** Whether to derive keys from the content, so that equal values are stored once. Default false. */
   readonly hash?: boolean | undefined;
 }
 

@@ -12,22 +12,25 @@ import type { ClientLogEntry } from "./core/index.js";
 import { clusterOfTask, type TaskCluster } from "./in-task.js";
 import { clientLimits } from "./limits.js";
 
-/** A running cluster, as far as a client is concerned. */
+/** The interface through which a client uses a running cluster. */
 export interface ClusterHandle {
+  /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   readonly schedulerAddress: string;
+  /** TLS credentials for connecting; undefined if connections are not encrypted. */
   readonly security?: Security | undefined;
-  /** Opens its dashboard on this machine; undefined or null: it does not say. */
+  /** URL of the dashboard, if known. */
   readonly dashboardLink?: string | null | undefined;
-  /** Whether it starts Dask's workers for Python functions; undefined: it does not say. */
+  /** Whether the cluster starts Dask workers for Python functions, if known. */
   readonly startsPython?: boolean | undefined;
-  /** Why those have been given up, once they have. */
+  /** Why the Python workers failed permanently, if they did. */
   readonly pythonFailure?: string | undefined;
-  /** Tasks that each of its workers runs at once; undefined: it does not say. */
+  /** Number of tasks that each worker runs at once. */
   readonly threadsPerWorker?: number | undefined;
   /** @internal Undefined unless its workers are batch jobs. */
   readonly batchJobs?: BatchJobs | undefined;
-  /** Lets the process end although the cluster is there; undefined: it cannot. */
+  /** Lets the process exit while the cluster is running, which shuts the cluster down. */
   unref?(): void;
+  /** Shuts down the workers and the scheduler. */
   close(): Promise<unknown>;
 }
 
@@ -48,48 +51,31 @@ export interface BatchJobs {
   walltimeMs(limit: string | number): number;
 }
 
-/**
- * An address (`tls://host:port`), the name of a cluster or the path of its directory, a contact file
- * written by a scheduler, or a cluster object.
- */
+/** What to connect to: an address (`tls://host:port`), a cluster name or directory, a scheduler file or a cluster. */
 export type ConnectTarget =
   string | { readonly schedulerFile: string } | { readonly name: string } | ClusterHandle;
 
+/** Options of {@link Client.connect}. */
 export interface ConnectOptions {
-  /** Certificates (PEM texts) to use instead of those that are found with the target. */
+  /** TLS credentials (PEM text) to use instead of those found from the target. */
   readonly security?: Security | undefined;
-  /**
-   * true (default): large values go straight between this process and the workers; where a worker
-   * cannot be reached, through the scheduler. false: always through the scheduler.
-   */
+  /** Whether to transfer large values directly to and from reachable workers, bypassing the scheduler. Default true. */
   readonly directToWorkers?: boolean | undefined;
-  /**
-   * Milliseconds for finding the scheduler, connecting and registering; default 30 s. Where it is
-   * given, a cluster that has no scheduler yet is waited for as long.
-   */
+  /** Connection timeout in milliseconds; default 30 s. If set, also waits for a scheduler that has not started yet. */
   readonly timeoutMs?: number | undefined;
+  /** Aborts the connection attempt. */
   readonly signal?: AbortSignal | undefined;
-  /** true: a cluster object that is connected to ends when this client is closed. */
+  /** Whether closing the client also shuts down the cluster object it connected to. */
   readonly closesCluster?: boolean | undefined;
-  /**
-   * Gets what is worth knowing, such as the events `"connection-lost"`, `"reconnected"` and
-   * `"closed"` (the scheduler is gone for good). Default: warnings go to standard error.
-   */
+  /** Receives log entries, such as `"connection-lost"`, `"reconnected"` and `"closed"`. Default: warnings to stderr. */
   readonly onLog?: ((entry: ClientLogEntry) => void) | undefined;
-  /**
-   * Milliseconds for which a scheduler that was lost is looked for, before the client closes and
-   * what is pending is cancelled; default 5 minutes. `Infinity`: for ever.
-   */
+  /** Milliseconds to try reconnecting before the client closes and cancels its futures; default 5 minutes. */
   readonly reconnectMs?: number | undefined;
-  /**
-   * Refuses calls with a TooManyPendingError while more than that many of this client are
-   * unfinished; default: never.
-   */
+  /** Limit on unfinished calls, beyond which submissions throw TooManyPendingError; default: none. */
   readonly maxPending?: number | undefined;
   /**
-   * true: collects garbage now and then to find futures that the program has dropped, which pauses it
-   * briefly. false: their values stay until they are released, or V8 collects by itself. Default: the
-   * setting `client.collect-garbage` (`ACME_CLIENT__COLLECT_GARBAGE`), else true.
+   * Whether to trigger garbage collection occasionally, so that dropped futures are released sooner, at the cost of
+   * brief pauses. Default: the setting `client.collect-garbage` (`ACME_CLIENT__COLLECT_GARBAGE`), else true.
    */
   readonly collectGarbage?: boolean | undefined;
 }

@@ -5,22 +5,19 @@ import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
-/** The call that runs; see {@link getTaskContext}. */
+/** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
-  /** Number of the call: the place of its inputs and of its result, from 0 on. */
+  /** Id of the call: the position of its inputs and its result, starting at 0. */
   readonly taskId: number;
-  /**
-   * A whole number below 2^32 for this call alone, to start a random generator with: the same in
-   * every attempt and when the run is resumed, another one in each call and each run.
-   */
+  /** Random seed of this call, an integer below 2^32. Stable across retries and resumes; differs per call and run. */
   readonly seed: number;
-  /** Aborts when the call is not wanted any more, or its time is over. */
+  /** Aborts when the call is cancelled or exceeds its time limit. */
   readonly signal: AbortSignal;
-  /** Counted from 1. */
+  /** Number of the current attempt, starting at 1. */
   readonly attempt: number;
-  /** Folder of the run's results; undefined where nothing is written. */
+  /** The run folder; undefined if results are not stored in files. */
   readonly outputDir: string | undefined;
-  /** Those who run this call together, with the option `ranks`; a team of one without it. */
+  /** MPI communicator of the processes that run this call; of size 1 without the `ranks` option. */
   readonly comm: Communicator;
   /** Writes a line to the log of the call, as `console.log` does within a map. */
   log(...values: readonly unknown[]): void;
@@ -53,8 +50,8 @@ export interface ProgramContext extends TaskContext {
 }
 
 /**
- * Tells a function about the call that runs it. Tasks of `client.submit` and `client.map` have a seed
- * of their own too. Elsewhere it is told what a first call would be, so that it can be tried by hand.
+ * Returns the id, seed and abort signal of the running call. Also works in tasks of `client.submit` and `client.map`.
+ * Outside a task it returns the context of a first call, so functions can be tested directly.
  *
  * @example
  * ```ts

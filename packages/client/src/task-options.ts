@@ -8,46 +8,40 @@ import type { AnyFunction, BatchOptions } from "./graph/task-batch.js";
 import type { All } from "./known-options.js";
 import { teamPacker } from "./mpi/pack-for-team.js";
 
-/** Options of tasks, with dask's meaning where dask has them. */
+/** Scheduling options of tasks. Those that Dask also has mean the same. */
 export interface TaskOptions {
-  /** Runs that may fail before the task does; default 0. */
+  /** Number of times to retry a failed task; default 0. */
   readonly retries?: number | undefined;
-  /** Higher runs first; default 0. */
+  /** Scheduling priority: higher runs first; default 0. */
   readonly priority?: number | undefined;
-  /** Addresses, names or hosts of the workers that may run it; default, and with an empty list: all. */
+  /** Addresses, names or hosts of the workers allowed to run the task; default (or empty): all. */
   readonly workers?: string | readonly string[] | undefined;
-  /** Others may run it when none of `workers` is there; default false. */
+  /** Whether other workers may run the task if none of `workers` is available; default false. */
   readonly allowOtherWorkers?: boolean | undefined;
-  /** Amounts of the workers' abstract resources that it occupies, such as `{ GPU: 1 }`. */
+  /** Abstract worker resources that the task requires, such as `{ GPU: 1 }`. */
   readonly resources?: Readonly<Record<string, number>> | undefined;
-  /** Slots of one worker that it occupies; default 1. */
+  /** Number of worker slots (threads) that the task occupies; default 1. */
   readonly slots?: number | undefined;
   /**
-   * MPI processes that make each call together, on an `MPICluster`: every one calls the function with the
-   * same arguments, has the others in `getTaskContext().comm`, and the value of rank 0 is the result.
+   * Number of MPI processes that run each call together on an `MPICluster`. All get the same arguments and communicate
+   * through `getTaskContext().comm`; rank 0 provides the result.
    */
   readonly ranks?: number | undefined;
-  /** Where on the worker it runs: a thread of its slot (default) or a process. */
+  /** Whether the task runs in a worker thread (default) or a separate process. */
   readonly executor?: "thread" | "process" | undefined;
-  /** Only workers that live that much longer, in milliseconds. */
+  /** Restricts the task to workers with at least this many milliseconds of lifetime left. */
   readonly maxDurationMs?: number | undefined;
-  /** Only workers with that much memory, in bytes. */
+  /** Restricts the task to workers with at least this many bytes of memory. */
   readonly memoryBytes?: number | undefined;
   /** Cancels the tasks when it aborts. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How long calls may take as a whole, and how many may wait. */
+/** Limits on the total duration and the number of pending calls. */
 export interface CallLimits {
-  /**
-   * Milliseconds from this call until its results are there, waiting for a worker included. What has
-   * not ended by then is stopped, and its future fails with a CallTimeoutError. Default: no limit.
-   */
+  /** Milliseconds from submission, queueing included, until a task is stopped with CallTimeoutError; default: none. */
   readonly timeLimitMs?: number | undefined;
-  /**
-   * Refuses this call with a TooManyPendingError if more calls of the client would be unfinished
-   * then; default: `maxPending` of the client.
-   */
+  /** Overrides the client's `maxPending` for this submission. */
   readonly maxPending?: number | undefined;
 }
 

@@ -12,8 +12,9 @@ import {
   waitingNames,
 } from "./shell/limited.js";
 
+/** Options of {@link wait}. */
 export interface WaitForOptions extends WaitOptions {
-  /** `ALL_COMPLETED` (default), `FIRST_COMPLETED`, or `FIRST_EXCEPTION` (or all without one). */
+  /** When to return: `ALL_COMPLETED` (default), `FIRST_COMPLETED` or `FIRST_EXCEPTION`. */
   readonly returnWhen?: "ALL_COMPLETED" | "FIRST_COMPLETED" | "FIRST_EXCEPTION" | undefined;
 }
 
@@ -22,15 +23,16 @@ const waitNames = Object.keys({
   ...ofWaiting,
 } satisfies All<WaitForOptions>);
 
-/** What {@link wait} found. */
+/** The result of {@link wait}. */
 export interface WaitResult<F> {
+  /** Futures that have finished, failed or been cancelled. */
   readonly done: Set<F>;
+  /** Futures that are still pending. */
   readonly notDone: Set<F>;
 }
 
 /**
- * Waits until futures are done, whatever came of them. Fetches no values and throws none of their
- * errors.
+ * Waits until futures are done, without fetching their values or throwing their errors.
  *
  * @param futures - of one or several clients
  * @throws WaitTimeoutError, or the reason of the signal
@@ -98,8 +100,8 @@ function whenOneDone(
 }
 
 /**
- * Gives futures in the order in which they are done. More can be added while it runs, and several
- * loops can share it: each future goes to one of them.
+ * Yields futures in the order in which they complete, like Dask's `as_completed`. More can be added during iteration.
+ * If several loops share the iterator, each future goes to one of them.
  *
  * @example
  * ```ts
@@ -116,7 +118,7 @@ export function asCompleted<F extends Future>(
   return order;
 }
 
-/** Futures in the order of their ends; made by {@link asCompleted}. */
+/** An async iterator over futures in completion order; returned by {@link asCompleted}. */
 export class CompletionOrder<F extends Future> implements AsyncIterableIterator<F> {
   readonly #options: WaitOptions;
   /** The next is the last of `#ready`; `shift` of a long array would move all the others. */
@@ -131,7 +133,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
     this.#options = options;
   }
 
-  /** One more future to wait for. */
+  /** Adds a future to wait for. */
   add(future: F): void {
     this.#running += 1;
     future.whenDone(() => {
@@ -142,7 +144,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
     });
   }
 
-  /** @throws WaitTimeoutError if the next takes longer than `timeoutMs`; the signal's reason */
+  /** Returns the next completed future. @throws WaitTimeoutError after `timeoutMs`; the signal's reason */
   async next(): Promise<IteratorResult<F, undefined>> {
     for (;;) {
       if (this.#ready.length === 0) [this.#ready, this.#later] = [this.#later.reverse(), []];
@@ -158,6 +160,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
     }
   }
 
+  /** Returns this object, for use in `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }

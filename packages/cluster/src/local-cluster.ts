@@ -28,36 +28,31 @@ import {
 } from "./local-shape.js";
 import type { PythonWorkers } from "./python-workers.js";
 
-/** How to start a local cluster. */
+/** Options of {@link LocalCluster.start}. */
 export interface LocalClusterOptions {
-  /** Worker processes; default: one per core. */
+  /** Number of worker processes; default: one per core. */
   nWorkers?: number | undefined;
   /** Tasks that each worker runs at once; default: so that all cores are used. */
   threadsPerWorker?: number | undefined;
-  /** Of each worker, such as `"4 GiB"`; default: an equal share of the machine; 0: no limit. */
+  /** Memory limit per worker, such as `"4 GiB"`, or 0 for none; default: an equal share of the machine's. */
   memoryLimit?: string | number | undefined;
-  /** Below which values that do not fit in memory go; default: one folder per user, below /tmp. */
+  /** Folder for data spilled to disk; default: a per-user folder in /tmp. */
   localDirectory?: string | undefined;
-  /** Unmodified `dask worker`s beside ours, such as `{ workers: 2 }`; default: none. */
+  /** Python `dask worker` processes to start as well, such as `{ workers: 2 }`; default: none. */
   python?: PythonWorkersOptions | undefined;
-  /**
-   * The GPUs of each worker, such as `[["0"], ["1"]]`: it sees them in `CUDA_VISIBLE_DEVICES`, and has as many
-   * of the resource `GPU`. Further workers get none.
-   */
+  /** GPU ids of each worker, such as `[["0"], ["1"]]`. Sets `CUDA_VISIBLE_DEVICES` and the resource `GPU`. */
   gpus?: readonly (readonly string[])[] | undefined;
-  /** What each worker has of each named resource. */
+  /** Abstract resources of each worker. */
   resources?: Readonly<Record<string, number>> | undefined;
   /**
-   * true (default): connections are encrypted, with certificates made for this cluster alone. Or
-   * certificates of your own. false: plaintext, so that everybody on this machine can run code as
-   * you.
+   * TLS settings: true (default) generates certificates for this cluster, or pass your own. False disables encryption,
+   * so that anyone who can reach the scheduler can run code as you.
    */
   security?: boolean | Security | undefined;
-  /** Default `"warn"`. */
+  /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
   /**
-   * Takes what scheduler and workers log, for a log of the program's own; default: lines on standard
-   * error. What tasks print goes there in any case.
+   * Receives the log records of scheduler and workers; default: stderr. Output of tasks always goes to stderr.
    *
    * @example
    * ```ts
@@ -65,7 +60,7 @@ export interface LocalClusterOptions {
    * ```
    */
   onLog?: ((record: LogRecord) => void) | undefined;
-  /** Check every step of scheduler and workers; slow. */
+  /** Whether to check the internal state of scheduler and workers after every step; slow. */
   validate?: boolean | undefined;
 }
 
@@ -126,10 +121,7 @@ export class LocalCluster implements Cluster {
     this.#onLog = onLog;
   }
 
-  /**
-   * What clients and workers need to get in; undefined if connections are not encrypted. It has a
-   * private key, so it is no field, which logs would show.
-   */
+  /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
   get security(): Security | undefined {
     return this.#worker.security;
   }
@@ -152,11 +144,9 @@ export class LocalCluster implements Cluster {
   }
 
   /**
-   * Starts scheduler and worker processes. Workers may still be registering when this resolves;
-   * tasks wait for them.
+   * Starts the scheduler and the worker processes. Workers may still be connecting when this resolves.
    *
-   * @throws LocalClusterError if the options make no sense, SchedulerStartError, WorkFolderError,
-   *   TlsRequiredError if the configuration forbids `security: false`
+   * @throws LocalClusterError for invalid options, SchedulerStartError, WorkFolderError, TlsRequiredError
    */
   static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
     refuseUnknown("", options, ofCluster);
@@ -219,34 +209,33 @@ export class LocalCluster implements Cluster {
     return cluster;
   }
 
+  /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   get schedulerAddress(): string {
     return this.#scheduler.address;
   }
 
-  /**
-   * Opens its dashboard in a browser of this machine. It contains the dashboard's token, so it is
-   * nothing for logs that others read.
-   */
+  /** URL of the dashboard. It includes the access token, so keep it out of shared logs. */
   get dashboardLink(): string | null {
     const { httpHost: host, httpPort: port, httpToken } = this.#scheduler;
     return port === null ? null : dashboardLink({ host, port }, httpToken);
   }
 
+  /** Number of worker processes. */
   get nWorkers(): number {
     return this.#nannies.length;
   }
 
-  /** Tasks that each worker runs at once. */
+  /** Number of tasks that each worker runs at once. */
   get threadsPerWorker(): number {
     return this.#worker.nthreads;
   }
 
-  /** Whether it was started with the option `python`. */
+  /** Whether the cluster was started with the `python` option. */
   get startsPython(): boolean {
     return this.#python !== undefined;
   }
 
-  /** Why its Python workers have been given up; undefined while they have not. */
+  /** Why the Python workers failed permanently, if they did. */
   get pythonFailure(): string | undefined {
     return this.#python?.failure;
   }
@@ -262,9 +251,9 @@ export class LocalCluster implements Cluster {
   }
 
   /**
-   * Starts workers, or lets the last ones finish and hand over, until there are this many.
+   * Scales to the given number of workers, starting new ones or gracefully retiring the newest.
    *
-   * @throws LocalClusterError if the number makes no sense or the cluster is closed
+   * @throws LocalClusterError if the number is invalid or the cluster is closed
    */
   scale(nWorkers: number): Promise<void> {
     const scaling = this.#scaling.then(() => this.#scale(nWorkers));
@@ -272,7 +261,7 @@ export class LocalCluster implements Cluster {
     return scaling;
   }
 
-  /** The process may end although the cluster is there, which ends with it. */
+  /** Lets the process exit while the cluster is running, which shuts the cluster down. */
   unref(): void {
     this.#keepsAlive = false;
     this.#scheduler.unref();
@@ -280,11 +269,13 @@ export class LocalCluster implements Cluster {
     for (const nanny of this.#nannies) nanny.unref();
   }
 
+  /** Shuts down the workers and the scheduler. */
   close(): Promise<void> {
     this.#closing ??= this.#close("the local cluster was closed");
     return this.#closing;
   }
 
+  /** Closes the cluster at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

@@ -21,19 +21,19 @@ export function refuseUnknown(prefix: string, options: object, known: readonly s
   throw new LocalClusterError(`${prefix}${unknown.name}: ${unknown.why}`);
 }
 
-/** Which Python workers a cluster has. */
+/** Options of the Python Dask workers of a cluster. */
 export interface PythonWorkersOptions {
-  /** Worker processes. */
+  /** Number of worker processes. */
   readonly workers: number;
-  /** The interpreter, which has `distributed`; default `"python3"`. */
+  /** Python interpreter that has `distributed` installed; default `"python3"`. */
   readonly executable?: string | undefined;
   /** Tasks that each worker runs at once; default 1. */
   readonly threadsPerWorker?: number | undefined;
-  /** Of each worker, as dask's `--memory-limit`; default: dask's. */
+  /** Memory limit per worker, as Dask's `--memory-limit`; default: Dask's. */
   readonly memoryLimit?: string | undefined;
-  /** Further words for `dask worker`, such as `["--resources", "GPU=1"]`. */
+  /** Extra arguments for `dask worker`, such as `["--resources", "GPU=1"]`. */
   readonly args?: readonly string[] | undefined;
-  /** Further variables of their environment, such as `PYTHONPATH`. */
+  /** Extra environment variables, such as `PYTHONPATH`. */
   readonly env?: Readonly<Record<string, string>> | undefined;
 }
 

@@ -4,13 +4,15 @@ import type { Socket } from "node:net";
 import type { AcmeError, WireLimits, WireValue } from "@acme/protocol";
 import type { CommLimits } from "./limits.js";
 
-/** Certificates of one peer; both roles use the same three (mutual TLS). All PEM text. */
+/** Credentials for mutual TLS, as PEM text. */
 export interface Security {
-  /** Authority that must have signed the peer's certificate; several may be concatenated. */
+  /** CA certificate that must have signed the peer's certificate; several may be concatenated. */
   readonly ca?: string | undefined;
+  /** Certificate of this peer. */
   readonly cert?: string | undefined;
+  /** Private key of this peer. */
   readonly key?: string | undefined;
-  /** Refuse `tcp://` and `ws://` in {@link connect} and {@link listen}. */
+  /** Whether to refuse unencrypted `tcp://` and `ws://` addresses. */
   readonly requireEncryption?: boolean | undefined;
 }
 

@@ -25,7 +25,7 @@ export type NumericDtype =
  */
 export type Dtype = NumericDtype | "str" | `S${number}` | `A${number}`;
 
-/** The typed arrays that carry elements. `float16` lives in a Uint16Array (its bits). */
+/** Any typed array that holds dataset elements. `float16` values are stored as bits in a Uint16Array. */
 export type TypedArray =
   | Int8Array
   | Uint8Array

@@ -33,11 +33,10 @@ const classes = {
 } as const satisfies Record<Exclude<BatchSystem, "spark">, unknown>;
 
 /**
- * Takes a cluster over that an earlier process has left with {@link JobQueueCluster.detach}.
+ * Takes over a cluster that another process left running with {@link JobQueueCluster.detach}.
  *
- * @param contact - what `detach()` returned, or the name or directory of the cluster
- * @throws DetachError if none was left, or somebody else has attached; SchedulerJobError,
- *   SchedulerAwayError if its scheduler is gone
+ * @param contact - the return value of `detach()`, or the cluster's name or directory
+ * @throws DetachError if it is not detached; SchedulerJobError or SchedulerAwayError if its scheduler is gone
  * @example
  * ```ts
  * const cluster = await attachCluster("analysis");

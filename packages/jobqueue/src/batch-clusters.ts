@@ -6,7 +6,7 @@ import type { ClusterContact } from "./scheduler/detached-file.js";
 import { attachTo, startCluster } from "./start-cluster.js";
 
 /**
- * A scheduler in this process, and workers that are jobs of SLURM.
+ * A cluster whose workers run as SLURM jobs, like dask-jobqueue's `SLURMCluster`.
  *
  * @example
  * ```ts
@@ -17,7 +17,7 @@ import { attachTo, startCluster } from "./start-cluster.js";
  */
 export class SLURMCluster extends JobQueueCluster {
   /**
-   * Starts the scheduler, and asks for `nWorkers` if there are to be some at once.
+   * Starts the scheduler and submits jobs for `nWorkers` workers, if given.
    *
    * @throws JobOptionError, SubmitError, SchedulerStartError, InterfaceError, CredentialsError
    */
@@ -26,11 +26,10 @@ export class SLURMCluster extends JobQueueCluster {
   }
 
   /**
-   * Takes a cluster over that an earlier process has left with `detach()`.
+   * Takes over a cluster that another process left running with {@link JobQueueCluster.detach}.
    *
-   * @param contact - what `detach()` returned, or the name or directory of the cluster
-   * @throws DetachError if none was left, or somebody else has attached; SchedulerJobError,
-   *   SchedulerAwayError if its scheduler is gone
+   * @param contact - the return value of `detach()`, or the cluster's name or directory
+   * @throws DetachError if it is not detached; SchedulerJobError or SchedulerAwayError if its scheduler is gone
    */
   static attach(contact: ClusterContact | string): Promise<SLURMCluster> {
     return attachTo("slurm", contact, (parts) => new SLURMCluster(parts));
@@ -38,7 +37,7 @@ export class SLURMCluster extends JobQueueCluster {
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of PBS (OpenPBS, PBS Pro, Torque).
+ * A cluster whose workers run as PBS jobs (OpenPBS, PBS Pro, Torque).
  *
  * @example
  * ```ts
@@ -48,19 +47,19 @@ export class SLURMCluster extends JobQueueCluster {
  * ```
  */
 export class PBSCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<PBSCluster> {
     return startCluster("pbs", options, (parts) => new PBSCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<PBSCluster> {
     return attachTo("pbs", contact, (parts) => new PBSCluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of Grid Engine.
+ * A cluster whose workers run as Grid Engine jobs.
  *
  * @example
  * ```ts
@@ -70,19 +69,19 @@ export class PBSCluster extends JobQueueCluster {
  * ```
  */
 export class SGECluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<SGECluster> {
     return startCluster("sge", options, (parts) => new SGECluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<SGECluster> {
     return attachTo("sge", contact, (parts) => new SGECluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of IBM Spectrum LSF.
+ * A cluster whose workers run as IBM Spectrum LSF jobs.
  *
  * @example
  * ```ts
@@ -92,19 +91,19 @@ export class SGECluster extends JobQueueCluster {
  * ```
  */
 export class LSFCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<LSFCluster> {
     return startCluster("lsf", options, (parts) => new LSFCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<LSFCluster> {
     return attachTo("lsf", contact, (parts) => new LSFCluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of Moab.
+ * A cluster whose workers run as Moab jobs.
  *
  * @example
  * ```ts
@@ -114,19 +113,19 @@ export class LSFCluster extends JobQueueCluster {
  * ```
  */
 export class MoabCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<MoabCluster> {
     return startCluster("moab", options, (parts) => new MoabCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<MoabCluster> {
     return attachTo("moab", contact, (parts) => new MoabCluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of HTCondor.
+ * A cluster whose workers run as HTCondor jobs.
  *
  * @example
  * ```ts
@@ -136,19 +135,19 @@ export class MoabCluster extends JobQueueCluster {
  * ```
  */
 export class HTCondorCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<HTCondorCluster> {
     return startCluster("htcondor", options, (parts) => new HTCondorCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<HTCondorCluster> {
     return attachTo("htcondor", contact, (parts) => new HTCondorCluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of OAR.
+ * A cluster whose workers run as OAR jobs.
  *
  * @example
  * ```ts
@@ -158,20 +157,19 @@ export class HTCondorCluster extends JobQueueCluster {
  * ```
  */
 export class OARCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<OARCluster> {
     return startCluster("oar", options, (parts) => new OARCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<OARCluster> {
     return attachTo("oar", contact, (parts) => new OARCluster(parts));
   }
 }
 
 /**
- * A scheduler in this process, and workers that are jobs of this machine alone: everything that a
- * cluster of jobs does, without a batch system. For use, not for trial, there is `LocalCluster`.
+ * A job-queue cluster whose jobs are local processes, for testing. For real work, use `LocalCluster`.
  *
  * @example
  * ```ts
@@ -180,12 +178,12 @@ export class OARCluster extends JobQueueCluster {
  * ```
  */
 export class LocalJobCluster extends JobQueueCluster {
-  /** As {@link SLURMCluster.start}. */
+  /** Starts the cluster; see {@link SLURMCluster.start}. */
   static start(options: JobQueueOptions = {}): Promise<LocalJobCluster> {
     return startCluster("local", options, (parts) => new LocalJobCluster(parts));
   }
 
-  /** As {@link SLURMCluster.attach}. */
+  /** Takes over a detached cluster; see {@link SLURMCluster.attach}. */
   static attach(contact: ClusterContact | string): Promise<LocalJobCluster> {
     return attachTo("local", contact, (parts) => new LocalJobCluster(parts));
   }

@@ -25,65 +25,66 @@ export const clusterOnly = {
   logLevel: true,
 } as const satisfies Record<ClusterOnly, true>;
 
-/** How to start a cluster whose workers are jobs; options of the jobs are among them. */
+/** Options for starting a {@link JobQueueCluster}, including those of its jobs. */
 export interface JobQueueOptions extends JobOptions {
-  /** Workers to ask for at once; default 0, see {@link JobQueueCluster.scale}. */
+  /** Number of workers to request at startup; default 0. See {@link JobQueueCluster.scale}. */
   nWorkers?: number | undefined;
-  /** Name or address of this machine, as nodes know it. */
+  /** Name or address under which the compute nodes reach this machine. */
   host?: string | undefined;
-  /** Where the scheduler lives; default: in this process. */
+  /** Where the scheduler runs; default: in this process. */
   scheduler?: SchedulerOption | undefined;
   /** Network interface that the scheduler listens on; default: the one towards the nodes. */
   schedulerInterface?: string | undefined;
   /** Port that the scheduler listens on; default: a free one. */
   schedulerPort?: number | undefined;
   /**
-   * true (default): connections are encrypted, with certificates made for this cluster alone. Or
-   * certificates of your own. false: plaintext, so that everybody who reaches this machine can run
-   * code as you.
+   * TLS settings: true (default) generates certificates for this cluster, or pass your own. False disables encryption,
+   * so that anyone who can reach the scheduler can run code as you.
    */
   security?: boolean | Security | undefined;
-  /** Milliseconds until a job that runs must have its workers registered; default 120 000. */
+  /** Milliseconds that a running job has to register its workers; default 120,000. */
   startTimeoutMs?: number | undefined;
-  /** Milliseconds for the tasks of workers that leave, and for moving results; default 600 000. */
+  /** Milliseconds that retiring workers have to finish tasks and hand over results; default 600,000. */
   drainTimeoutMs?: number | undefined;
-  /** What is printed on standard error; default `"warn"`. */
+  /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }
 
-/** Within which bounds a cluster follows its work; of several bounds the strictest counts. */
+/** Bounds and timing of adaptive scaling. If several bounds are given, the strictest applies. */
 export interface AdaptOptions {
-  /** Workers that are always there; default 0. */
+  /** Minimum number of workers; default 0. */
   readonly minimum?: number | undefined;
-  /** Workers at most; default: no bound. */
+  /** Maximum number of workers; default: unlimited. */
   readonly maximum?: number | undefined;
+  /** Minimum number of jobs. */
   readonly minimumJobs?: number | undefined;
+  /** Maximum number of jobs. */
   readonly maximumJobs?: number | undefined;
+  /** Minimum total number of cores. */
   readonly minimumCores?: number | undefined;
+  /** Maximum total number of cores. */
   readonly maximumCores?: number | undefined;
-  /** In all, such as `"1 TB"`, or bytes. */
+  /** Minimum total memory, in bytes or such as `"1 TB"`. */
   readonly minimumMemory?: string | number | undefined;
+  /** Maximum total memory, in bytes or such as `"1 TB"`. */
   readonly maximumMemory?: string | number | undefined;
-  /** Milliseconds between two looks at the work; default 1 000. */
+  /** Milliseconds between load checks; default 1,000. */
   readonly intervalMs?: number | undefined;
-  /** So many looks in a row must call for fewer jobs before any leave; default 3. */
+  /** Number of consecutive checks that must suggest scaling down before jobs are retired; default 3. */
   readonly waitCount?: number | undefined;
-  /** Milliseconds in which the work at hand should be done; default 5 000. */
+  /** Target time for completing the current work, in milliseconds; default 5,000. */
   readonly targetDurationMs?: number | undefined;
-  /** Milliseconds after growing in which nothing that runs leaves; default 10 000. */
+  /** Milliseconds after scaling up during which no running job is retired; default 10,000. */
   readonly cooldownMs?: number | undefined;
-  /**
-   * Milliseconds that jobs may wait in the queue before no more are submitted behind them, and that
-   * they are left there after they seem to be needed no more; default 60 000.
-   */
+  /** Milliseconds that jobs may be pending before submission pauses, and stay once unneeded; default 60,000. */
   readonly patienceMs?: number | undefined;
 }
 
-/** How a cluster follows its work: see `JobQueueCluster.adapt`. */
+/** A handle to adaptive scaling; returned by {@link JobQueueCluster.adapt}. */
 export interface Adaptive {
-  /** Whether it still does. */
+  /** Whether adaptive scaling is still active. */
   readonly isActive: boolean;
-  /** From now on the cluster keeps the size that it has. */
+  /** Stops adaptive scaling; the cluster keeps its current size. */
   stop(): void;
 }
 
@@ -133,12 +134,15 @@ function countsFor(options: AdaptOptions): Partial<AdaptRules> {
   return Object.fromEntries(given);
 }
 
-/** How large a cluster is to be; of several wishes the largest counts. */
+/** Target size of a cluster. If several fields are given, the largest applies. */
 export interface ScaleTarget {
+  /** Number of workers. */
   readonly workers?: number | undefined;
+  /** Number of jobs. */
   readonly jobs?: number | undefined;
+  /** Total number of cores. */
   readonly cores?: number | undefined;
-  /** In all, such as `"1 TB"`, or bytes. */
+  /** Total memory, in bytes or such as `"1 TB"`. */
   readonly memory?: string | number | undefined;
 }
 

@@ -6,9 +6,10 @@ import type { Spelling } from "@acme/runtime/text";
 
 export { WorkersNotStartedError } from "@acme/protocol";
 
-/** An option of a job makes no sense; `option` is its path. */
+/** Thrown when a job or cluster option is invalid. */
 export class JobOptionError extends AcmeError {
   readonly code = "JOB_OPTION";
+  /** Name of the invalid option. */
   readonly option: string;
 
   constructor(option: string, why: string, cause?: unknown) {
@@ -17,10 +18,12 @@ export class JobOptionError extends AcmeError {
   }
 }
 
-/** What a command of the batch system printed is not understood. */
+/** Thrown when the output of a batch system command cannot be parsed. */
 export class BatchOutputError extends AcmeError {
   readonly code = "BATCH_OUTPUT";
+  /** The command that was run. */
   readonly command: string;
+  /** The output that could not be parsed. */
   readonly output: string;
 
   constructor(command: string, output: string, why: string) {
@@ -56,14 +59,20 @@ export const hasNoSystem = ({
 }: Pick<CommandFailure, "isMissing" | "stderr">): boolean =>
   isMissing || /Could not establish a configuration source/.test(stderr);
 
-/** A command of the batch system failed. */
+/** Thrown when a batch system command, such as `squeue`, fails. */
 export class CommandError extends AcmeError {
   readonly code = "BATCH_COMMAND";
+  /** The command and its arguments. */
   readonly argv: readonly string[];
+  /** Exit code; null if there is none. */
   readonly exitCode: number | null;
+  /** Error output of the command. */
   readonly stderr: string;
+  /** Whether the failure is likely to be temporary. */
   readonly transient: boolean;
+  /** Whether the command is not installed. */
   readonly isMissing: boolean;
+  /** Whether the command timed out. */
   readonly timedOut: boolean;
 
   constructor(failure: CommandFailure, cause?: unknown) {
@@ -80,13 +89,14 @@ export class CommandError extends AcmeError {
   }
 }
 
-/** The batch system refused the jobs. */
+/** Thrown when the batch system rejects a job submission. */
 export class SubmitError extends AcmeError {
   readonly code = "SUBMIT_FAILED";
+  /** Exit code; null if there is none. */
   readonly exitCode: number | null;
-  /** What the command printed. */
+  /** Error output of the command. */
   readonly stderr: string;
-  /** What was submitted. */
+  /** The job script that was submitted. */
   readonly script: string;
 
   constructor(message: string, script: string, cause?: unknown) {
@@ -98,35 +108,35 @@ export class SubmitError extends AcmeError {
   }
 }
 
-/** The job that was to be the scheduler is none. */
+/** Thrown when the batch job that should run the scheduler fails to start it or has ended. */
 export class SchedulerJobError extends AcmeError {
   readonly code = "SCHEDULER_JOB";
 }
 
-/** The scheduler that somebody else started does not answer. */
+/** Thrown when an externally started scheduler does not respond. */
 export class SchedulerAwayError extends AcmeError {
   readonly code = "SCHEDULER_AWAY";
 }
 
-/** The cluster cannot go on without this process, or there is none to attach to. */
+/** Thrown when a cluster cannot be detached, or there is no detached cluster to attach to. */
 export class DetachError extends AcmeError {
   readonly code = "DETACH";
 }
 
-/** The cluster is closed, or being closed. */
+/** Thrown when a job-queue cluster is used after `close()`. */
 export class ClusterClosedError extends AcmeError {
   readonly code = "CLUSTER_CLOSED";
 }
 
-/** What was asked of a cluster of jobs makes no sense. */
+/** Thrown when a job-queue cluster gets an invalid request, or the batch system is unavailable. */
 export class JobClusterError extends AcmeError {
   readonly code = "JOB_CLUSTER";
 }
 
-/** A runner was not started by `srun`. */
+/** Thrown when {@link SLURMRunner} is used in a program that was not started by `srun`. */
 export class NotUnderSrunError extends AcmeError {
   readonly code = "NOT_UNDER_SRUN";
-  /** Variables that SLURM would have set. */
+  /** The SLURM environment variables that are not set. */
   readonly missing: readonly string[];
 
   constructor(missing: readonly string[]) {
@@ -139,10 +149,12 @@ export class NotUnderSrunError extends AcmeError {
   }
 }
 
-/** `srun` started fewer processes than a runner has roles. */
+/** Thrown when `srun` started too few processes for a {@link SLURMRunner}. */
 export class WorldTooSmallError extends AcmeError {
   readonly code = "WORLD_TOO_SMALL";
+  /** Number of processes that were started. */
   readonly size: number;
+  /** Minimum number of processes required. */
   readonly needed: number;
 
   constructor(size: number, needed: number) {
@@ -156,7 +168,7 @@ export class WorldTooSmallError extends AcmeError {
   }
 }
 
-/** The processes of a runner did not find each other in time. */
+/** Thrown when the processes of a {@link SLURMRunner} do not connect to each other in time. */
 export class RunnerTimeoutError extends AcmeError {
   readonly code = "RUNNER_TIMEOUT";
 }

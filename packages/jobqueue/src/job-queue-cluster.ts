@@ -33,26 +33,29 @@ import { type LogEntry, Reconciler } from "./shell/reconciler.js";
 import type { JobWatch } from "./shell/watchdog.js";
 import { WorkerFeed } from "./shell/worker-feed.js";
 
-/** What a cluster of jobs tells while it lives. */
+/** Events emitted by a {@link JobQueueCluster}. */
 export interface JobQueueEvents {
-  /** Whatever happens, as `events()` gives it. */
+  /** Emitted for every cluster event, as yielded by `events()`. */
   event: [event: ClusterEvent];
-  /** The story of a job goes on. */
+  /** Emitted when the state of a job changes. */
   job: [report: JobReport];
-  /** Something worth knowing; also printed, see `logLevel`. */
+  /** Emitted for each log message; see also `logLevel`. */
   log: [entry: LogEntry];
 }
 
+/** Options of {@link JobQueueCluster.waitForWorkers}. */
 export interface WaitForWorkersOptions {
-  /** Default: as long as it takes. */
+  /** Timeout in milliseconds; default: none. */
   readonly timeoutMs?: number | undefined;
+  /** Aborts the wait. */
   readonly signal?: AbortSignal | undefined;
 }
 
+/** Options of {@link JobQueueCluster.logs}. */
 export interface LogsOptions {
-  /** Names of jobs; default: all that are known. */
+  /** Names of the jobs whose logs to read; default: all. */
   readonly jobs?: readonly string[] | undefined;
-  /** So many bytes of each, from its end; default 65 536. */
+  /** Number of bytes to read from the end of each log; default 65,536. */
   readonly tailBytes?: number | undefined;
 }
 
@@ -63,7 +66,7 @@ const pollsEach = (pollMs: number) => ({
   pollSoonMs: pollMs,
 });
 
-/** What a cluster of jobs has in common, whatever the batch system. */
+/** Base class of the clusters whose workers run as batch jobs. */
 export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> implements Cluster {
   /** @internal For a map that has started it. */
   readonly batchJobs: BatchJobs | undefined;
@@ -129,7 +132,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     });
   }
 
-  /** Whether its jobs start Dask's workers too, by the option `python`. */
+  /** Whether the jobs also start Dask workers (the `python` option). */
   get startsPython(): boolean {
     return this.#parts.job.python !== null;
   }
@@ -139,62 +142,57 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return "await Client.connect() inside of the function connects to the cluster that runs it";
   }
 
+  /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   get schedulerAddress(): string {
     return this.#parts.scheduler.address;
   }
 
-  /** What clients and workers need to get in; undefined if connections are not encrypted. */
+  /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
   get security(): Security | undefined {
     return this.#parts.security;
   }
 
-  /** Name under which `acme status` knows it while it lives. */
+  /** Name of the cluster, as used by `acme status`. */
   get name(): string {
     return this.#parts.directory.name;
   }
 
-  /**
-   * Opens its dashboard in a browser of this machine; it contains the dashboard's token. Null: the
-   * scheduler is on another machine, see `Client.dashboardLink`.
-   */
+  /** URL of the dashboard, including its access token; null if the scheduler runs on another machine. */
   get dashboardLink(): string | null {
     return this.#parts.scheduler.dashboardLink;
   }
 
-  /** How many workers are wanted; their jobs may still wait. */
+  /** Number of requested workers, including those of pending jobs. */
   get nWorkers(): number {
     return this.#reconciler.state.wantedJobs * this.#parts.job.processes;
   }
 
-  /** Tasks that each worker runs at once. */
+  /** Number of tasks that each worker runs at once. */
   get threadsPerWorker(): number {
     return threadsPerWorker(this.#parts.job);
   }
 
-  /** How many workers are here. */
+  /** Number of connected workers. */
   get nRegistered(): number {
     return view.registered(this.#reconciler.state);
   }
 
-  /** What marks its jobs in the queue, where the batch system keeps comments. */
+  /** Tag that identifies the cluster's jobs in the queue, if the batch system supports comments. */
   get tag(): string {
     return this.#parts.tag;
   }
 
-  /** The script of its jobs, exactly as it is submitted. */
+  /** Returns the job script exactly as it is submitted. */
   jobScript(): string {
     return this.#parts.script;
   }
 
   /**
-   * Submits jobs, or lets some finish and hand over what they hold, until there are as many as
-   * wanted. Jobs that die later are replaced.
+   * Scales the cluster to a fixed size by submitting or gracefully retiring jobs. Jobs that die are replaced.
    *
-   * @param target - a number of workers, or `{ workers, jobs, cores, memory }`: whole jobs, and of
-   *   several wishes the largest
-   * @returns when the jobs are submitted; see {@link waitForWorkers}
-   * @throws SubmitError with what the batch system said and the script; JobClusterError,
-   *   ClusterClosedError
+   * @param target - a number of workers, or `{ workers, jobs, cores, memory }`, rounded up to whole jobs
+   * @returns once the jobs are submitted; see {@link waitForWorkers}
+   * @throws SubmitError with the batch system's message and the script; JobClusterError, ClusterClosedError
    */
   async scale(target: number | ScaleTarget): Promise<void> {
     const jobs = jobsFor(target, this.#parts.job);
@@ -205,14 +203,10 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /**
-   * Lets the number of jobs follow the work until `stop()` of what this returns, or until the next
-   * `scale()`. It grows as soon as there is more to do than can be done in `targetDurationMs`; it
-   * shrinks late, by jobs that are idle, as a whole, after their workers have handed over every
-   * result that only they hold. Jobs that wait in the queue count. If SLURM says that the request
-   * can never run, or if jobs fail one after another, nothing more is submitted; `waitForWorkers`
-   * and an `error` event say why.
+   * Scales the number of jobs with the workload, until `stop()` or the next `scale()`. Scales up as soon as the work
+   * exceeds `targetDurationMs`, counting pending jobs; scales down by retiring idle jobs after moving their results.
+   * Stops submitting if jobs can never run or keep failing; `waitForWorkers` and an `error` event report why.
    *
-   * @param options - bounds in workers, jobs, cores or memory, and how eager it is
    * @throws JobClusterError, ClusterClosedError
    * @example
    * ```ts
@@ -241,10 +235,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /**
-   * What happens from now on, until the cluster is closed. A reader who is much too slow is told by
-   * a `missed` event how many are lost.
+   * Yields cluster events until the cluster closes or `signal` aborts. Slow readers get a `missed` event.
    *
-   * @param options - `signal`: ends it earlier
    * @example
    * ```ts
    * for await (const event of cluster.events({ signal })) {
@@ -263,11 +255,9 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /**
-   * Resolves when at least so many workers are registered.
+   * Waits until at least `count` workers are connected; by default, all requested ones.
    *
-   * @param count - default: all that are wanted
-   * @throws WorkersNotStartedError as soon as it is plain that they will not come, with the batch
-   *   system's reason, or after the time given
+   * @throws WorkersNotStartedError on timeout, or with the batch system's reason once they cannot start
    */
   async waitForWorkers(count = this.nWorkers, options: WaitForWorkersOptions = {}): Promise<void> {
     checkOptions(["timeoutMs", "signal"], options);
@@ -278,13 +268,13 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     await this.#reconciler.ask({ type: "wait", workers: count, timeoutMs }, signal);
   }
 
-  /** Every job that is wanted, waits, runs or leaves, then the last ones that are over. */
+  /** Returns all active jobs, followed by the most recently ended ones. */
   jobs(): JobReport[] {
     const { now, past } = view.jobs(this.#reconciler.state);
     return [...now, ...past];
   }
 
-  /** The ends of the jobs' own output, by the jobs' names. */
+  /** Returns the end of each job's log, by job name. */
   async logs(options: LogsOptions = {}): Promise<Map<string, string>> {
     checkOptions(["jobs", "tailBytes"], options);
     const { jobs, tailBytes = 65_536 } = options;
@@ -298,13 +288,12 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /**
-   * Leaves the cluster to itself: jobs and scheduler go on when this process ends, and clients stay
-   * connected. What is being submitted or cancelled is waited for. Until a process attaches, lost
-   * jobs are not replaced; when the scheduler ends, all jobs are cancelled.
+   * Leaves the jobs and the scheduler running after this process exits; clients stay connected. Lost jobs are not
+   * replaced until a process attaches, and all jobs are cancelled when the scheduler ends.
    *
-   * @param options - `signal`: gives up, and everything stays as it was
-   * @returns what `attach()` of the same class takes, in any process of this user; plain data
-   * @throws DetachError if the scheduler would end with this process, ClusterClosedError
+   * @param options - `signal`: aborts, leaving the cluster attached
+   * @returns plain data to pass to `attach()`, in any process of this user
+   * @throws DetachError if the scheduler runs in this process, ClusterClosedError
    * @example
    * ```ts
    * const cluster = await SLURMCluster.start({ cores: 4, scheduler: { in: "job" }, nWorkers: 10 });
@@ -330,20 +319,16 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return contact;
   }
 
-  /**
-   * Lets the process end although the cluster is there, as node's own sockets do; its jobs are
-   * cancelled then.
-   */
+  /** Lets the process exit while the cluster is running, which cancels its jobs. */
   unref(): void {
     this.#awake.unref();
     this.#parts.scheduler.unref();
   }
 
   /**
-   * Ends workers, jobs and scheduler; resolves when none of its jobs is in the queue. Safe to call
-   * again.
+   * Shuts down workers, jobs and scheduler, and resolves once the jobs have left the queue. Safe to call twice.
    *
-   * @param options - `drain`: let running tasks finish first; default: everything ends now
+   * @param options - `drain`: let running tasks finish first
    */
   async close(options: { readonly drain?: boolean | undefined } = {}): Promise<void> {
     checkOptions(["drain"], options);
@@ -351,6 +336,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     return this.#closing;
   }
 
+  /** Closes the cluster at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

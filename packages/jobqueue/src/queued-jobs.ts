@@ -9,21 +9,23 @@ import { formatRanges } from "./drivers/index-ranges.js";
 import { CommandError } from "./errors.js";
 import { Commands } from "./shell/commands.js";
 
-/** Jobs of one cluster that are in the same state, for the same reason, at the same place. */
+/** A group of queued jobs of one cluster with the same state, reason and nodes. */
 export interface QueuedJobs {
+  /** The batch system that runs the jobs. */
   readonly system: BatchSystem;
-  /** The cluster that they belong to, as `acme list` names it. */
+  /** Name of the cluster, as shown by `acme list`. */
   readonly cluster: string;
-  /** As the batch system writes them: `12_[0-3]`. */
+  /** Job ids in the batch system's notation, such as `12_[0-3]`. */
   readonly name: string;
+  /** The ids of the individual jobs. */
   readonly refs: readonly JobRef[];
-  /** The batch system's own word. */
+  /** Job state as reported by the batch system. */
   readonly state: string;
-  /** Why they wait; empty if that is not said. */
+  /** Why the jobs are pending; empty if unknown. */
   readonly reason: string;
-  /** Empty while they have none. */
+  /** Nodes allocated to the job; empty while it is pending. */
   readonly nodes: string;
-  /** When they started, or are expected to; null: nobody knows. */
+  /** Actual or expected start time in epoch milliseconds; null if unknown. */
   readonly startMs: number | null;
 }
 
@@ -33,9 +35,9 @@ const marked = ["slurm", "htcondor", "oar"] as const satisfies readonly BatchSys
 const tagPattern = /^acme:(.+)$/;
 
 /**
- * All jobs of this user's clusters that are not over.
+ * Lists the pending and running jobs of your clusters.
  *
- * @returns null: no batch system that can tell is on this machine: SLURM, HTCondor, OAR
+ * @returns null unless SLURM, HTCondor or OAR is available on this machine
  * @throws CommandError, BatchOutputError
  * @example
  * ```ts
@@ -53,11 +55,7 @@ export async function queuedJobs(): Promise<QueuedJobs[] | null> {
   return isNone ? null : there;
 }
 
-/**
- * Cancels jobs by as few commands as the batch system allows.
- *
- * @throws CommandError
- */
+/** Cancels jobs returned by {@link queuedJobs}. @throws CommandError */
 export async function cancelJobs(jobs: readonly QueuedJobs[]): Promise<void> {
   expectKind(["the jobs of cancelJobs()", jobs], "list", "cancelJobs(await queuedJobs())");
   const commands = new Commands();

@@ -3,28 +3,25 @@
 import { parseBytes } from "@acme/config";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 
-/** How to start an {@link MPICluster}. */
+/** Options of {@link MPICluster.start}. */
 export interface MPIClusterOptions {
-  /** How many teams there are; each makes one call at a time that asks for all of it. Default 1. */
+  /** Number of teams (groups of MPI processes that run a call together); default 1. */
   readonly teams?: number | undefined;
-  /** Processes of each team; default 2. */
+  /** Number of processes per team; default 2. */
   readonly ranks?: number | undefined;
-  /** What starts a team: `"mpirun"` (default), `"srun"`, or the path of another one. */
+  /** MPI launcher: `"mpirun"` (default), `"srun"` or a path. */
   readonly launcher?: string | undefined;
-  /** Further words for it, such as `["--mpi=pmi2"]` or `["--host", "node1,node2"]`. */
+  /** Extra launcher arguments, such as `["--mpi=pmi2"]` or `["--host", "node1,node2"]`. */
   readonly launcherArgs?: readonly string[] | undefined;
   /** MPI library to load; default: the one that belongs to the launcher. */
   readonly library?: string | undefined;
-  /**
-   * Name or address of this machine, as the teams' machines know it. Default: this machine alone, or in
-   * a job of a batch system its address in the network.
-   */
+  /** Name or address under which teams reach this machine. Default: loopback, or the node's address in a batch job. */
   readonly host?: string | undefined;
-  /** Of each team's results, such as `"4 GiB"`; default: an equal share of the machine; 0: no limit. */
+  /** Memory limit for each team's results, such as `"4 GiB"`, or 0 for none; default: an equal share. */
   readonly memoryLimit?: string | number | undefined;
-  /** Where results go that do not fit in memory. */
+  /** Folder for data spilled to disk. */
   readonly localDirectory?: string | undefined;
-  /** Default `"warn"`. */
+  /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
 }
 

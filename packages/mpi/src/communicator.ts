@@ -2,7 +2,7 @@
 // alone. Functions of users load this wherever they run, so that it knows no MPI library.
 import { AcmeError } from "@acme/protocol";
 
-/** Numbers in one piece of memory, which members exchange without a copy. */
+/** A typed array that ranks exchange without copying. */
 export type NumericArray =
   | Int8Array
   | Uint8Array
@@ -15,24 +15,22 @@ export type NumericArray =
   | Float32Array
   | Float64Array;
 
-/**
- * How two values become one: by name, or a function that gives the same in any grouping. A NaN on any
- * member makes `"min"` and `"max"` NaN, as with `Math.min` and `Math.max`.
- */
+/** A reduction operator: a name or an associative function. `"min"` and `"max"` propagate NaN. */
 export type Reduction<T> = "sum" | "prod" | "min" | "max" | ((left: T, right: T) => T);
 
-/** What another member has sent. */
+/** A message received from another rank. */
 export interface Received<T> {
+  /** The value that was sent. */
   readonly value: T;
-  /** Rank of who sent it. */
+  /** Rank of the sender. */
   readonly source: number;
+  /** Tag of the message. */
   readonly tag: number;
 }
 
 /**
- * The members of a team, as one of them sees it. Each operation returns when its part is done, and
- * all members call the same ones in the same order; only `send` and `recv` are for two. Typed arrays
- * travel as they are, all other values as `structuredClone` copies them.
+ * An MPI communicator for the processes that run one call. Operations block, and all ranks must call the collective
+ * ones in the same order. Typed arrays are sent as they are, other values as by `structuredClone`.
  *
  * @example
  * ```ts
@@ -45,48 +43,43 @@ export interface Received<T> {
  * ```
  */
 export interface Communicator {
-  /** This member among all, from 0 on. */
+  /** Rank of this process, starting at 0. */
   readonly rank: number;
-  /** How many members there are. */
+  /** Number of ranks. */
   readonly size: number;
-  /**
-   * `MPI_Comm` as C has it, for native code that talks through the same members: a number with MPICH, an
-   * address with OpenMPI. Undefined where there is no MPI.
-   */
+  /** The native `MPI_Comm` handle (an integer in MPICH, an address in Open MPI); undefined without MPI. */
   readonly handle: number | bigint | undefined;
-  /** Gives every member the value of `root`; what others pass is not looked at. */
+  /** Broadcasts the value of `root` to all ranks. */
   bcast<T>(value: T, root?: number): T;
-  /** Gives `root` the values of all, in the order of their ranks, and undefined to others. */
+  /** Gathers the values of all ranks at `root`, in rank order; other ranks get undefined. */
   gather<T>(value: T, root?: number): T[] | undefined;
-  /** Gives every member the values of all, in the order of their ranks. */
+  /** Gathers the values of all ranks at every rank, in rank order. */
   allgather<T>(value: T): T[];
-  /** Gives each member its own of the values that `root` passes; what others pass is not looked at. */
+  /** Distributes the values that `root` passes, one to each rank. */
   scatter<T>(values: readonly T[] | undefined, root?: number): T;
-  /** Gives `root` all values made one, typed arrays element by element, and undefined to others. */
+  /** Combines the values of all ranks at `root`, typed arrays element-wise; other ranks get undefined. */
   reduce<T>(value: T, how?: Reduction<T>, root?: number): T | undefined;
-  /** As `reduce`, and every member has the result. */
+  /** Combines the values of all ranks like `reduce`, and returns the result on every rank. */
   allreduce<T>(value: T, how?: Reduction<T>): T;
-  /** Returns when the value is on its way, which may be only when it is received. */
+  /** Sends a value to one rank. May block until it is received. */
   send(value: unknown, to: number, tag?: number): void;
-  /** Waits for a value, from anybody and with any tag if none is given. */
+  /** Waits for a message; by default from any rank and with any tag. */
   recv<T = unknown>(from?: number, tag?: number): Received<T>;
-  /** Returns when all members have come here. */
+  /** Waits until all ranks have reached this call. */
   barrier(): void;
-  /**
-   * Makes teams of those that pass the same `color`, ranked by `key`, then by their rank here. Whoever
-   * passes undefined is in none of them.
-   */
+  /** Splits the ranks into one communicator per `color`, ordered by `key`, then by current rank. */
   split(color: number, key?: number): Communicator;
+  /** Splits the ranks by `color`; a rank that passes undefined joins no communicator. */
   split(color: number | undefined, key?: number): Communicator | undefined;
 }
 
-/** A call that a communicator cannot make sense of. */
+/** Thrown when a {@link Communicator} operation gets invalid arguments. */
 export class CommunicatorError extends AcmeError {
   readonly code = "BAD_COMMUNICATION";
 }
 
 /**
- * The communicator of a team of one: whoever asks for it, alone. Needs no MPI.
+ * Returns a communicator of size 1, which needs no MPI.
  *
  * @example
  * ```ts

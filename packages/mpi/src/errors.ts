@@ -2,7 +2,7 @@
 // Errors of members that talk to each other are the communicator's.
 import { AcmeError } from "@acme/protocol";
 
-/** MPI, its launcher or a team cannot be started. */
+/** Thrown when MPI, its launcher or a team cannot be started. */
 export class MpiStartError extends AcmeError {
   readonly code = "MPI_NOT_STARTED";
 
@@ -11,7 +11,7 @@ export class MpiStartError extends AcmeError {
   }
 }
 
-/** A call for several members came to a worker that has none. */
+/** Thrown when a call that needs several ranks runs on a worker without an MPI team. */
 export class NotOnTeamError extends AcmeError {
   readonly code = "NOT_ON_TEAM";
 
@@ -23,7 +23,7 @@ export class NotOnTeamError extends AcmeError {
   }
 }
 
-/** The members of a call wait for each other in MPI, and none will go on. */
+/** Thrown when the ranks of a call are deadlocked in MPI. */
 export class StuckTeamError extends AcmeError {
   readonly code = "TEAM_STUCK";
 
@@ -36,7 +36,7 @@ export class StuckTeamError extends AcmeError {
   }
 }
 
-/** A team has ended before the call that it made: the call is made again, by another one. */
+/** Thrown when a team exits during a call. The call is retried on another team. */
 export class TeamLostError extends AcmeError {
   readonly code = "EXECUTOR_LOST";
 

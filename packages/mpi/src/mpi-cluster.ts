@@ -20,24 +20,25 @@ import { prepareLaunch } from "./launch-command.js";
 import { mpiLimits } from "./limits.js";
 import { LaunchedTeam, type TeamPlan } from "./team/launched-team.js";
 
-/** What becomes of one team. */
+/** The state of one MPI team. */
 export interface TeamReport {
-  /** Also that of its worker. */
+  /** Name of the team and of its worker. */
   readonly name: string;
+  /** Lifecycle state of the team. */
   readonly state: "starting" | "ready" | "ended";
-  /** Why it ended. */
+  /** Why the team ended. */
   readonly reason?: string | undefined;
 }
 
-/** What an {@link MPICluster} tells while it lives. */
+/** Events emitted by an {@link MPICluster}. */
 export interface MPIClusterEvents {
+  /** Emitted when the state of a team changes. */
   team: [report: TeamReport];
 }
 
 /**
- * Teams of MPI processes, on which a call runs with the option `ranks`. Each has so many slots, and also
- * runs calls of one process each. A team that loses a member is ended and replaced, and its calls are made
- * again.
+ * A cluster of MPI teams, for calls with the `ranks` option. A team has one slot per rank and also runs ordinary calls.
+ * A team that loses a process is replaced, and its calls are retried.
  *
  * @example
  * ```ts
@@ -74,8 +75,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   }
 
   /**
-   * Starts a scheduler and teams, and waits for the first of them. Others may still be starting; calls
-   * wait for them.
+   * Starts a scheduler and the teams, and resolves once the first team is ready.
    *
    * @throws MpiStartError with what the launcher or MPI said; ArgumentError
    */
@@ -128,32 +128,33 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     }
   }
 
+  /** The scheduler's address, such as `tls://10.0.0.1:8786`. */
   get schedulerAddress(): string {
     return this.#scheduler.address;
   }
 
-  /** What clients and workers need to get in. */
+  /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
   get security(): Security {
     return this.#directory.security;
   }
 
-  /** Opens its dashboard in a browser of this machine; it contains the dashboard's token. */
+  /** URL of the dashboard. It includes the access token, so keep it out of shared logs. */
   get dashboardLink(): string | null {
     const { httpHost: host, httpPort: port } = this.#scheduler;
     return port === null ? null : dashboardLink({ host, port }, this.#directory.token);
   }
 
-  /** Name under which `acme status` knows it while it lives. */
+  /** Name of the cluster, as used by `acme status`. */
   get name(): string {
     return this.#directory.name;
   }
 
-  /** How many teams are wanted; they may still be starting. */
+  /** Number of requested teams, including those still starting. */
   get nWorkers(): number {
     return this.#wanted;
   }
 
-  /** Processes of each team. */
+  /** Number of processes per team. */
   get ranks(): number {
     return this.#plan.ranks;
   }
@@ -164,7 +165,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   }
 
   /**
-   * Starts teams, or lets the last ones finish and hand over, until there are this many.
+   * Scales to the given number of teams, starting new ones or gracefully retiring the newest.
    *
    * @throws ArgumentError; MpiStartError if the cluster is closed, or there is no launcher
    */
@@ -182,19 +183,20 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     await Promise.all(leaving.map(({ ended }) => ended));
   }
 
-  /** The process may end although the cluster is there, which ends with it. */
+  /** Lets the process exit while the cluster is running, which shuts the cluster down. */
   unref(): void {
     this.#keepsAlive = false;
     this.#scheduler.unref();
     for (const team of this.#teams) team.unref();
   }
 
-  /** Ends teams and scheduler; safe to call again. */
+  /** Shuts down the teams and the scheduler. Safe to call twice. */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
+  /** Closes the cluster at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }

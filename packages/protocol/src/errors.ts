@@ -7,10 +7,7 @@ import { spellingFor, type Wording, worded } from "@acme/runtime/text";
 const brand: unique symbol = Symbol.for("acme.error") as never;
 
 /**
- * Base of every operating error that acme throws.
- *
- * Subclasses add a literal `code` and structured fields. The message says what happened, where,
- * and what to do next.
+ * Base class of all operational errors that acme throws. Each subclass has a literal `code` and structured fields.
  *
  * @example
  * ```ts
@@ -20,6 +17,7 @@ const brand: unique symbol = Symbol.for("acme.error") as never;
  * ```
  */
 export abstract class AcmeError extends Error {
+  /** Stable identifier of the kind of error. */
   abstract readonly code: string;
 
   /** The message with the flags of `acme map` in place of options, if it names any. Not enumerable. */
@@ -43,8 +41,8 @@ export abstract class AcmeError extends Error {
 }
 
 /**
- * Tells whether a caught value is an acme error, optionally with one code. Safe across realms and
- * across two loaded copies of this package.
+ * Checks whether a caught value is an acme error, optionally with a given code. Unlike `instanceof`, it works across
+ * realms and across copies of this package.
  *
  * @param error - any caught value
  * @param code - the literal code looked for, such as `"WIRE_FORMAT"`; omitted, any code will do
@@ -65,12 +63,12 @@ export function isAcmeError<C extends string = string>(
   return code === undefined || (error as { code?: unknown }).code === code;
 }
 
-/** There will not be as many workers as somebody waits for, or not in the time given. */
+/** Thrown when the requested workers cannot start, or do not start in time. */
 export class WorkersNotStartedError extends AcmeError {
   readonly code = "WORKERS_NOT_STARTED";
 }
 
-/** An argument of the wrong kind, or arguments that make no sense together. */
+/** Thrown when an argument or option is invalid, or conflicts with another. */
 export class ArgumentError extends AcmeError {
   readonly code = "BAD_ARGUMENT";
 }
@@ -207,8 +205,8 @@ export class UnserializableError extends AcmeError {
 }
 
 /**
- * An error of a class that exists in another process only: keeps its name, message, code, cause,
- * properties, and the stack with the file and line where it was thrown.
+ * Thrown in place of a task's error whose class exists only on the worker. Keeps its name, message, code, cause,
+ * properties and remote stack trace.
  */
 export class RemoteError extends Error {}
 

@@ -12,9 +12,10 @@ export class PythonError extends AcmeError {
   }
 }
 
-/** The Python process of a call could not be started, or has died without an answer. */
+/** Thrown when the Python process of a call cannot start or crashes. */
 export class PythonCrashError extends AcmeError {
   readonly code = "PYTHON_CRASHED";
+  /** The Python interpreter that was used. */
   readonly executable: string;
 
   constructor(executable: string, why: string) {
@@ -41,7 +42,7 @@ export class PickleFormatError extends AcmeError {
   }
 }
 
-/** A JavaScript value has no form in Python. */
+/** Thrown when a JavaScript value cannot be converted to Python. */
 export class PythonValueError extends AcmeError {
   readonly code = "PYTHON_VALUE";
 }

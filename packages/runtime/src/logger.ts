@@ -14,12 +14,15 @@ interface Log {
 /** What is logged with, by level. */
 export type Logger = { readonly [level in Level]: Log };
 
-/** One line of a log as an object: its fields stand beside these. Plain data. */
+/** A structured log record, as plain data. */
 export interface LogRecord {
+  /** Severity of the entry. */
   readonly level: Level;
-  /** Who says so, such as `"scheduler"` or `"local-0"`. */
+  /** Name of the component that logged it, such as `"scheduler"` or `"local-0"`. */
   readonly name: string;
+  /** Human-readable text. */
   readonly message: string;
+  /** Additional fields of the record. */
   readonly [field: string]: unknown;
 }
 

@@ -44,7 +44,7 @@ export interface ShipProblem {
 }
 
 /**
- * A function or a value cannot be sent to another process, or cannot be loaded there.
+ * Thrown when a function or value cannot be serialized, or cannot be loaded on the worker.
  *
  * @example
  * ```ts
@@ -56,8 +56,9 @@ export interface ShipProblem {
  * ```
  */
 export class FunctionShipError extends AcmeError {
+  /** Stable identifier of the cause. */
   readonly code: ShipErrorCode;
-  /** What was walked through, outermost first. */
+  /** Path to the offending value, outermost first. */
   readonly path: readonly string[];
   /** `file:line:column` of the function at fault; undefined when no function was involved. */
   readonly location: string | undefined;

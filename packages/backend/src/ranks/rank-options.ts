@@ -3,24 +3,21 @@
 import { availableParallelism, cpus } from "node:os";
 import type { Launcher } from "@acme/mpi";
 
-/** What may be said about the processes of a launcher: all defaults suit a plain `mpirun`. */
+/** Options for running under an MPI launcher. The defaults suit a plain `mpirun`. */
 export interface RankOptions {
-  /** Processes that make each call together, and talk through `comm`; default 1. */
+  /** Number of processes that run each call together and communicate through `comm`; default 1. */
   readonly processPerModel?: number | undefined;
-  /** Threads that a model uses: sets `OMP_NUM_THREADS` for it. Default: what the environment says. */
+  /** Number of threads per rank; sets `OMP_NUM_THREADS`. Default: from the environment. */
   readonly threadsPerRank?: number | undefined;
-  /** Folder that all ranks see, through which they find each other; default: the working folder. */
+  /** Shared folder through which the ranks find each other; default: the working directory. */
   readonly sharedFolder?: string | undefined;
   /** Name or address of the machine that runs the program, as other ranks or executors know it. */
   readonly host?: string | undefined;
-  /** Network interface for what ranks say to each other, such as `"ib0"`. */
+  /** Network interface for communication between ranks, such as `"ib0"`. */
   readonly interface?: string | undefined;
-  /** Milliseconds for all ranks to come; default 60 000. */
+  /** Milliseconds to wait for all ranks to connect; default 60,000. */
   readonly timeoutMs?: number | undefined;
-  /**
-   * true (default): on SIGTERM the program waits a moment, to name a rank that has died, unless it listens
-   * for that signal itself. false: its signals are left alone.
-   */
+  /** Whether to delay exit briefly on an unhandled SIGTERM, to report which rank died; default true. */
   readonly handleSignals?: boolean | undefined;
 }
 

@@ -27,15 +27,22 @@ interface ProgramEnd {
 const killedAdvice = (spell: Spelling): string =>
   ` (if nobody killed it, it took too much memory: raise ${spell("memPerCall")})`;
 
-/** A program ended with an exit code that is not accepted, or by a signal. */
+/** Thrown when a program exits with a code that does not count as success, or is killed by a signal. */
 export class CommandFailedError extends AcmeError {
   readonly code = "COMMAND_FAILED";
+  /** Name or path of the program. */
   readonly program: string;
+  /** Arguments of the program. */
   readonly args: readonly string[];
+  /** Host on which the call ran. */
   readonly host: string;
+  /** Working directory of the program. */
   readonly folder: string;
+  /** Exit code; undefined if the program was killed by a signal. */
   readonly exitCode: number | undefined;
+  /** Signal that killed the program, if any. */
   readonly signal: string | undefined;
+  /** Last part of the program's standard error. */
   readonly errorTail: string;
 
   constructor(place: ProgramPlace, end: ProgramEnd, accepted: readonly number[]) {
@@ -58,12 +65,14 @@ export class CommandFailedError extends AcmeError {
   }
 }
 
-/** There is no such program, or it cannot be started. */
+/** Thrown when a program is not found or cannot be started. */
 export class CommandStartError extends AcmeError {
   readonly code = "COMMAND_NOT_STARTED";
+  /** Name or path of the program. */
   readonly program: string;
+  /** Host on which the call ran. */
   readonly host: string;
-  /** `PATH` as it was there. */
+  /** Value of `PATH` on that host. */
   readonly path: string;
 
   constructor({ program, host }: ProgramPlace, why: string, path: string) {
@@ -74,10 +83,12 @@ export class CommandStartError extends AcmeError {
   }
 }
 
-/** A program took longer than its `timeLimitMs`. */
+/** Thrown when a program exceeds its `timeLimitMs`. */
 export class CommandTimeoutError extends AcmeError {
   readonly code = "COMMAND_TIMEOUT";
+  /** The time limit that was exceeded, in milliseconds. */
   readonly timeLimitMs: number;
+  /** Last part of the program's standard error. */
   readonly errorTail: string;
 
   constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string) {
@@ -92,7 +103,7 @@ export class CommandTimeoutError extends AcmeError {
   }
 }
 
-/** What a program wrote is not what its `output` says. */
+/** Thrown when a program's output cannot be parsed as its `output` option specifies. */
 export class CommandOutputError extends AcmeError {
   readonly code = "COMMAND_OUTPUT";
 
@@ -101,7 +112,7 @@ export class CommandOutputError extends AcmeError {
   }
 }
 
-/** The inputs of a call do not fill the places in its arguments. */
+/** Thrown when the inputs of a call do not fit the placeholders in a program's arguments. */
 export class CommandInputError extends AcmeError {
   readonly code = "COMMAND_INPUT";
 }

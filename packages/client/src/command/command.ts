@@ -19,43 +19,28 @@ import { runCommand } from "./run-command.js";
 import { inputsNeeded, readTemplate } from "./template.js";
 import { textOf } from "./value-text.js";
 
-/** Options of {@link command}. Texts with braces are filled in as the arguments are. */
+/** Options of {@link command}. Placeholders in braces are substituted as in the arguments. */
 export interface CommandOptions<O extends CommandOutput = CommandOutput>
   extends DeclaredFilesOptions {
-  /**
-   * What the program's standard output is: `"text"` (default), `"lines"`, `"json"`, `"numbers"` (a
-   * Float64Array of all numbers in it), or `"none"`, if its results are files of its own.
-   */
+  /** How to parse stdout: `"text"` (default), `"lines"`, `"json"`, `"numbers"` (a Float64Array) or `"none"`. */
   readonly output?: O | undefined;
-  /** Exit codes that mean success; default 0 alone. */
+  /** Exit codes that count as success; default `[0]`. */
   readonly exitCodes?: readonly number[] | undefined;
-  /** Milliseconds that the program may take; then it is ended, with all that it started. */
+  /** Time limit in milliseconds, after which the program and its child processes are killed. */
   readonly timeLimitMs?: number | undefined;
-  /**
-   * Milliseconds between SIGTERM and SIGKILL however the program is stopped, and that its helpers may
-   * outlive it; default: that of the map, or 5,000.
-   */
+  /** Milliseconds between SIGTERM and SIGKILL, also for leftover child processes; default: the map's, or 5,000. */
   readonly gracePeriodMs?: number | undefined;
   /** Variables added to the environment of the worker. */
   readonly env?: Readonly<Record<string, string>> | undefined;
-  /**
-   * Folder that it runs in; default: that of this process, where the worker has it too, else the
-   * worker's. Relative paths of program and log begin there.
-   */
+  /** Working directory, and base of relative paths. Default: this process's if the worker has it, else the worker's. */
   readonly cwd?: string | undefined;
-  /** What it reads from its standard input; default: nothing. */
+  /** Text for the program's standard input; default: none. */
   readonly stdin?: string | undefined;
-  /**
-   * File that gets what it writes, both streams, below what is there; its folder is made. One per
-   * call, as `{subject}.log`: a map refuses what several calls would write at once.
-   */
+  /** File to append stdout and stderr to; its folder is created. Must differ per call, as in `{subject}.log`. */
   readonly log?: string | undefined;
-  /**
-   * For a program of MPI: how many processes `mpirun` starts of it. They share the slots of one task; on
-   * a worker with several, give `slots` as well.
-   */
+  /** Number of processes for `mpirun` to start. They share the task's slots, so set `slots` to reserve more. */
   readonly ranks?: number | undefined;
-  /** Name in keys, messages and file names; default: that of the program. */
+  /** Name used in keys, messages and file names; default: the program's name. */
   readonly name?: string | undefined;
 }
 
@@ -74,22 +59,21 @@ const commandNames = Object.keys({
   makes: true,
 } satisfies All<CommandOptions>);
 
-/** A program as a function of its inputs. */
+/** A function that runs a program with the given inputs; returned by {@link command}. */
 export type CommandFunction<T> = (...inputs: unknown[]) => Promise<T>;
 
 /**
- * Makes a function that runs a program: for {@link ParallelMap}, `client.submit` and `client.map`.
- * No shell reads the words, so that nothing in an input is ever interpreted.
+ * Wraps an external program as a function, for {@link ParallelMap}, `client.submit` and `client.map`. No shell is
+ * involved, so inputs are never interpreted.
  *
- * @param program - its name, looked up in `PATH` where it runs, or its path
- * @param args - its arguments. `{0}`, `{1}` are inputs by position, `{subject}` is that field of an
- *   input that is an object, `{0.path}` a field of the first; `{files...}` becomes one argument per
- *   entry of a list. Other lists and objects become JSON. `{taskId}`, `{seed}`, `{seed31}`,
- *   `{attempt}` and `{outputDir}` tell of the call. A brace itself is doubled: `{{`, `}}`
- * @param options - what its output is, which exit codes mean success, how long it may take, …
- * @returns a function of the inputs; it throws CommandFailedError (exit code, signal, end of standard
- *   error), CommandStartError, CommandTimeoutError, CommandOutputError, CommandInputError
- * @throws ArgumentError for a brace that stands for nothing, or options that make no sense
+ * @param program - a name looked up in the worker's `PATH`, or a path
+ * @param args - arguments with placeholders: `{0}`, `{1}` are inputs by position, `{subject}` is a field of an object
+ *   input, `{0.path}` a field of the first input; `{files...}` expands to one argument per list entry. Other lists and
+ *   objects become JSON. `{taskId}`, `{seed}`, `{seed31}`, `{attempt}` and `{outputDir}` describe the call. Write `{{`
+ *   and `}}` for literal braces
+ * @returns a function of the inputs; it throws CommandFailedError, CommandStartError, CommandTimeoutError,
+ *   CommandOutputError or CommandInputError
+ * @throws ArgumentError for an invalid placeholder or option
  * @example
  * ```ts
  * const recon = command("recon-all", ["-s", "{subject}", "-all", "-openmp", "{threads}"], {

@@ -8,17 +8,11 @@ import { AcmeError } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
 
-/** Paths with places for inputs, as in `"data/{subject}.nii"`; folders and globs too. */
+/** Input and output files of each call: paths, folders or globs with placeholders, as `"data/{subject}.nii"`. */
 export interface DeclaredFilesOptions {
-  /**
-   * Files that each call reads. A map refuses to start while one is missing, and a call is outdated
-   * when one has changed.
-   */
+  /** Files that each call reads. A missing one stops the map from starting; a changed one makes the call outdated. */
   readonly needs?: string | readonly string[] | undefined;
-  /**
-   * Files that each call writes. A call fails unless it has written them, and is outdated when one
-   * has been deleted.
-   */
+  /** Files that each call must write, or it fails. A deleted one makes the call outdated. */
   readonly makes?: string | readonly string[] | undefined;
 }
 
@@ -36,10 +30,12 @@ export interface FilePattern {
   readonly glob?: string;
 }
 
-/** A file that was declared with `needs` is missing, or one declared with `makes` was not written. */
+/** Thrown when a file declared with `needs` is missing, or one declared with `makes` was not written. */
 export class DeclaredFileError extends AcmeError {
   readonly code = "DECLARED_FILE";
+  /** The option that declared the file. */
   readonly declaration: "needs" | "makes";
+  /** Path of the file. */
   readonly path: string;
 
   constructor(declaration: "needs" | "makes", path: string, message: string) {

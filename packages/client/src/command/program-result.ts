@@ -84,16 +84,20 @@ function whyNot(call: ProgramCall, error: NodeJS.ErrnoException, path: string): 
 
 const pathOf = ({ env }: ProgramCall): string => env.PATH ?? process.env.PATH ?? "";
 
-/** What a program's standard output is. */
+/** How a program's standard output is parsed. */
 export type CommandOutput = "text" | "lines" | "json" | "numbers" | "none";
 
-/** The value for each kind of output. */
+/** The result type for each {@link CommandOutput}. */
 export interface CommandValues {
-  /** Without the last line break. */
+  /** The output without its final line break. */
   text: string;
+  /** One string per line of output. */
   lines: string[];
+  /** The output parsed as JSON. */
   json: unknown;
+  /** All numbers in the output. */
   numbers: Float64Array;
+  /** No result: the output is not parsed. */
   none: undefined;
 }
 

@@ -13,6 +13,7 @@ import {
 } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 
+/** The state of a {@link Future}. */
 export type FutureStatus = "pending" | "finished" | "error" | "cancelled" | "lost";
 
 /** One key this client holds on to. Fields after `desires` are null until needed. */
@@ -204,11 +205,13 @@ export type Delivered =
   /** Given up after a named number of attempts. */
   | { key: TaskKey; value: null; message: string };
 
-/** One thing worth telling the user of a client. */
+/** A log entry of a client; see {@link ConnectOptions.onLog}. */
 export interface ClientLogEntry {
+  /** Severity of the entry. */
   readonly level: "debug" | "info" | "warn";
-  /** Stable name, such as `"reconnected"`. */
+  /** Stable event name, such as `"reconnected"`. */
   readonly event: string;
+  /** Human-readable text. */
   readonly message: string;
 }
 

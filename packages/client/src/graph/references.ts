@@ -7,9 +7,9 @@ import { FutureUseError } from "../errors.js";
 import { clientLimits } from "../limits.js";
 import type { PackedValue } from "./task-batch.js";
 
-/** Anything that stands for a value which lives, or will live, on a worker. */
+/** Base class of references to a value on a worker: futures, delayed calls and key references. */
 export abstract class RemoteValue {
-  /** Text for messages. */
+  /** Returns a short description for messages. */
   abstract describe(): string;
 
   /** @internal Its key among the arguments of a client's calls, or what has to end before it has one. */
@@ -20,8 +20,9 @@ export abstract class RemoteValue {
   }
 }
 
-/** The result of another task of the same graph; made by {@link ref}. */
+/** A reference to the result of another task in a graph; created by {@link ref}. */
 export class KeyReference extends RemoteValue {
+  /** Key of the task. */
   readonly key: string;
 
   constructor(key: string) {
@@ -29,13 +30,14 @@ export class KeyReference extends RemoteValue {
     this.key = key;
   }
 
+  /** Returns a short description for messages. */
   describe(): string {
     return `ref(${JSON.stringify(this.key)})`;
   }
 }
 
 /**
- * Stands for the result of the task `key` in an explicit graph. Strings alone never do.
+ * Refers to the result of another task in an explicit graph. Unlike in Dask, plain strings are never keys.
  *
  * @param key - key of a task of the same graph, or of one the scheduler knows
  * @example

@@ -11,7 +11,7 @@ import type { AnyFunction, PackedValue, TaskBatch } from "./task-batch.js";
 /** A task `[fn, ...args]` of an explicit graph, or a plain value. */
 export type GraphTask = readonly [AnyFunction, ...unknown[]] | unknown;
 
-/** Tasks by key, as dask's low-level graphs; see {@link ref} for how they refer to each other. */
+/** Tasks by key, like Dask's low-level graphs. Tasks refer to each other with {@link ref}. */
 export type TaskGraph = Readonly<Record<string, GraphTask>>;
 
 interface Node {

@@ -4,7 +4,7 @@ import type { TypedArray } from "@acme/hdf5";
 import type { Future } from "../future.js";
 import type { Each, Grid, Shared } from "./markers.js";
 
-/** What one call gets of an argument of type `A`. */
+/** The type that one call receives for a map argument of type `A`. */
 export type One<A> =
   A extends Each<infer T>
     ? Value<T>
@@ -20,7 +20,7 @@ export type One<A> =
               ? { -readonly [K in keyof A]: Whole<A[K]> }
               : Writable<A>;
 
-/** The same when lists are whole values and only `each()` is spread, as in `ParallelMap.times`. */
+/** Like {@link One}, for `ParallelMap.times`, where only `each()` is distributed and lists are passed whole. */
 export type Whole<A> =
   A extends Each<infer T>
     ? Value<T>

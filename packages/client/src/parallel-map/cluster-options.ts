@@ -11,7 +11,7 @@ import type { ClusterHandle } from "../target.js";
 import type { TaskOptions } from "../task-options.js";
 
 /**
- * What each call of a map needs, and what its jobs ask for.
+ * Resource requirements of a map's calls, and options of the cluster that is started for it.
  *
  * @example
  * ```ts
@@ -19,26 +19,23 @@ import type { TaskOptions } from "../task-options.js";
  * ```
  */
 export interface MapClusterOptions extends JobWish {
-  /** CPUs of each call: it occupies so many `slots`, and `OMP_NUM_THREADS` and its like are set to it. */
+  /** Number of CPUs per call. Sets `slots`, `OMP_NUM_THREADS` and similar variables. */
   readonly cpusPerCall?: number | undefined;
-  /** Memory of each call, such as `"8 GB"`, or bytes; it sets `memoryBytes`. */
+  /** Memory per call, in bytes or such as `"8 GB"`. Sets `memoryBytes`. */
   readonly memPerCall?: string | number | undefined;
-  /** Calls that are killed for memory run again in batch jobs with twice as much, up to this much. */
+  /** Upper limit for retrying out-of-memory calls in batch jobs with double the memory. */
   readonly maxMem?: string | number | undefined;
-  /** GPUs of each call, which it finds in `CUDA_VISIBLE_DEVICES`; it sets `resources.GPU`. */
+  /** Number of GPUs per call. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
   readonly gpusPerCall?: number | undefined;
-  /**
-   * Workers of a cluster that is started for this map; default: one per call, at most a hundred, as
-   * jobs of a batch system, one per core on this machine.
-   */
+  /** Number of workers to start. Default: one per core locally; on a batch system one per call, up to 100. */
   readonly nWorkers?: number | undefined;
-  /** true: that cluster is started on this machine, also where there is SLURM or a current client. */
+  /** Whether to start a local cluster even if SLURM or a current client is available. */
   readonly local?: boolean | undefined;
-  /** Where such a cluster's jobs go; `"auto"`: the smallest partition that suffices. */
+  /** Partition (queue) to submit the jobs to; `"auto"` picks the smallest that fits. */
   readonly partition?: string | undefined;
-  /** Memory of such a cluster's workers, such as `"8 GB"`, which the calls on a worker share. */
+  /** Memory per worker, shared by its calls, such as `"8 GB"`. */
   readonly memPerWorker?: string | number | undefined;
-  /** Seconds that the first worker of a cluster may take that is started for this map. */
+  /** Seconds to wait for the first worker to start. */
   readonly setupTimeout?: number | undefined;
 }
 

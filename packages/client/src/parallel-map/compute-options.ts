@@ -33,170 +33,127 @@ import type { Coordinator } from "./detached/coordinator-facts.js";
 import type { Inputs } from "./inputs.js";
 import type { MapFailure } from "./map-errors.js";
 
-/** How far a map is. */
+/** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
-  /** Calls that have ended, failed ones included. */
+  /** Number of finished calls, including failed ones. */
   readonly done: number;
+  /** Number of failed calls. */
   readonly failed: number;
-  /** Of those that are done, the ones that were so from an earlier run. */
+  /** Number of results reused from an earlier run. */
   readonly resumed: number;
-  /** Infinity while the inputs have not told how many they are. */
+  /** Total number of calls; Infinity until lazy inputs are exhausted. */
   readonly total: number;
 }
 
-/** When and how a call that failed is made again. */
+/** Retry policy for failed calls. */
 export interface RetryOptions {
-  /** Attempts after the first. */
+  /** Maximum number of retries after the first attempt. */
   readonly max: number;
-  /** Milliseconds before the second attempt; default 500. */
+  /** Delay before the first retry, in milliseconds; default 500. */
   readonly backoffMs?: number | undefined;
-  /** By how much that grows with each further one; default 2. */
+  /** Factor by which the delay grows with each retry; default 2. */
   readonly backoffFactor?: number | undefined;
-  /** Milliseconds that it grows to; default 60,000. */
+  /** Maximum delay in milliseconds; default 60,000. */
   readonly backoffMaxMs?: number | undefined;
   /**
-   * How much more memory the next attempt is given, if one died for want of it; default 2. It runs
-   * on a worker that has that much, or on one of the largest.
+   * Factor by which the memory requirement grows after an out-of-memory failure, up to the largest worker; default 2.
    */
   readonly memoryFactor?: number | undefined;
 }
 
-/** Options of {@link ParallelMap.compute}; those of tasks go for each call. */
+/** Options of {@link ParallelMap.compute}. Task options apply to each call. */
 export interface ComputeMapOptions<O extends Output = Output, E extends OnError = OnError>
   extends Omit<TaskOptions, "retries">,
     DeclaredFilesOptions,
     MapClusterOptions {
   /**
-   * What a failed call does to the others: `"throw"` (default) lets all end and throws then,
-   * `"continue"` throws nothing and leaves its place empty, `"fail-fast"` cancels the others.
+   * What happens when a call fails. `"throw"` (default) finishes the other calls and then throws, `"continue"` leaves
+   * the result empty without throwing, and `"fail-fast"` cancels the other calls.
    */
   readonly onError?: E | undefined;
-  /** Further attempts of a call that failed; default 0. */
+  /** Number of times to retry a failed call, or a retry policy; default 0. */
   readonly retries?: number | RetryOptions | undefined;
-  /** Milliseconds that one attempt of a call may take where it runs; default: any. */
+  /** Time limit for each attempt of a call, in milliseconds of run time; default: none. */
   readonly timeLimitMs?: number | undefined;
-  /**
-   * Milliseconds between SIGTERM and SIGKILL however a program of `command()` is stopped, and that its
-   * helpers may outlive it; default 5,000.
-   */
+  /** Milliseconds between SIGTERM and SIGKILL for a `command()` and its leftover child processes; default 5,000. */
   readonly gracePeriodMs?: number | undefined;
-  /**
-   * Calls that are read from the inputs and not yet taken from `run()`; default 10,000, on
-   * large clusters 8 per slot.
-   */
+  /** Most calls read from the inputs but not yet consumed from `run()`; default 10,000 or 8 per slot, if more. */
   readonly maxInFlight?: number | undefined;
-  /** Calls that run at a time at most, such as the number of licences; default: as many as there are slots. */
+  /** Maximum number of concurrent calls, for example to fit a licence limit; default: one per slot. */
   readonly parallelism?: number | undefined;
   /**
-   * true (default): Ctrl-C, SIGTERM and SIGHUP end the map in good order and then the process, unless the
-   * program listens for them itself. false: they are left alone.
+   * Whether Ctrl-C, SIGTERM and SIGHUP stop the map cleanly and then exit the process, unless the program has its own
+   * handlers for them. Default true.
    */
   readonly handleSignals?: boolean | undefined;
   /**
-   * `"files"` (default): one HDF5 file per call and a container over them; `"single"`: one HDF5 file
-   * that holds everything; `"serialized"`: one msgpack file per call, whatever it returned;
-   * `"memory"`: the values; `"none"`: nothing is kept, the function saves what it finds by itself.
+   * How results are stored. `"files"` (default): one HDF5 file per call plus a container; `"single"`: one HDF5 file;
+   * `"serialized"`: one msgpack file per call; `"memory"`: returned as values; `"none"`: discarded.
    */
   readonly output?: O | undefined;
-  /** Folder for the files, relative to this process; default: a new `./ACME_<time>`. */
+  /** Run folder for the results, relative to the working directory; default: a new `./ACME_<time>`. */
   readonly outputDir?: string | undefined;
   /**
-   * Shape of all results together: `null` where calls are stacked, at most one `Infinity` where
-   * results differ in length. The container then shows one array `result_0`. A result may also be one
-   * flat array of as many elements, whose last dimension changes fastest.
+   * Shape of the array `result_0` into which all results are stacked. `null` marks the call axis, and at most one
+   * `Infinity` a length that varies. A call may also return its result as a flat array in row-major order.
    */
   readonly resultShape?: ResultShape | undefined;
-  /**
-   * numpy name of the element type of `result_0`. Default: that of the typed arrays that calls return;
-   * with `resultShape` plain numbers are float64.
-   */
+  /** NumPy dtype of `result_0`. Default: that of the returned typed arrays; with `resultShape`, numbers are float64. */
   readonly resultDtype?: string | undefined;
-  /**
-   * Names for the dimensions of `resultShape`, in its order, as xarray shows them. Default: `call` where
-   * calls are stacked, `dim_<i>` for the others.
-   */
+  /** Dimension names of `resultShape`, as shown by xarray. Default: `call` for the call axis, else `dim_<i>`. */
   readonly resultDims?: readonly string[] | undefined;
-  /** Unit of `result_0`, such as `"mV"`; an attribute that plots and xarray know. */
+  /** Physical unit of `result_0`, such as `"mV"`, stored as an attribute. */
   readonly units?: string | undefined;
-  /**
-   * Without `outputDir`: first remove run folders here, named `ACME_<time>`, in which nothing was
-   * made for so many days; 0: all. Default: none is removed.
-   */
+  /** Without `outputDir`, first deletes `ACME_<time>` folders unchanged for this many days (0: all). Default: none. */
   readonly cleanupThresholdDays?: number | undefined;
-  /** How to go on with the run whose results are in `outputDir`, if there is one. */
+  /** How to resume an existing run in `outputDir`. */
   readonly resume?: ResumeOptions | undefined;
-  /**
-   * Default true: a result is on the disk before its call counts as done. False is faster, and a
-   * loss of power may then cost results, which are computed again when the run is resumed.
-   */
+  /** Whether to flush each result to disk; default true. False is faster, but a power loss may lose results. */
   readonly fsync?: boolean | undefined;
-  /**
-   * true: once the container holds all results, the files of the calls are removed, which takes a fraction
-   * of the room; going on with the run works as ever. Default false: both are there.
-   */
+  /** Whether to delete the per-call files once the container holds all results; default false. Resuming still works. */
   readonly cleanupPayload?: boolean | undefined;
   /**
-   * `"linked"`: the container refers to the files of the calls, which have to stay beside it, so results
-   * are not stored twice. `"auto"` (default): it holds them itself, unless they are very large.
+   * Whether the container copies the results (`"auto"`, the default, unless they are very large) or only links to the
+   * per-call files, which must then stay next to it (`"linked"`).
    */
   readonly container?: "auto" | "linked" | undefined;
-  /** Attributes of the container, besides our own. */
+  /** Additional HDF5 attributes to store in the container. */
   readonly attributes?: Attributes | undefined;
-  /** Default: the current client, else a cluster of a registered kind, else this machine. */
+  /** Client to run on. Default: the current client, else a new cluster from a provider, else a local one. */
   readonly client?: Client | undefined;
   /**
-   * The interpreter for a function of `python()`, which each slot of our workers then starts: a path, a
-   * command, or true for that of the active environment. Default: true, but with a `client` the calls go to
-   * the Dask workers of its cluster.
+   * Interpreter that the workers start for a `python()` function: a path, a command, or true for the active
+   * environment. Default true; with a `client`, the calls go to its cluster's Dask workers instead.
    */
   readonly python?: string | true | undefined;
   /**
-   * true: the cluster that the map used is ended with it, also one that was there; false: one that was
-   * started for it stays, as the current client. `"auto"` (default): what was started is ended.
+   * Whether to shut down the cluster afterwards. `"auto"` (default): only if the map started it; true: always; false:
+   * never, and a newly started cluster becomes the current client.
    */
   readonly stopClient?: "auto" | boolean | undefined;
-  /**
-   * Whole number below 2^32 from which the seed of each call is made, see `getTaskContext()`.
-   * Default: a new one for each run, which is written down with its results.
-   */
+  /** Base seed (an integer below 2^32) for the per-call seeds of `getTaskContext()`. Default: random, and recorded. */
   readonly seed?: number | undefined;
-  /**
-   * false: only what is odd is printed; true: also what calls write with `console.log`, when they
-   * have ended. Default: what is computed, a bar, and where results are.
-   */
+  /** How much to print. False: only warnings; true: also the calls' console output; default: progress and results. */
   readonly verbose?: boolean | undefined;
   /**
-   * A log of the run: a path, or true for `ACME_<function>_<time>.log` beside the results, or in the
-   * folder of this process where there are none; false: none. Default: true for results in files.
+   * Log file: a path, false, or true for `ACME_<function>_<time>.log`. Default: true if results are stored in files.
    */
   readonly logfile?: boolean | string | undefined;
-  /** Called when calls have ended; once for several that ended together. */
+  /** Called when calls finish; calls that finish together cause one invocation. */
   readonly onProgress?: ((progress: MapProgress) => void) | undefined;
-  /** false: print nothing. Default: what is computed, a bar, and where results are, on stderr. */
+  /** Whether to print status messages and a progress bar to stderr; default true. */
   readonly progress?: boolean | undefined;
-  /**
-   * false: nothing is asked, also on a terminal. Default true: where jobs do not start in time, or
-   * after a dry run, whoever sits there is asked; a question that nobody answers answers itself.
-   */
+  /** Whether to prompt on a terminal after a dry run or when jobs start late; default true. Prompts time out. */
   readonly interactive?: boolean | undefined;
-  /**
-   * Whom advice is for: `"program"` (default) tells what to write in a program, `"shell"` what to type
-   * after `acme`.
-   */
+  /** Whether messages suggest API options (`"program"`, the default) or command-line flags (`"shell"`). */
   readonly advice?: "program" | "shell" | undefined;
 }
 
-/** Options of {@link ParallelMap.compute} alone. */
+/** Options that apply only to {@link ParallelMap.compute}. */
 export interface ComputeOnlyOptions {
-  /**
-   * true: the calls are made here, in this process, one after the other, on no cluster. Breakpoints
-   * work, and the first error is thrown as the function threw it.
-   */
+  /** Whether to run the calls serially in this process, so that breakpoints work and errors are thrown unchanged. */
   readonly debug?: boolean | undefined;
-  /**
-   * true: one call, picked at random, is made here first; what it took is printed, and on a terminal
-   * you are asked whether to go on.
-   */
+  /** Whether to first run one random call locally, print its time and memory, and on a terminal ask to continue. */
   readonly dryRun?: boolean | undefined;
 }
 
@@ -364,37 +321,25 @@ export function optionsOf<O extends object>(given: O): O {
   return given;
 }
 
-/** What may be told about going on with a run. */
+/** Options for resuming or updating an existing run. */
 export interface ResumeOptions {
-  /**
-   * Keep the results of an earlier version of the function, and compute the rest with this one.
-   * Default: a run with another version is refused.
-   */
+  /** Whether to keep existing results although the function has changed. By default such a run is refused. */
   readonly acceptNewCode?: boolean | undefined;
-  /**
-   * Bring the folder in line with this map: compute the calls that are new, or whose code or files have
-   * changed, and keep the others. Default: any such difference is refused.
-   */
+  /** Whether to compute only new calls and those whose code or files changed. By default changes are refused. */
   readonly update?: boolean | undefined;
-  /** Print what `update` would do, change nothing, and resolve with no results. */
+  /** Whether to only print what `update` would do, and resolve without results. */
   readonly plan?: boolean | undefined;
-  /** The `taskId`s of calls to compute again, although nothing has changed. */
+  /** The `taskId`s of calls to recompute even if they are up to date. */
   readonly redo?: readonly number[] | undefined;
 }
 
-/**
- * Where results go: a file each with a container over them, one container that holds all, a
- * msgpack file each, back to the caller, or nowhere because the function keeps them itself.
- */
+/** How the results of a map are stored; see {@link ComputeMapOptions.output}. */
 export type Output = "files" | "single" | "serialized" | "memory" | "none";
 
-/** What `onError` may say. */
+/** How a map reacts to a failed call; see {@link ComputeMapOptions.onError}. */
 export type OnError = "throw" | "continue" | "fail-fast";
 
-/**
- * What `compute` resolves with: paths, the values, or with `"none"` nothing; with `"continue"` some
- * may be missing. `"single"` gives one path, that of the container.
- */
+/** The result of `compute()`: file paths, values, the container's path (`"single"`) or nothing (`"none"`). */
 export type Computed<R, O extends Output, E extends OnError = "throw"> = O extends "memory"
   ? (Awaited<R> | (E extends "continue" ? undefined : never))[]
   : O extends "none"
@@ -403,10 +348,10 @@ export type Computed<R, O extends Output, E extends OnError = "throw"> = O exten
       ? string[]
       : (string | (E extends "continue" ? null : never))[];
 
-/** The last word on one call of a map; see `ParallelMap.run`. */
+/** The final outcome of one call, as yielded by {@link ParallelMap.run}. */
 export type CallResult<R, O extends Output> = CallDone<R, O> | CallFailed;
 
-/** A call with a result: its value, or the path of its file. */
+/** A successful call, with its value or the path of its result file. */
 export type CallDone<R, O extends Output> = {
   readonly index: number;
   readonly status: "done";
@@ -420,8 +365,9 @@ export type CallDone<R, O extends Output> = {
     ? unknown
     : { readonly path: string });
 
-/** A call without one, after its last attempt. */
+/** A call whose last attempt failed. */
 export interface CallFailed extends MapFailure {
+  /** Distinguishes a failed call from a successful one. */
   readonly status: "failed";
 }
 

@@ -108,22 +108,30 @@ const ourFrame = new RegExp(
 
 const indented = (text: string): string => text.replaceAll(/^/gm, "  ");
 
-/** One failed call as it stands in the file. */
+/** A failed call, as recorded in `failures.json`. */
 export interface FailureRecord {
+  /** Position of the call among the inputs. */
   readonly index: number;
-  /** Where an update has made its number another than its position. */
+  /** Id of the call in messages and file names, if an update made it differ from `index`. */
   readonly taskId?: number;
+  /** The call's arguments, as text. */
   readonly arguments: string;
+  /** The error of the last attempt. */
   readonly error: {
     readonly name: string;
     readonly message: string;
     readonly code: string | null;
     readonly stack: string;
   };
+  /** Number of attempts made. */
   readonly attempts: number;
+  /** Address of the worker of the last attempt; empty if unknown. */
   readonly worker: string;
+  /** Host of the last attempt. */
   readonly host: string;
+  /** Id of the batch job; empty if there was none. */
   readonly jobId: string;
+  /** Last part of the call's output. */
   readonly logTail: string;
 }
 

@@ -4,32 +4,33 @@
 import { AcmeError } from "@acme/protocol";
 import { type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
 
-/** One call that failed. */
+/** A failed call of a map. */
 export interface MapFailure {
-  /** Its position among the inputs. */
+  /** Position of the call among the inputs. */
   readonly index: number;
-  /** Its number in messages and file names, where an update has made that another than `index`. */
+  /** Id of the call in messages and file names, if an update made it differ from `index`. */
   readonly taskId?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
-  /** What the function threw where it ran, at the last attempt, with its remote stack. */
+  /** The error of the last attempt, with its remote stack trace. */
   readonly error: Error;
-  /** How often it was tried. */
+  /** Number of attempts made. */
   readonly attempts: number;
-  /** Address of the worker of the last attempt; empty if it is not known. */
+  /** Address of the worker of the last attempt; empty if unknown. */
   readonly worker: string;
+  /** Host of the last attempt. */
   readonly host: string;
-  /** Id of the batch system's job; empty without one. */
+  /** Id of the batch job; empty if there was none. */
   readonly jobId: string;
-  /** The last that the call wrote. */
+  /** Last part of the call's output. */
   readonly logTail: string;
-  /** Milliseconds that the last attempt took; undefined if its worker was lost. */
+  /** Duration of the last attempt in milliseconds; undefined if its worker was lost. */
   readonly durationMs?: number | undefined;
 }
 
 /**
- * Some calls of a map failed; all others are done, unless `onError` is `"fail-fast"`, and their
- * files stay where they are.
+ * Thrown when calls of a map have failed. Results of the other calls are kept; all of them have finished, unless
+ * `onError` is `"fail-fast"`.
  *
  * @example
  * ```ts
@@ -42,18 +43,15 @@ export interface MapFailure {
  */
 export class MapError extends AcmeError {
   readonly code = "MAP_FAILED";
-  /** The first failures, by index of the call. Not shown when the error is printed. */
+  /** Details of the first failures, in input order. Omitted when the error is printed. */
   declare readonly failures: readonly MapFailure[];
-  /**
-   * What `compute()` would have given, with undefined (values) or null (paths) in the places of
-   * calls that have no result. Not shown when the error is printed; empty from `run()`.
-   */
+  /** Partial results of `compute()`, with undefined (values) or null (paths) for failed calls; empty from `run()`. */
   declare readonly partial: readonly unknown[];
-  /** Every failed call. */
+  /** Indexes of all failed calls. */
   readonly failedIndexes: readonly number[];
-  /** How many calls there were. */
+  /** Total number of calls. */
   readonly count: number;
-  /** The container with the good results; undefined when results stay in memory. */
+  /** Path of the container with the successful results; undefined for results in memory. */
   readonly resultsContainer: string | undefined;
 
   constructor(
@@ -76,7 +74,7 @@ export class MapError extends AcmeError {
   }
 }
 
-/** A run was given up by whoever took its outcomes. */
+/** Thrown when a {@link MapRun} is closed before all its calls have finished. */
 export class ClosedRunError extends AcmeError {
   readonly code = "RUN_CLOSED";
 
@@ -85,9 +83,10 @@ export class ClosedRunError extends AcmeError {
   }
 }
 
-/** Results of an earlier run are where this one would write. */
+/** Thrown when the output folder already contains files that would be mixed with the new results. */
 export class OutputExistsError extends AcmeError {
   readonly code = "OUTPUT_EXISTS";
+  /** Path of the existing results. */
   readonly path: string;
 
   constructor(path: string) {
@@ -100,9 +99,10 @@ export class OutputExistsError extends AcmeError {
   }
 }
 
-/** The folder for results cannot be made. */
+/** Thrown when the output folder cannot be created. */
 export class OutputFolderError extends AcmeError {
   readonly code = "OUTPUT_FOLDER";
+  /** Path of the folder. */
   readonly path: string;
 
   constructor(path: string, why: string, cause: unknown) {
@@ -115,11 +115,14 @@ export class OutputFolderError extends AcmeError {
   }
 }
 
-/** A result does not have the shape that `resultShape` promises; nothing of it was written. */
+/** Thrown when a result does not match `resultShape`. The result is not written. */
 export class ResultShapeError extends AcmeError {
   readonly code = "RESULT_SHAPE";
+  /** Position of the call among the inputs. */
   readonly index: number;
+  /** The expected shape, as text. */
   readonly expected: string;
+  /** The actual shape, as text. */
   readonly got: string;
 
   constructor(index: number, expected: string, got: string) {
@@ -136,9 +139,10 @@ export class ResultShapeError extends AcmeError {
   }
 }
 
-/** A file is no serialized result, or is not whole. */
+/** Thrown when {@link readSerialized} finds a file missing, damaged or of another format. */
 export class SerializedFileError extends AcmeError {
   readonly code = "SERIALIZED_FILE";
+  /** Path of the file. */
   readonly path: string;
 
   constructor(path: string, why: string, cause: unknown) {
@@ -147,10 +151,10 @@ export class SerializedFileError extends AcmeError {
   }
 }
 
-/** The result of a call was asked for, and cannot be given. */
+/** Thrown when the result of a call is requested but is missing, failed or damaged. */
 export class NoResultError extends AcmeError {
   readonly code = "NO_RESULT";
-  /** The number of the call. */
+  /** Id of the call. */
   readonly call: number;
 
   constructor(call: number, why: string, cause?: unknown) {
@@ -159,9 +163,10 @@ export class NoResultError extends AcmeError {
   }
 }
 
-/** A result cannot be stored as it was asked for; nothing of it was written. */
+/** Thrown when a result cannot be stored in the requested format or dtype. The result is not written. */
 export class ResultValueError extends AcmeError {
   readonly code = "RESULT_VALUE";
+  /** Position of the call among the inputs. */
   readonly index: number;
 
   constructor(index: number, why: Wording, cause: unknown) {
@@ -172,11 +177,12 @@ export class ResultValueError extends AcmeError {
   }
 }
 
-/** The arguments of a map, or the files that they name, are not those of the run in its folder. */
+/** Thrown when a map's inputs, or the files they name, differ from those of the run in its output folder. */
 export class InputsChangedError extends AcmeError {
   readonly code = "INPUTS_CHANGED";
+  /** Path of the run folder. */
   readonly path: string;
-  /** The first call whose arguments differ; undefined when it is not about one call. */
+  /** Index of the first call whose arguments differ, if the change concerns single calls. */
   readonly index: number | undefined;
 
   /** @param whatToDo - a sentence */
@@ -192,9 +198,10 @@ export class InputsChangedError extends AcmeError {
   }
 }
 
-/** The function of a map is not the one that made the results in its folder. */
+/** Thrown when a map's function differs from the one that produced the results in its output folder. */
 export class CodeChangedError extends AcmeError {
   readonly code = "CODE_CHANGED";
+  /** Path of the run folder. */
   readonly path: string;
 
   /**
@@ -212,11 +219,14 @@ export class CodeChangedError extends AcmeError {
   }
 }
 
-/** Another process is working on the run. */
+/** Thrown when another process is already computing the run. */
 export class RunInUseError extends AcmeError {
   readonly code = "RUN_IN_USE";
+  /** Path of the run folder. */
   readonly path: string;
+  /** Host of the other process. */
   readonly host: string;
+  /** Id of the other process. */
   readonly pid: number;
 
   constructor(path: string, owner: { host: string; pid: number; started: string }) {
@@ -230,9 +240,10 @@ export class RunInUseError extends AcmeError {
   }
 }
 
-/** The folder of a run is gone, full, or in other hands while the run goes on. */
+/** Thrown when the run folder is deleted, fills up or is taken over by another process during a run. */
 export class RunFolderLostError extends AcmeError {
   readonly code = "RUN_FOLDER_LOST";
+  /** Path of the run folder. */
   readonly path: string;
 
   constructor(path: string, why: string, cause?: unknown) {
@@ -241,9 +252,10 @@ export class RunFolderLostError extends AcmeError {
   }
 }
 
-/** A folder that holds no run, or one that cannot be restored. */
+/** Thrown when a folder contains no run, or a run that cannot be loaded. */
 export class NoRunError extends AcmeError {
   readonly code = "NO_RUN";
+  /** Path of the folder. */
   readonly path: string;
 
   constructor(path: string, why: Wording, cause?: unknown) {
@@ -252,10 +264,12 @@ export class NoRunError extends AcmeError {
   }
 }
 
-/** A worker does not see the folder that results are to be written to. */
+/** Thrown when workers cannot write to the output folder, usually because it is not on a shared file system. */
 export class FolderNotSharedError extends AcmeError {
   readonly code = "FOLDER_NOT_SHARED";
+  /** Path of the folder. */
   readonly path: string;
+  /** Hosts that cannot write to the folder. */
   readonly hosts: readonly string[];
 
   constructor(path: string, hosts: readonly string[], why: string) {
@@ -270,7 +284,7 @@ export class FolderNotSharedError extends AcmeError {
   }
 }
 
-/** Whoever was asked after a dry run does not want the rest. */
+/** Thrown when the user declines to continue after a dry run. */
 export class DryRunDeclinedError extends AcmeError {
   readonly code = "DRY_RUN_DECLINED";
 
@@ -289,9 +303,10 @@ export function errorCodeOf(error: Error): string | null {
   return typeof code === "string" ? code : null;
 }
 
-/** A call of a detached run has no result, because a file of its code changed after the run was submitted. */
+/** Thrown when a source file of a detached run was edited after the run was submitted. */
 export class ScriptEditedError extends AcmeError {
   readonly code = "SCRIPT_EDITED";
+  /** Path of the file. */
   readonly path: string;
 
   constructor(path: string) {
@@ -304,9 +319,10 @@ export class ScriptEditedError extends AcmeError {
   }
 }
 
-/** A call was killed for exceeding the memory or the time limit of its batch job. */
+/** Thrown when a call is killed for exceeding the memory or time limit of its batch job. */
 export class CallKilledError extends AcmeError {
   readonly code = "CALL_KILLED";
+  /** The limit that was exceeded. */
   readonly limit: "memory" | "time";
 
   constructor(limit: "memory" | "time", message: Wording, cause?: unknown) {
@@ -323,9 +339,10 @@ export function isOutOfMemory(error: Error): boolean {
   return limit === "memory" || death === "memory" || death === "killed";
 }
 
-/** A run is detached and has not ended, so nobody else may compute it. */
+/** Thrown on an attempt to compute a run that is detached and still active. */
 export class RunDetachedError extends AcmeError {
   readonly code = "RUN_DETACHED";
+  /** Path of the run folder. */
   readonly path: string;
 
   constructor(path: string, state: string) {

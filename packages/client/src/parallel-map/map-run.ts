@@ -62,7 +62,7 @@ interface Place {
 type Unfinished = { readonly error: unknown } | undefined;
 
 /**
- * The outcomes of a map as they come, in no order; made by {@link ParallelMap.run}.
+ * An async iterator over the outcomes of a map, in completion order; returned by {@link ParallelMap.run}.
  *
  * @example
  * ```ts
@@ -115,18 +115,18 @@ export class MapRun<R, O extends Output = "files">
     });
   }
 
-  /** How far it is, and what failed; as of now, whenever it is read. */
+  /** The current progress and failures of the run. */
   get report(): MapReport {
     return this.#report;
   }
 
-  /** Path of the HDF5 container; undefined before it is there, and with `output: "memory"`. */
+  /** Path of the HDF5 container; undefined before it exists, and with `output: "memory"`. */
   get resultsContainer(): string | undefined {
     return this.#folder?.container;
   }
 
   /**
-   * The next outcome. The first call begins the run.
+   * Returns the next outcome. The first call starts the run.
    *
    * @throws MapError after the last outcome, if calls failed and `onError` is not `"continue"`; the
    *   signal's reason; what `ParallelMap.compute` throws
@@ -139,7 +139,7 @@ export class MapRun<R, O extends Output = "files">
     return this.#outcomes.next();
   }
 
-  /** Cancels what is not done; a loop that is left calls it. Resolves when all is in order. */
+  /** Cancels the unfinished calls and waits for cleanup. Leaving a `for await` loop calls this. */
   async return(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
     this.#left.abort(new ClosedRunError());
     await this.#driving;
@@ -168,11 +168,12 @@ export class MapRun<R, O extends Output = "files">
     if ("error" in this.#ended) throw this.#ended.error;
   }
 
-  /** Cancels what is not done, at the end of an `await using` block. */
+  /** Cancels the unfinished calls at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.return();
   }
 
+  /** Returns this object, for use in `for await`. */
   [Symbol.asyncIterator](): this {
     return this;
   }

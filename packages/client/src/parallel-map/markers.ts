@@ -4,13 +4,14 @@ import { expectKind, wrongArgument } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
 
-/** Values that come only when they are asked for. */
+/** An iterable, an async iterable or a function that returns one. */
 export type Lazy<T> = Iterable<T> | AsyncIterable<T> | (() => Iterable<T> | AsyncIterable<T>);
 
-/** A list whose entries go to one call each; made by {@link each}. */
+/** Marks values to distribute over the calls, one each; created by {@link each}. */
 export class Each<T> {
-  /** Undefined if they are not read before the map runs. */
+  /** The values, if they were read up front. */
   readonly values: readonly T[] | undefined;
+  /** The source of the values, if they are read while the map runs. */
   readonly lazy: Lazy<T> | undefined;
   declare private readonly entry: T;
 
@@ -20,8 +21,9 @@ export class Each<T> {
   }
 }
 
-/** A value that every call gets whole; made by {@link shared}. */
+/** Marks a value to pass whole to every call; created by {@link shared}. */
 export class Shared<T> {
+  /** The value that every call receives. */
   readonly value: T;
   declare private readonly whole: T;
 
@@ -31,12 +33,11 @@ export class Shared<T> {
 }
 
 /**
- * Spreads values over the calls, one each. Lists are spread by themselves; this is for sets and
- * other iterables, and for a field of the object that holds a function's options.
+ * Distributes the values of an iterable over the calls, one each. Lists are distributed automatically; use this for
+ * sets, generators and fields of an options object.
  *
- * @param values - anything that can be iterated. A generator, an async iterable, or a function that
- *   makes one, is read while the map runs, no further ahead than `maxInFlight` calls, so that a
- *   million inputs are never in memory together; others are read at once
+ * @param values - any iterable. Generators, async iterables and functions that return one are read lazily, at most
+ *   `maxInFlight` calls ahead; others are read immediately
  * @example
  * ```ts
  * new ParallelMap(filter, signals, { order: each([2, 4, 8]), zeroPhase: true });
@@ -66,9 +67,8 @@ function isLazy(values: Lazy<unknown>): boolean {
 }
 
 /**
- * Gives a value whole to every call, a list too.
+ * Passes a value whole to every call, even if it is a list.
  *
- * @param value - any value that can be sent
  * @example
  * ```ts
  * new ParallelMap(meanAt, range(100), shared(signal));
@@ -78,11 +78,11 @@ export function shared<T>(value: T): Shared<T> {
   return new Shared(value);
 }
 
-/** Lists of which every combination is a call, with an argument from each; made by {@link grid}. */
+/** The Cartesian product of several lists, with one call per combination; created by {@link grid}. */
 export class Grid<L extends readonly unknown[]> {
-  /** For each argument its values, one per call. */
+  /** The values of each argument, one per call. */
   readonly columns: readonly (readonly unknown[])[];
-  /** What the arguments are called, where they have names; a function of one gets them as an object. */
+  /** The argument names, if the grid was built from an object. */
   readonly names: readonly string[] | undefined;
   declare private readonly entries: L;
 
@@ -123,13 +123,12 @@ export class NamedGrid<T> extends Each<T> {
 }
 
 /**
- * One call for every combination of values. The last list changes fastest, as the innermost of
- * nested loops. Lists go to an argument each; of an object with lists as its fields, each combination
- * is an object with one value per field, or the arguments of a function whose parameters have these
- * names.
+ * Builds a parameter sweep with one call per combination of values; the last list varies fastest. Separate lists become
+ * separate arguments. An object of lists becomes one object per call, or the arguments of a function whose parameters
+ * have those names.
  *
- * @param lists - two or more, or one object; anything that can be iterated is a list
- * @throws ArgumentError if one is no list, or there are too many combinations to be held
+ * @param lists - two or more iterables, or one object of iterables
+ * @throws ArgumentError if one is not iterable, or there are too many combinations
  * @example
  * ```ts
  * new ParallelMap((x: number, y: number) => x * y, grid([1, 2, 3], [10, 20])); // 6 calls
@@ -141,6 +140,7 @@ export function grid<const F extends Readonly<Record<string, Iterable<unknown>>>
   fields: F,
 ): Each<Combination<F>>;
 
+/** Builds a parameter sweep from two or more lists, one per argument. */
 export function grid<const L extends readonly [unknown, unknown, ...unknown[]]>(
   ...lists: { readonly [K in keyof L]: Iterable<L[K]> }
 ): Grid<L>;

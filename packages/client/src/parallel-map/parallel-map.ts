@@ -65,8 +65,8 @@ class MadeInputs {
 }
 
 /**
- * Calls of one function, spread over lists: lists and typed arrays are zipped, one entry per call,
- * and everything else goes to every call.
+ * Runs one function over many inputs in parallel. Lists and typed arrays are zipped, one entry per call; all other
+ * arguments are passed to every call.
  *
  * @example
  * ```ts
@@ -84,12 +84,13 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   #resultsContainer: string | undefined;
 
   /**
-   * @param fn - a plain function; it is sent to the workers with what it captures
-   * @param args - its arguments: a list or 1-d typed array gives each call one entry, any other
-   *   value goes to all calls; `each(x)` spreads an iterable or a field of an options object,
-   *   `shared(x)` protects a list, `grid(x, y)` makes a call for every combination of two lists
-   * @throws ArgumentError if no argument is a list, lists differ in length, there are more
-   *   arguments than parameters, or an object stands where a parameter has a plain default
+   * Defines a map. Nothing runs until `compute()`, `run()` or `detach()` is called.
+   *
+   * @param fn - a plain function; it is sent to the workers with the variables it captures
+   * @param args - a list or 1-d typed array gives each call one entry, any other value goes to all calls; see also
+   *   {@link each}, {@link shared} and {@link grid}
+   * @throws ArgumentError if no argument is a list, lists differ in length, there are more arguments than parameters,
+   *   or an object is passed for a parameter with a primitive default
    */
   constructor(fn: (...args: CallArguments<A>) => R, ...args: A) {
     if (typeof fn !== "function") {
@@ -103,8 +104,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * A given number of calls with the same arguments. Lists are not spread here: every argument
-   * goes whole to every call, but for what is in `each()`.
+   * Defines a map with a fixed number of calls. Lists are passed whole; only `each()` is distributed.
    *
    * @param count - how many calls; each `each()` has that many entries
    * @throws ArgumentError as the constructor does
@@ -122,8 +122,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * As many calls as you say, by ACME's rule for `n_inputs`: lists with that many entries are spread,
-   * every other argument goes whole to every call.
+   * Defines a map like ACME's `n_inputs`: lists of exactly that length are distributed, all else is passed whole.
    *
    * @param nInputs - how many calls, from 1 on, or `"auto"` for what the constructor does
    * @throws ArgumentError if no list has that many entries, unless all have one or there are none
@@ -141,13 +140,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * The map of a run that was begun earlier, by this process or another: function and inputs come
-   * from its folder. Its `compute()` goes on with that run.
+   * Loads the function and inputs of an existing run from its folder. The map's `compute()` resumes that run.
    *
-   * @param dir - the folder of the run, relative to this process
-   * @param which - `name`: the function, where the folder holds runs of several; `fn`: the function
-   *   to go on with, instead of the stored one
-   * @throws NoRunError if there is none, FunctionShipError if its function cannot be loaded here
+   * @param dir - the run folder, relative to the working directory
+   * @throws NoRunError if there is no run, FunctionShipError if its function cannot be loaded
    * @example
    * ```ts
    * const pmap = await ParallelMap.open("results");
@@ -165,12 +161,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * Goes on with a run that was interrupted, or of which some calls failed: computes what is not on
-   * disk, whole, and nothing else. The same map with the same `outputDir` does so too.
-   * Resources, limits and retries are those that the run had, unless `options` names others.
+   * Resumes an interrupted or partly failed run, computing only the missing results. Running the same map with the same
+   * `outputDir` does the same. Resources, limits and retries default to those of the earlier run.
    *
-   * @param dir - the folder of the run, relative to this process
-   * @param options - as those of {@link ParallelMap.compute}, and `name` as of `open`
+   * @param dir - the run folder, relative to the working directory
    * @returns paths of all result files, in input order
    * @throws NoRunError, RunInUseError, and what `compute` throws
    * @example
@@ -205,43 +199,31 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     };
   }
 
-  /** How many calls there are; Infinity if only reading the inputs can tell. */
+  /** Number of calls; Infinity if the inputs are lazy. */
   get nInputs(): number {
     return this.#inputs.count;
   }
 
-  /**
-   * The arguments of every call, made anew on each access.
-   *
-   * @throws ArgumentError if inputs are read only while the map runs
-   */
+  /** The arguments of every call, rebuilt on each access. @throws ArgumentError if the inputs are lazy */
   get calls(): readonly CallArguments<A>[] {
     return Array.from({ length: this.nInputs }, (_, i) => {
       return callArguments(this.#inputs, i) as CallArguments<A>;
     });
   }
 
-  /**
-   * Path of the HDF5 container of the last `compute()` that wrote files; it exists from the moment
-   * the calls are sent, and also when some of them fail.
-   */
+  /** Path of the HDF5 container of the last `compute()`. It exists once calls are submitted, even if some fail. */
   get resultsContainer(): string | undefined {
     return this.#resultsContainer;
   }
 
   /**
-   * Makes the calls on a cluster: that of `client`, of the current client, or one started for the
-   * occasion and ended with it. They get arguments and captured variables as these are now, whatever
-   * the program changes while they wait; only with `debug` the function itself runs, with the variables
-   * that it sees then.
+   * Runs all calls and returns their results. Uses `client`, the current client, or a temporary cluster. Arguments and
+   * captured variables are snapshotted now, except with `debug`.
    *
-   * @param options - where results go and in what shape, which cluster, how tasks run
-   * @returns paths of the result files, or with `output: "memory"` the values; in input order
-   * @throws MapError after all calls have ended, if some failed and `onError` is not `"continue"`;
-   *   OutputExistsError if there are results of unknown origin; InputsChangedError,
-   *   CodeChangedError if those are of another map; RunInUseError if another process computes it;
-   *   RunFolderLostError if the folder goes away; FolderNotSharedError if workers do not see it;
-   *   ArgumentError for options that make no sense; the signal's reason
+   * @returns paths of the result files, or the values with `output: "memory"`, in input order
+   * @throws MapError if calls failed and `onError` is not `"continue"`; OutputExistsError, InputsChangedError or
+   *   CodeChangedError if the folder holds other results; RunInUseError, RunFolderLostError, FolderNotSharedError;
+   *   ArgumentError for invalid options; the signal's reason
    * @example
    * ```ts
    * await new ParallelMap(covariance, range(50)).compute({
@@ -257,6 +239,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
         readonly resultShape: ResultShape;
       },
   ): Promise<StackedResults>;
+  /** Runs all calls and returns their results in the form that `output` selects. */
   compute<O extends Output = "files", E extends OnError = "throw">(
     options?: ComputeMapOptions<O, E> & ComputeOnlyOptions,
   ): Promise<Computed<R, O, E>>;
@@ -289,11 +272,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * Makes the calls as `compute()` does, and gives each outcome as it comes, in no order. It begins
-   * when the first is asked for, with the values of now; a loop that is left cancels the rest. No more
-   * than `maxInFlight` calls are read from the inputs before outcomes are taken.
+   * Runs the calls like `compute()`, but yields each outcome as it completes. The run starts on the first iteration,
+   * with the arguments as they are now. Leaving the loop cancels the rest; `maxInFlight` limits read-ahead.
    *
-   * @throws ArgumentError for options that make no sense; what goes wrong later, the loop throws
+   * @throws ArgumentError for invalid options; later errors are thrown by the loop
    * @example
    * ```ts
    * for await (const call of pmap.run({ output: "memory", onError: "continue" })) {
@@ -309,9 +291,8 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * Submits the map and returns: it goes on without this process, as a batch job that queues its own
-   * successor, or else as a background process. See {@link describeRun}, {@link waitForRun} and
-   * {@link cancelRun}.
+   * Submits the map to run without this process, as a self-resubmitting batch job or a background process. See
+   * {@link describeRun}, {@link waitForRun} and {@link cancelRun}.
    *
    * @throws what `compute` throws before its first call, also if the queue refuses the jobs
    * @example
@@ -331,7 +312,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * Makes one call, picked at random, in this process, and keeps nothing of it.
+   * Runs one random call in this process to measure it, and discards the result.
    *
    * @param options - `python`: the interpreter of a Python function
    * @returns which call it was, its seconds, and the bytes that this process has grown by
@@ -347,11 +328,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /**
-   * Makes a few calls on this machine, one after the other in a worker process, to know what all of
-   * them will take. Results are thrown away.
+   * Estimates the map's time and memory by running a few calls in a local worker process, discarding the results.
    *
-   * @param options - how many calls, and how many seconds each may take
-   * @throws what a call throws; ArgumentError if inputs come only when they are read
+   * @throws what a call throws; ArgumentError if the inputs are lazy
    * @example
    * ```ts
    * const { memoryPerTask, coreHours } = await pmap.estimate({ sample: 3 });

@@ -4,11 +4,11 @@ import { ArgumentError } from "../errors.js";
 import { mapLimits } from "../limits.js";
 
 /**
- * Whole steps as Python's `range` makes them: `range(3)` is `[0, 1, 2]`.
+ * Returns evenly stepped numbers like Python's `range`: `range(3)` is `[0, 1, 2]`.
  *
- * @param start - first number; with a single argument it is `stop` instead, and counting begins at 0
- * @param stop - end, not included
- * @param step - distance of neighbours, not 0; negative counts down
+ * @param start - first number; if it is the only argument, it is `stop` and counting starts at 0
+ * @param stop - end, excluded
+ * @param step - increment, not 0; negative counts down
  * @throws ArgumentError if a number is not finite, `step` is 0, or there are over 100 million
  * @example
  * ```ts
@@ -40,10 +40,9 @@ function numbers(who: string, length: number, numberAt: (i: number) => number): 
 }
 
 /**
- * `count` evenly spaced numbers from `start` to `stop`, both included, as numpy's `linspace`.
+ * Returns `count` evenly spaced numbers from `start` to `stop` inclusive, like NumPy's `linspace`.
  *
- * @param count - how many, 0 or more; a single one is `start`
- * @throws ArgumentError if `count` is not a whole number
+ * @throws ArgumentError if `count` is not a non-negative integer
  * @example
  * ```ts
  * linspace(0, 1, 5); // [0, 0.25, 0.5, 0.75, 1]

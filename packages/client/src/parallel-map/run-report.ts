@@ -5,22 +5,25 @@ import { mapLimits } from "../limits.js";
 import { kindOf } from "./failure-text.js";
 import type { MapFailure } from "./map-errors.js";
 
-/** How a run is or was. */
+/** Progress and failures of a {@link MapRun}. */
 export interface MapReport {
+  /** State of the run. */
   readonly status: "waiting" | "running" | "complete" | "failed" | "cancelled";
-  /** Calls; Infinity while the inputs have not told how many they are. */
+  /** Total number of calls; Infinity until lazy inputs are exhausted. */
   readonly total: number;
-  /** Calls with a result, those of earlier runs included. */
+  /** Number of calls with a result, including those from earlier runs. */
   readonly done: number;
+  /** Number of failed calls. */
   readonly failed: number;
-  /** Results that were there from an earlier run. */
+  /** Number of results reused from an earlier run. */
   readonly resumed: number;
-  /** Attempts that failed and were followed by another. */
+  /** Number of failed attempts that were retried. */
   readonly retried: number;
-  /** The first failures that happened, with everything known of them. */
+  /** Details of the first failures. */
   readonly failures: readonly MapFailure[];
-  /** Every failed call, in the order of their ends. */
+  /** Indexes of all failed calls, in completion order. */
   readonly failedIndexes: readonly number[];
+  /** Elapsed time in milliseconds. */
   readonly elapsedMs: number;
 }
 

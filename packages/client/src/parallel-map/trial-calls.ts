@@ -19,12 +19,13 @@ import { DryRunDeclinedError } from "./map-errors.js";
 import { MapRun } from "./map-run.js";
 import { interpreterOf, jobInProcess } from "./python-route.js";
 
-/** What one call took. */
+/** Time and memory of one trial call; returned by {@link ParallelMap.dryRun}. */
 export interface DryRunReport {
-  /** Which call it was. */
+  /** Position of the call among the inputs. */
   readonly index: number;
+  /** Duration of the call in seconds. */
   readonly seconds: number;
-  /** Bytes that this process has grown by; of a program or Python function, the peak of its own processes. */
+  /** Memory growth of this process in bytes; for a program or Python function, the peak of its own processes. */
   readonly memoryBytes: number;
 }
 
@@ -71,10 +72,11 @@ export async function askToGoOn(isInteractive: boolean): Promise<void> {
   if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
 }
 
+/** Options of {@link ParallelMap.estimate}. */
 export interface EstimateOptions extends Pick<ComputeMapOptions, "python"> {
-  /** Calls that are made; default 5. */
+  /** Number of calls to sample; default 5. */
   readonly sample?: number | undefined;
-  /** Seconds that one of them may take before it is cut short; default 30. */
+  /** Seconds after which a sampled call is stopped; default 30. */
   readonly seconds?: number | undefined;
 }
 
@@ -84,16 +86,17 @@ export const estimateNames = Object.keys({
   python: true,
 } satisfies All<EstimateOptions>);
 
-/** What a map will take, as far as a sample can tell. */
+/** Estimated resource use of a map; returned by {@link ParallelMap.estimate}. */
 export interface MapEstimate {
-  /** Bytes that a worker needs for one call at a time: the most that one took, with all its processes. */
+  /** Peak memory in bytes of a worker running one call, including child processes. */
   readonly memoryPerTask: number;
-  /** Seconds that a call takes, on average; at least that if some were cut short. */
+  /** Mean duration of a call in seconds; a lower bound if some were stopped. */
   readonly seconds: number;
-  /** Hours of one core for all calls. */
+  /** Estimated core hours for all calls. */
   readonly coreHours: number;
-  /** The calls that were made, and those of them that took too long. */
+  /** Indexes of the sampled calls. */
   readonly sampled: readonly number[];
+  /** Indexes of the sampled calls that were stopped for taking too long. */
   readonly cut: readonly number[];
 }
 

@@ -56,13 +56,12 @@ const identifier = "[A-Za-z_][A-Za-z0-9_]*";
 const dotted = new RegExp(`^${identifier}(\\.${identifier})*$`);
 
 /**
- * A Python function, to be given to `submit`, `map`, `delayed` and `ParallelMap`. A map runs it in
- * Python processes of its own workers (see its option `python`); all else runs it on the cluster's Dask
- * workers. Called here it throws.
+ * Refers to a Python function, for use with `submit`, `map`, `delayed` and `ParallelMap`. A `ParallelMap` runs it in
+ * Python processes of its own workers (see its `python` option); the others use the cluster's Dask workers.
  *
- * @param where - `"numpy.linalg:norm"`: something that Python workers can import;
- *   `"./connectome.py:compute"`: a function of a file here, which need not be there
- * @throws ArgumentError if it names nothing, or the file cannot be read
+ * @param where - `"numpy.linalg:norm"` for a module that workers can import, or `"./connectome.py:compute"` for a
+ *   local file, which is sent to them
+ * @throws ArgumentError if the name is invalid or the file cannot be read
  * @example
  * ```ts
  * const norm = python<(a: Float64Array) => number>("numpy.linalg:norm");
@@ -71,6 +70,7 @@ const dotted = new RegExp(`^${identifier}(\\.${identifier})*$`);
  * ```
  */
 export function python(where: string): PythonFunction;
+/** Refers to a Python function, with an explicit TypeScript signature. */
 export function python<F extends AnyFunction>(where: string): PythonFunction<F>;
 export function python<F extends AnyFunction>(where: string): PythonFunction<F> {
   expectKind(["the name of a Python function", where], "text", 'python("numpy.linalg:norm")');
@@ -125,7 +125,7 @@ function source<F extends AnyFunction>(
 }
 
 /**
- * Keyword arguments of one call, as its last argument.
+ * Passes keyword arguments to a Python function; must be the last argument.
  *
  * @param entries - by name; futures among them stand for their values
  * @example

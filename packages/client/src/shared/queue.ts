@@ -9,17 +9,17 @@ import type { WaitOptions } from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { fieldsOf, openRecord, Shared, type SharedValue } from "./shared-values.js";
 
+/** Options of a {@link Queue}. */
 export interface QueueOptions {
-  /** Items that fit in; who puts more waits. Default 0: any number. The first to open it decides. */
+  /** Capacity, beyond which `put` waits; default 0 (unbounded). Set by the first client to open the queue. */
   readonly maxSize?: number | undefined;
 }
 
 const queueNames = Object.keys({ maxSize: true } satisfies All<QueueOptions>);
 
 /**
- * Items in order, from many to many: plain data or futures, shared with all clients of a cluster,
- * `distributed.Queue` of Python included. On a scheduler of acme that answers, a signal loses no
- * item and doubles none: a call that was carried out before the signal was heard resolves as usual.
+ * A distributed FIFO queue of plain data or futures, shared by name with all clients and with Python's
+ * `distributed.Queue`. On a responsive acme scheduler, aborting a call never loses or duplicates an item.
  *
  * @example
  * ```ts
@@ -33,9 +33,9 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
   readonly #maxSize: number;
 
   /**
-   * @param name - whoever gives the same name shares the queue; default: a new one
-   * @param client - default: the current client
-   * @throws NoClusterError if there is none
+   * Opens the object called `name` (default: a new name) on `client` (default: the current client).
+   *
+   * @throws NoClusterError if there is no client
    */
   constructor(
     name?: string,
@@ -56,33 +56,29 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
     return [this.name, undefined, { maxSize: this.#maxSize }];
   }
 
-  /** @throws WaitTimeoutError if it was full all the time, WireFormatError if it is no plain data */
+  /** Appends an item, waiting while the queue is full. @throws WaitTimeoutError; WireFormatError unless plain data */
   async put(value: T, options: WaitOptions = {}): Promise<void> {
     await this.#ask({ op: "queue_put", ...(await fieldsOf(value)) }, options);
   }
 
-  /** Takes the first item; waits until there is one. @throws WaitTimeoutError */
+  /** Removes and returns the first item, waiting until there is one. @throws WaitTimeoutError */
   async get(options: WaitOptions = {}): Promise<T> {
     return this.#taker(await this.connected())(await this.#ask({ op: "queue_get" }, options));
   }
 
-  /**
-   * Takes several items.
-   *
-   * @param count - so many, as soon as they are there; default: all that are there now
-   */
+  /** Removes and returns `count` items once they are available; by default, all that are queued now. */
   async getBatch(count?: number, options: Pick<WaitOptions, "signal"> = {}): Promise<T[]> {
     if (count !== undefined && count < 1) return [];
     const records = await this.#ask({ op: "queue_get", batch: count ?? true }, options);
     return (records as unknown[]).map(this.#taker(await this.connected()));
   }
 
-  /** How many items are in it. */
+  /** Returns the number of queued items. */
   async size(): Promise<number> {
     return Number(await this.#ask({ op: "queue_qsize" }));
   }
 
-  /** This client is done with it. It goes when all are, and what is in it with it. */
+  /** Closes the queue for this client. It is deleted with its items once all clients have closed it. */
   close(): void {
     if (this.forget()) this.say({ op: "queue_release", name: this.name });
   }

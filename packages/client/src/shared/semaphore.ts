@@ -11,10 +11,11 @@ import { clientLimits } from "../limits.js";
 import type { WaitOptions } from "../shell/limited.js";
 import { falseIfLate, Shared } from "./shared-values.js";
 
+/** Options of a {@link Semaphore}. */
 export interface SemaphoreOptions {
-  /** How many may hold a lease at once; the same for all who give the name. Default 1. */
+  /** Maximum number of concurrent leases; default 1. All users of the name must agree on it. */
   readonly leases?: number | undefined;
-  /** After so many milliseconds without a word of its client a lease is lost. Default 30 000. */
+  /** Milliseconds without a heartbeat from its client after which a lease expires; default 30,000. */
   readonly leaseTimeoutMs?: number | undefined;
 }
 
@@ -24,8 +25,8 @@ const semaphoreNames = Object.keys({
 } satisfies All<SemaphoreOptions>);
 
 /**
- * So many leases by name, for all clients of a cluster, `distributed.Semaphore` of Python included.
- * A lease is confirmed while its client lives; that of a client that is gone goes to the next.
+ * A distributed semaphore, shared by name with all clients and with Python's `distributed.Semaphore`. Leases are
+ * renewed while their client is alive, and expire otherwise.
  *
  * @example
  * ```ts
@@ -40,9 +41,9 @@ export class Semaphore extends Shared {
   #timer: NodeJS.Timeout | undefined;
 
   /**
-   * @param name - whoever gives the same name shares the leases; default: a new one
-   * @param client - default: the current client
-   * @throws NoClusterError if there is none
+   * Opens the object called `name` (default: a new name) on `client` (default: the current client).
+   *
+   * @throws NoClusterError if there is no client
    */
   constructor(
     name?: string,
@@ -69,7 +70,7 @@ export class Semaphore extends Shared {
   }
 
   /**
-   * Waits for a lease; false if there was none in time.
+   * Waits for a lease, and returns false on timeout.
    *
    * @throws RpcError if the name is known with another number of leases, the signal's reason
    */
@@ -93,7 +94,7 @@ export class Semaphore extends Shared {
     return true;
   }
 
-  /** Gives the oldest lease of this object back. @throws FutureUseError if it has none */
+  /** Releases the oldest lease held by this object. @throws FutureUseError if it has none */
   async release(): Promise<void> {
     const lease_id = this.#leases.shift();
     if (lease_id === undefined) {
@@ -103,7 +104,7 @@ export class Semaphore extends Shared {
     await this.ask({ op: "semaphore_release", lease_id });
   }
 
-  /** Runs something while it holds a lease. @throws WaitTimeoutError, and what `work` throws */
+  /** Runs a function while holding a lease. @throws WaitTimeoutError, and what `work` throws */
   async use<R>(work: () => R | Promise<R>, options: Pick<WaitOptions, "signal"> = {}): Promise<R> {
     await this.acquire(options);
     try {
@@ -113,12 +114,12 @@ export class Semaphore extends Shared {
     }
   }
 
-  /** Leases that are held by anybody. */
+  /** Returns the number of leases held by all clients. */
   async value(): Promise<number> {
     return Number(await this.ask({ op: "semaphore_value" }));
   }
 
-  /** Forgets it for everybody; leases that are held are void. */
+  /** Deletes the semaphore for all clients, which invalidates its leases. */
   async close(): Promise<void> {
     this.#leases.length = 0;
     this.forget();
@@ -143,8 +144,7 @@ export class Semaphore extends Shared {
 }
 
 /**
- * A lock by name, for all clients of a cluster, `distributed.Lock` of Python included: a semaphore
- * of one lease.
+ * A distributed lock, shared by name with all clients and with Python's `distributed.Lock`.
  *
  * @example
  * ```ts
@@ -154,15 +154,15 @@ export class Semaphore extends Shared {
  */
 export class Lock extends Semaphore {
   /**
-   * @param name - whoever gives the same name shares the lock; default: a new one
-   * @param client - default: the current client
-   * @throws NoClusterError if there is none
+   * Opens the object called `name` (default: a new name) on `client` (default: the current client).
+   *
+   * @throws NoClusterError if there is no client
    */
   constructor(name?: string, client?: Client | ClientOption) {
     super(name, givenClient(client, "a Lock", 'new Lock("name", client)'));
   }
 
-  /** Whether anybody holds it. */
+  /** Returns whether any client holds the lock. */
   async locked(): Promise<boolean> {
     return (await this.value()) > 0;
   }

@@ -22,7 +22,7 @@ import { answeredBy, limited, type WaitOptions, waitingNames } from "../shell/li
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { Submission } from "../shell/submission.js";
 
-/** What can be shared besides futures. Python sees lists, dictionaries, `bytes` and `None`. */
+/** Plain data that a {@link Variable} or {@link Queue} can hold. Python sees lists, dicts, `bytes` and `None`. */
 export type SharedValue =
   | null
   | boolean
@@ -33,9 +33,9 @@ export type SharedValue =
   | readonly SharedValue[]
   | { readonly [key: string]: SharedValue };
 
-/** One object that is known to the scheduler by its name. It travels: tasks share it too. */
+/** Base class of the named coordination objects on the scheduler. They can be passed to tasks. */
 export abstract class Shared {
-  /** Whoever gives the same name shares the same object. */
+  /** The name by which clients share this object. */
   readonly name: string;
   /** Undefined in a task, until there is something to ask. */
   #session: Session | undefined;
@@ -206,9 +206,8 @@ export function openRecord(
 }
 
 /**
- * One value by name, shared by all clients of a cluster, `distributed.Variable` of Python included:
- * plain data, or a future, which stays alive as long as it is the value. Large data belongs into
- * `client.scatter()`, its future in here.
+ * A distributed variable, shared by name with all clients and with Python's `distributed.Variable`. It holds plain data
+ * or a future, which it keeps alive. Scatter large data and store its future.
  *
  * @example
  * ```ts
@@ -219,29 +218,24 @@ export function openRecord(
  */
 export class Variable<T extends SharedValue | Future = SharedValue | Future> extends Shared {
   /**
-   * @param name - whoever gives the same name shares the variable; default: a new one
-   * @param client - default: the current client
-   * @throws NoClusterError if there is none
+   * Opens the object called `name` (default: a new name) on `client` (default: the current client).
+   *
+   * @throws NoClusterError if there is no client
    */
   constructor(name?: string, client?: Client | ClientOption) {
     super("Variable", name, client);
   }
 
   /**
-   * Gives it a value; those who wait for one go on.
+   * Sets the value and wakes those waiting for it.
    *
-   * @throws WaitTimeoutError if the scheduler does not know the future in time,
-   *   WireFormatError if the value is no plain data
+   * @throws WaitTimeoutError if the scheduler does not know the future in time; WireFormatError unless plain data
    */
   async set(value: T, options: WaitOptions = {}): Promise<void> {
     await this.ask({ op: "variable_set", ...(await fieldsOf(value)) }, options);
   }
 
-  /**
-   * Its value; waits until it has one.
-   *
-   * @throws WaitTimeoutError, or the signal's reason
-   */
+  /** Returns the value, waiting until one is set. @throws WaitTimeoutError, or the signal's reason */
   async get(options: WaitOptions = {}): Promise<T> {
     const { name } = this;
     const session = await this.connected();
@@ -251,15 +245,14 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
     }) as T;
   }
 
-  /** Takes the value away, for everybody; a future in it is no longer kept alive. */
+  /** Deletes the value for all clients, and releases a future stored in it. */
   delete(): void {
     this.say({ op: "variable_delete", name: this.name });
   }
 }
 
 /**
- * A flag by name: set, cleared and waited for by all clients of a cluster, `distributed.Event` of
- * Python included.
+ * A distributed event flag, shared by name with all clients and with Python's `distributed.Event`.
  *
  * @example
  * ```ts
@@ -270,27 +263,30 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
  */
 export class Event extends Shared {
   /**
-   * @param name - whoever gives the same name shares the flag; default: a new one
-   * @param client - default: the current client
-   * @throws NoClusterError if there is none
+   * Opens the object called `name` (default: a new name) on `client` (default: the current client).
+   *
+   * @throws NoClusterError if there is no client
    */
   constructor(name?: string, client?: Client | ClientOption) {
     super("Event", name, client);
   }
 
-  /** Waits until it is set; false if it was not in time. @throws the signal's reason */
+  /** Waits until the event is set, and returns false on timeout. @throws the signal's reason */
   async wait(options: WaitOptions = {}): Promise<boolean> {
     return (await this.ask({ op: "event_wait" }, options).catch(falseIfLate)) === true;
   }
 
+  /** Sets the event and wakes all waiters. */
   async set(): Promise<void> {
     await this.ask({ op: "event_set" });
   }
 
+  /** Clears the event. */
   async clear(): Promise<void> {
     await this.ask({ op: "event_clear" });
   }
 
+  /** Returns whether the event is set. */
   async isSet(): Promise<boolean> {
     return (await this.ask({ op: "event_is_set" })) === true;
   }

@@ -7,10 +7,11 @@ import { WaitTimeoutError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 
+/** Timeout and abort signal of an operation that waits. */
 export interface WaitOptions {
-  /** Stops waiting; the promise rejects with the signal's reason. */
+  /** Aborts the wait; the promise rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Milliseconds to wait at most; default: no limit, as with `Infinity`. */
+  /** Timeout in milliseconds; default: none. */
   readonly timeoutMs?: number | undefined;
 }
 

@@ -45,6 +45,7 @@ export interface SchedulerCall {
   readonly [field: string]: unknown;
 }
 
+/** Timeout and abort signal of a request to the scheduler. */
 export type CallOptions = WaitOptions;
 
 export class Session {

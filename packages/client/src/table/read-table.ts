@@ -17,18 +17,18 @@ import { ArgumentError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { type Line, readTableFile, TableError } from "./table-file.js";
 
-/** One row: a field per column. */
+/** One table row, with a field per column. */
 export type TableRow = Record<string, string | number | null>;
 
 /** Options of {@link readTable}. */
 export interface ReadTableOptions {
-  /** All values stay text, as programs get them; default: columns of numbers are numbers. */
+  /** Whether to keep all values as text. By default numeric columns become numbers. */
   readonly texts?: boolean | undefined;
-  /** The types of columns, by name, where their values do not tell: `{ sample: "text", ok: "boolean" }`. */
+  /** Explicit column types by name, such as `{ sample: "text", ok: "boolean" }`. */
   readonly types?: Readonly<Record<string, ValueType>> | undefined;
-  /** Gets what could be read in two ways; default: a warning of the process. */
+  /** Receives warnings about ambiguous values; default: a process warning. */
   readonly onWarning?: ((message: string) => void) | undefined;
-  /** Whom warnings advise: a `"program"` (default), or somebody who typed `acme map` in a `"shell"`. */
+  /** Whether warnings suggest API options (`"program"`, the default) or flags of `acme map` (`"shell"`). */
   readonly advice?: "program" | "shell" | undefined;
 }
 
@@ -40,23 +40,15 @@ const tableNames = Object.keys({
 } satisfies All<ReadTableOptions>);
 
 /**
- * Reads a table with the names of its columns in the first line: values separated by tabs,
- * semicolons or commas, in UTF-8, UTF-16 or Windows-1252, quoted where needed; or the first sheet of
- * an `.xlsx` workbook. Empty rows and columns without name and value are left out. Row names of R and
- * pandas become the column `index`, unless they only count the rows.
+ * Reads a CSV, TSV or `.xlsx` table with a header line into one object per row. Text files may use tabs, semicolons or
+ * commas, in UTF-8, UTF-16 or Windows-1252; of a workbook, the first sheet is read. Empty rows and columns are skipped.
+ * Row names from R and pandas become the column `index`, unless they only number the rows.
  *
- * A column is numbers if all of its values are, and nothing that tells them apart would be lost: `007`
- * stays text, as does `1.10` beside `1.1`, and the whole column with it. With semicolons between values
- * `12,5` is a number too. What is missing (`n/a`, `NA`, `NaN` or nothing) is NaN among numbers;
- * elsewhere `n/a` is null, and the rest stays as it is.
+ * A column is numeric if all its values convert without loss: `007`, or `1.10` next to `1.1`, keep it text. With
+ * semicolons, `12,5` is a number. Missing values (`n/a`, `NA`, `NaN`, empty) are NaN in numeric columns; elsewhere
+ * `n/a` is null. Tables from `acme results --table` keep their types, and their formula escapes are removed.
  *
- * In the table of a run, as `acme results --table` prints it, texts and booleans keep their types, and the
- * apostrophe that keeps spreadsheets from taking a text for a formula is removed.
- *
- * @param path - of the file
- * @param options - the types of columns, and who is told of doubts
- * @returns one object per row
- * @throws TableError naming file and line; errors of the file system
+ * @throws TableError with file and line; file system errors
  * @example
  * ```ts
  * const subjects = readTable("participants.tsv"); // [{ participant_id: "sub-01", age: 34 }, …]

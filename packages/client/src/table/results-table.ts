@@ -7,7 +7,7 @@ export const callColumn = "call";
 const ofEveryTable = ["status", "error", "seconds", "host"] as const;
 export const statusColumns = [...ofEveryTable, "cpu_seconds", "peak_bytes"] as const;
 
-/** The forms that the table of a run can take as text. */
+/** Text formats of a run's results table. */
 export type TableFormat = "csv" | "tsv" | "jsonl";
 
 export const tableFormats: readonly TableFormat[] = ["csv", "tsv", "jsonl"];

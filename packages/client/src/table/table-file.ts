@@ -8,11 +8,12 @@ import { AcmeError } from "@acme/protocol";
 import { tableLimits } from "../limits.js";
 import { isResultsTable, unescaped } from "./results-table.js";
 
-/** A file is no table, or not a whole one. */
+/** Thrown when a file cannot be parsed as a table. */
 export class TableError extends AcmeError {
   readonly code = "TABLE";
+  /** Path of the file. */
   readonly file: string;
-  /** Counted from 1. */
+  /** Line number of the problem, starting at 1. */
   readonly line: number | undefined;
 
   constructor(file: string, line: number | undefined, why: string, cause?: unknown) {

@@ -120,28 +120,39 @@ export interface WorkerSight {
   readonly isPython?: boolean;
 }
 
+/** The state of one worker job; see {@link JobQueueCluster.jobs}. */
 export interface JobReport {
-  /** Our number for it. */
+  /** The cluster's own number for the job. */
   readonly slot: number;
-  /** As its workers are named; null until it is submitted. */
+  /** Name of the job, as used for its workers; null until it is submitted. */
   readonly name: string | null;
+  /** The job's id in the batch system; null until it is submitted. */
   readonly ref: JobRef | null;
+  /** Lifecycle phase of the job. */
   readonly phase: Phase | "over";
+  /** When the job entered this phase, in milliseconds. */
   readonly sinceMs: number;
-  /** The batch system's own word. */
+  /** Job state as reported by the batch system. */
   readonly batchState: string;
-  /** Why it waits, or why it ended. */
+  /** Why the job is pending, or why it ended. */
   readonly reason: string;
+  /** Nodes allocated to the job; empty while it is pending. */
   readonly nodes: string;
-  /** When it started, or is expected to. */
+  /** Actual or expected start time in epoch milliseconds; null if unknown. */
   readonly startMs: number | null;
+  /** End time in epoch milliseconds; null if unknown. */
   readonly endMs: number | null;
+  /** Number of the job's workers that are connected. */
   readonly workers: number;
+  /** How the job ended; null while it has not. */
   readonly outcome: BatchOutcome | "lost" | null;
-  /** It ended because its time was up, also if its workers left in good order before the limit. */
+  /** Whether the job ended because of its walltime, even if its workers retired before the limit. */
   readonly isExpired?: true;
+  /** Exit code; null if there is none. */
   readonly exitCode: number | null;
+  /** Number of the signal that killed the job, if any. */
   readonly signal: number | null;
+  /** Number of times the job was requeued. */
   readonly restarts: number;
 }
 

@@ -1,73 +1,63 @@
 // The options of one job, as users give them. Every one may also come from the configuration,
 // under dask-jobqueue's name for it; what they come to is a `ResolvedJob`.
 
-/** Options of the jobs of a cluster. What is not given comes from the configuration. */
+/** Options of a cluster's batch jobs. Defaults come from the configuration. */
 export interface JobOptions {
-  /** Cores of one job; tasks that one job runs at once. */
+  /** Number of cores per job, which is also the number of tasks it runs at once. */
   cores?: number | undefined;
-  /** Memory of one job, such as `"24 GB"`; false: ask for none. */
+  /** Memory per job, such as `"24 GB"`; false requests none. */
   memory?: string | number | false | undefined;
-  /** Worker processes that share a job; default 1. */
+  /** Number of worker processes per job; default 1. */
   processes?: number | undefined;
-  /** Partition or queue. */
+  /** Partition or queue to submit to. */
   queue?: string | undefined;
+  /** Account to charge the jobs to. */
   account?: string | undefined;
-  /** The project of Grid Engine, LSF and OAR; where there are accounts, an older name of theirs. */
+  /** Project for Grid Engine, LSF and OAR; elsewhere an older alias of `account`. */
   project?: string | undefined;
   /**
-   * Seconds, or a text: `"02:00:00"`, `"1-12:00"`, `"90 min"`, or what the batch system takes it for,
-   * for which `"90"` may be minutes. Default: the queue's own.
+   * Time limit per job, in seconds or as text: `"02:00:00"`, `"1-12:00"`, `"90 min"`, or the batch system's own format,
+   * in which `"90"` may mean minutes. Default: the queue's.
    */
   walltime?: string | number | undefined;
-  /**
-   * Cores to ask for, if not those that are used. What is more than `cores` is for the threads of
-   * numeric libraries: `OMP_NUM_THREADS` and its like are set to it unless you set them.
-   */
+  /** Number of cores to request, if not `cores`. Extra cores go to numeric libraries through `OMP_NUM_THREADS`. */
   jobCpu?: number | undefined;
-  /**
-   * Memory to ask for, as the batch system writes it, if not `memory`. LSF: bytes, unless there is a
-   * unit.
-   */
+  /** Memory to request, in the batch system's format, if not `memory`. For LSF, a plain number means bytes. */
   jobMemory?: string | undefined;
-  /** PBS, Moab, SGE and OAR: what to ask for instead of cores and memory. */
+  /** Resource request that replaces cores and memory (PBS, Moab, SGE and OAR). */
   resourceSpec?: string | undefined;
   /**
-   * GPUs of one job. Its workers announce them as the resource `GPU`, and each worker and slot sees
-   * its share in `CUDA_VISIBLE_DEVICES`. With `resourceSpec` PBS asks for what that says instead.
+   * Number of GPUs per job, offered as the resource `GPU` and divided among workers and slots through
+   * `CUDA_VISIBLE_DEVICES`. On PBS, `resourceSpec` overrides the request.
    */
   gpus?: number | undefined;
   /** Name of the job in the batch system. */
   jobName?: string | undefined;
-  /** Further lines for the batch system, without their prefix. */
+  /** Extra job directives, without their prefix (such as `#SBATCH`). */
   jobExtraDirectives?: readonly string[] | undefined;
-  /** Names of options whose line is left out, such as `"-t"` or `"--mem"`. */
+  /** Generated directives to omit, by option name, such as `"-t"` or `"--mem"`. */
   jobDirectivesSkip?: readonly string[] | undefined;
-  /** Shell lines before the worker. */
+  /** Shell lines to run before the worker starts, such as `module load`. */
   jobScriptPrologue?: readonly string[] | undefined;
-  /** Shell lines after the worker. */
+  /** Shell lines to run after the worker exits. */
   jobScriptEpilogue?: readonly string[] | undefined;
+  /** First line of the job script, which names its interpreter. */
   shebang?: string | undefined;
-  /**
-   * Where the jobs' own output goes: a folder that nodes see as well. PBS and SGE fill in variables of
-   * the node, SLURM does not. False: nowhere.
-   */
+  /** Shared folder for the job logs, or false for none. PBS and SGE expand node variables in it; SLURM does not. */
   logDirectory?: string | false | undefined;
-  /** Where workers spill; may hold variables that the node's shell fills in. */
+  /** Folder for data spilled to disk; shell variables in it are expanded on the node. */
   localDirectory?: string | undefined;
   /** Network interface of the workers. */
   interface?: string | undefined;
-  /** Variables for the workers. */
+  /** Environment variables for the workers. */
   env?: Readonly<Record<string, string | number>> | undefined;
-  /** Seconds, or `"2 min"`, after which a worker that finds no scheduler gives up. */
+  /** Time after which a worker that cannot reach the scheduler exits, in seconds or such as `"2 min"`. */
   deathTimeout?: string | number | undefined;
   /** Whether a nanny restarts crashed workers within a job; default true. */
   nanny?: boolean | undefined;
-  /** Further arguments of `acme-worker`. */
+  /** Extra arguments for `acme-worker`. */
   workerExtraArgs?: readonly string[] | undefined;
-  /**
-   * Unmodified `dask worker`s in every job, beside ours; default: none. They share the job's cores
-   * and memory with ours.
-   */
+  /** Python `dask worker` processes to start in every job, sharing its cores and memory; default: none. */
   python?:
     | {
         /** Worker processes of each job. */
@@ -80,7 +70,7 @@ export interface JobOptions {
     | undefined;
   /** Absolute path of node on the nodes; default: this process's own. */
   nodePath?: string | undefined;
-  /** Let the batch system start a job again after preemption or a node's failure. */
+  /** Whether the batch system may requeue a job after preemption or node failure. */
   requeue?: boolean | undefined;
   /** Abstract resources of each worker. */
   resources?: Readonly<Record<string, number>> | undefined;

@@ -20,22 +20,19 @@ import {
 } from "./world.js";
 import { sayWord } from "./world-watch.js";
 
-/** The part of a program that runs once, in the client's process. */
+/** The function that {@link SLURMRunner.run} calls once, in the client process. */
 export type RunnerMain<T> = (client: Client, world: RunnerWorld) => T | Promise<T>;
 
-/** A cluster made of the processes of one `srun`. */
+/** Runs scheduler, client and workers as the processes of one `srun`. */
 export class SLURMRunner {
   private constructor() {}
 
   /**
-   * Makes a cluster of all processes that run this program. Only the client's process comes back from
-   * here, with what `main` returned; the others end when it has ended, and never go on. The client is
-   * the current one, so that maps use it.
+   * Forms a cluster from all processes that run this program, and calls `main` in rank 1 with the current client. Only
+   * that process returns, with the result of `main`; the others exit when it ends.
    *
-   * @param options - where the processes meet, how large workers are
-   * @param main - what to do on the cluster, in the process of rank 1
-   * @throws NotUnderSrunError; WorldTooSmallError with fewer than three processes;
-   *   RunnerTimeoutError if no scheduler was found; what `main` throws, after which `srun` fails
+   * @throws NotUnderSrunError; WorldTooSmallError with fewer than three processes; RunnerTimeoutError if no scheduler
+   *   was found; what `main` throws, after which `srun` fails
    * @example
    * ```ts
    * // srun -n 6 node program.mjs
@@ -50,10 +47,7 @@ export class SLURMRunner {
     options: RunnerOptions & { readonly client?: true | undefined },
     main: RunnerMain<T>,
   ): Promise<T>;
-  /**
-   * With `client: false` nobody computes here: rank 0 is the scheduler, all others are workers, and
-   * programs elsewhere connect by `Client.connect({ schedulerFile })`. It ends with the job.
-   */
+  /** Runs only a scheduler (rank 0) and workers, for clients that use `Client.connect({ schedulerFile })`. */
   static run(options: RunnerOptions & { readonly client: false }): Promise<never>;
   static async run<T>(
     options: RunnerOptions & { readonly client?: boolean | undefined },

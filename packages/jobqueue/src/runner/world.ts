@@ -4,18 +4,21 @@ import { NotUnderSrunError, WorldTooSmallError } from "../errors.js";
 
 export type Role = "scheduler" | "client" | "worker";
 
-/** What a process of a runner knows of the others. */
+/** The position of a process within a {@link SLURMRunner}. */
 export interface RunnerWorld {
+  /** Id of the SLURM job. */
   readonly jobId: string;
-  /** One job may have several steps at once, each a world of its own. */
+  /** Id of the job step; each step forms its own cluster. */
   readonly stepId: string;
-  /** How often SLURM has started the job anew, under the same number. */
+  /** Number of times the job was requeued. */
   readonly restarts: number;
-  /** This process among all, from 0. */
+  /** Rank of this process, starting at 0. */
   readonly rank: number;
+  /** Number of processes that were started. */
   readonly size: number;
+  /** Whether this process is the scheduler, the client or a worker. */
   readonly role: Role;
-  /** Processes that become workers. */
+  /** Number of worker processes. */
   readonly nWorkers: number;
 }
 
@@ -78,12 +81,11 @@ export function shareOf(env: Environment): { cores: number; memoryMib: number | 
 /** Options of {@link SLURMRunner.run}. */
 export interface RunnerOptions {
   /**
-   * File through which the processes find their scheduler, in a folder that all of them see;
-   * `{job_id}` and `{step_id}` are filled in. Default: `scheduler-{job_id}.{step_id}.json` in the
-   * working folder. It is gone when all is over.
+   * Path of the temporary scheduler file, on a shared file system; `{job_id}` and `{step_id}` are substituted. Default:
+   * `scheduler-{job_id}.{step_id}.json` in the working directory.
    */
   readonly schedulerFile?: string | undefined;
-  /** Milliseconds to wait for that file, for workers and for the client; default 120 000. */
+  /** Milliseconds to wait for the scheduler file, the workers and the client; default 120,000. */
   readonly timeoutMs?: number | undefined;
   /** Name or address of the scheduler's machine, as the others know it. */
   readonly host?: string | undefined;
@@ -95,13 +97,13 @@ export interface RunnerOptions {
   readonly nthreads?: number | undefined;
   /** Memory of a worker, such as `"4 GB"`; default: what SLURM gave to each process, if it did. */
   readonly memoryLimit?: string | number | undefined;
-  /** Below which workers put what does not fit in memory. */
+  /** Folder for data spilled to disk. */
   readonly localDirectory?: string | undefined;
-  /** Further flags of `acme-worker`. */
+  /** Extra arguments for `acme-worker`. */
   readonly workerExtraArgs?: readonly string[] | undefined;
-  /** What scheduler and workers print on standard error; default `"warn"`. */
+  /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   readonly logLevel?: "info" | "warn" | "error" | "silent" | undefined;
-  /** true (default): the program ignores SIGUSR1, on which Node opens its debugger. false: it is left alone. */
+  /** Whether to ignore SIGUSR1, which would otherwise open Node's debugger; default true. */
   readonly handleSignals?: boolean | undefined;
 }
 

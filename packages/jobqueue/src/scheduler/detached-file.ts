@@ -10,16 +10,17 @@ import type { BatchSystem, JobRef } from "../drivers/driver.js";
 import { DetachError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 
-/** Where a detached cluster is; plain data, as JSON too. */
+/** JSON-serializable contact details of a detached cluster. */
 export interface ClusterContact {
+  /** The batch system that runs the jobs. */
   readonly system: BatchSystem;
-  /** For `Client.connect({ name })` and `acme status`. */
+  /** Name of the cluster, for `Client.connect({ name })` and `acme status`. */
   readonly name: string;
-  /** Its directory, with credentials and contact file. */
+  /** The cluster's directory, which holds its credentials and scheduler file. */
   readonly folder: string;
-  /** Where clients connect. */
+  /** Address of the scheduler. */
   readonly address: string;
-  /** What marks its jobs in the queue. */
+  /** Tag that identifies the cluster's jobs in the queue, if the batch system supports comments. */
   readonly tag: string;
 }
 

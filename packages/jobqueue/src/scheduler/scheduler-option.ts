@@ -4,20 +4,20 @@ import type { KeptCluster } from "@acme/client";
 import type { JobRef } from "../drivers/driver.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 
-/** A scheduler in a job of its own; options of that job that differ from those of the workers. */
+/** Runs the scheduler as its own batch job, with options that override those of the worker jobs. */
 export interface SchedulerInJob extends Omit<JobOptions, "processes" | "gpus" | "requeue"> {
+  /** Selects a batch job as the place for the scheduler. */
   readonly in: "job";
   /** Name of the cluster, under which clients and `acme status` find it; default: a fresh one. */
   readonly name?: string | undefined;
-  /** Ends by itself, and its workers with it, when nothing happened for so long, such as `"2h"`. */
+  /** Idle time after which the scheduler and its workers shut down, such as `"2h"`. */
   readonly idleTimeout?: string | undefined;
 }
 
 /**
- * `{ in: "process" }` (default): a thread of this process. `{ in: "job" }`: a job of its own, which
- * a cluster that is to go on without this process needs, see {@link JobQueueCluster.detach}.
- * `{ address }` or `{ contact }`: one that somebody else started, by its address, or by the name of
- * its cluster, the cluster's directory or a contact file; it stays when this cluster is closed.
+ * Where a cluster's scheduler runs. `{ in: "process" }` (default): in a thread of this process. `{ in: "job" }`: in its
+ * own job, as {@link JobQueueCluster.detach} requires. `{ address }` or `{ contact }` (a cluster name, directory or
+ * scheduler file): an existing scheduler, which keeps running when this cluster closes.
  */
 export type SchedulerOption =
   | { readonly in: "process" /** @internal */; readonly kept?: KeptCluster | undefined }

@@ -5,7 +5,7 @@ import { shellLimits } from "./limits.js";
 
 type WithTime<T> = T extends unknown ? T & { readonly atMs: number } : never;
 
-/** What happens to a cluster of jobs; `atMs` is the time since 1970. */
+/** An event of a {@link JobQueueCluster}; `atMs` is its time in epoch milliseconds. */
 export type ClusterEvent = WithTime<
   /** The story of a job goes on; why is in its `reason`, `outcome` and `batchState`. */
   | { readonly type: "job"; readonly job: JobReport }

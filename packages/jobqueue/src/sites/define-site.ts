@@ -7,22 +7,19 @@ import { setUpSite } from "./setup.js";
 import type { SetupOptions } from "./setup-options.js";
 import { bicSite, esiSite, plainSite, type Site } from "./site.js";
 
-/** Starts workers at one site. */
+/** A setup function, which starts SLURM workers at one site and returns a client. */
 export interface ClusterSetup {
   (nWorkers: number, partition: string, options?: SetupOptions): Promise<Client>;
   (options?: SetupOptions): Promise<Client>;
 }
 
 /**
- * Makes the setup function of an institution from what is particular about its SLURM.
+ * Creates a setup function like {@link slurmClusterSetup} with the defaults of one SLURM site.
  *
- * The function starts workers as jobs, shows on standard error how many are there and why the others
- * are not, and returns a client, which becomes the current one. Closing the client ends the jobs.
- * Inside of a task it submits nothing, and gives a client of the cluster that runs the task.
- * It throws JobOptionError for options that make no sense and partitions that do not exist;
- * SubmitError with what sbatch said; WorkersNotStartedError with SLURM's reason when no worker can
- * come, or none came in time; CommandError if SLURM does not answer; JobClusterError if there is
- * none.
+ * That function submits worker jobs, reports their progress on stderr, and returns a client, which becomes the current
+ * one. Closing the client cancels the jobs. Inside a task, it connects to that task's cluster instead. It throws
+ * JobOptionError for invalid options or partitions, SubmitError if sbatch fails, WorkersNotStartedError if no worker
+ * starts, CommandError if SLURM does not respond, and JobClusterError if SLURM is not installed.
  *
  * @example
  * ```ts
@@ -58,7 +55,7 @@ export function defineSite(site: Site): ClusterSetup {
 }
 
 /**
- * Starts workers on any SLURM; works without accounting and without default limits.
+ * Starts workers on any SLURM cluster and returns a client. Needs neither accounting nor default limits.
  *
  * @example
  * ```ts

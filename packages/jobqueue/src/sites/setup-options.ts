@@ -12,35 +12,32 @@ import { parseOption } from "../options/settings.js";
 import { mib, parseMemory } from "./memory-request.js";
 import { plainSite, type Site } from "./site.js";
 
-/** What a setup function takes beside the options of a cluster of jobs. */
+/** Options of the setup functions, in addition to those of a job-queue cluster. */
 export interface SetupOptions
   extends Omit<JobQueueOptions, "cores" | "memory" | "processes" | "queue"> {
-  /** Workers to start. */
+  /** Number of workers to start. */
   nWorkers?: number | undefined;
-  /** Where; `"auto"`: the smallest partition that suffices. Default: SLURM's default. */
+  /** Partition to submit to; `"auto"` picks the smallest that fits. Default: SLURM's default partition. */
   partition?: string | undefined;
-  /** Memory of one worker, such as `"8 GB"`; `"auto"`: what the partition has for one. */
+  /** Memory per worker, such as `"8 GB"`; `"auto"` derives it from the partition. */
   memPerWorker?: string | number | undefined;
-  /** What a task was seen to need, from which a partition is chosen; not what is asked for. */
+  /** Measured memory use of a task, used only to choose a partition. */
   memoryEstimate?: string | number | undefined;
-  /** Cores of one worker, which are also the tasks it runs at once. */
+  /** Number of cores per worker, which is also the number of tasks it runs at once. */
   coresPerWorker?: number | undefined;
-  /** Worker processes that share a job; default 1. */
+  /** Number of worker processes per job; default 1. */
   processesPerWorker?: number | undefined;
-  /** Return as soon as so many workers are there; default 1. */
+  /** Number of workers to wait for before returning; default 1. */
   nWorkersStartup?: number | undefined;
-  /** Seconds, or `"2 min"`, for them to appear. */
+  /** How long to wait for the first workers, in seconds or such as `"2 min"`. */
   timeout?: number | string | undefined;
-  /** Ask on a terminal what to do when they do not; default: if there is one. */
+  /** Whether to prompt when workers are late; default: true on a terminal. */
   interactive?: boolean | undefined;
-  /** Seconds, or `"2 min"`, after which an unanswered question counts as answered. */
+  /** How long a prompt waits before taking its default answer, in seconds or such as `"2 min"`. */
   interactiveWait?: number | string | undefined;
-  /**
-   * Further options of sbatch, each beginning with `-`. Of `--output=FOLDER/FILE` the folder counts,
-   * which must exist: files are named by array and index, so that they can be found again.
-   */
+  /** Extra sbatch options, each starting with `-`. Of `--output=FOLDER/FILE`, only the (existing) folder is used. */
   jobExtra?: readonly string[] | undefined;
-  /** What is left of a partition's limit of memory, such as `"100 MiB"`. */
+  /** Safety margin below a partition's memory limit, such as `"100 MiB"`. */
   memCushion?: string | number | undefined;
 }
 

@@ -7,40 +7,37 @@ import { formatStamp } from "@acme/config";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobClusterError } from "../errors.js";
 
-/** An institution's SLURM. What is left out is as on a plain one. */
+/** Defaults and conventions of one SLURM site; see {@link defineSite}. */
 export interface Site {
-  /** Stands before every line that the setup prints. */
+  /** Name of the setup function, used as the prefix of its messages. */
   readonly name: string;
-  /** Host names of its machines: a map without a client starts its workers as the site does. */
+  /** Pattern of the site's host names, on which maps without a client use this site's settings. */
   readonly hostNames?: RegExp | undefined;
-  /** Partitions that are not for such work. */
+  /** Partitions that must not be used for workers. */
   readonly excludedPartitions?: readonly string[] | undefined;
-  /** Finds the gigabytes of a worker in a partition's name, such as `/^(\d+)GB/`. */
+  /** Pattern that extracts the gigabytes per worker from a partition name, such as `/^(\d+)GB/`. */
   readonly sizeInName?: RegExp | undefined;
-  /** What stays free below a limit of memory, such as `"100 MiB"`. */
+  /** Safety margin below a partition's memory limit, such as `"100 MiB"`. */
   readonly memCushion?: string | undefined;
-  /** Seconds for the first workers to appear. */
+  /** Seconds to wait for the first workers. */
   readonly timeoutS?: number | undefined;
-  /** Seconds until a question that nobody answers is taken as answered. */
+  /** Seconds that a prompt waits before taking its default answer. */
   readonly interactiveWaitS?: number | undefined;
-  /** Workers if none are asked for. */
+  /** Default number of workers. */
   readonly nWorkers?: number | undefined;
-  /** Memory of a worker if none is asked for; `"auto"`: what the partition has for one. */
+  /** Default memory per worker; `"auto"` derives it from the partition. */
   readonly memPerWorker?: string | undefined;
-  /** Cores of a worker; null: as many as go with its memory. */
+  /** Default number of cores per worker; null derives it from the memory. */
   readonly coresPerWorker?: number | null | undefined;
-  /** Take a client that is there already, and this machine where there is no SLURM. */
+  /** Whether to reuse an existing client, and to fall back to local workers without SLURM. */
   readonly isForgiving?: boolean | undefined;
-  /**
-   * Where jobs write what they print; `{user}` and `{stamp}` are filled in. Used only where the
-   * folder before the first of them exists.
-   */
+  /** Folder for job logs, with `{user}` and `{stamp}` substituted. Used only if the part before those exists. */
   readonly logDirectory?: string | undefined;
-  /** Beginning of the scheduler's address, such as `"172.18.90."`, among this machine's. */
+  /** Address prefix that selects the scheduler's network, such as `"172.18.90."`. */
   readonly schedulerNetwork?: string | undefined;
   /** First and last port that the site's firewall lets through, used with `schedulerNetwork`. */
   readonly openPorts?: readonly [number, number] | undefined;
-  /** Further options of its clusters. */
+  /** Additional cluster options. */
   readonly options?: JobQueueOptions | undefined;
 }
 

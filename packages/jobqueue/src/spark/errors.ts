@@ -2,10 +2,10 @@
 // Errors that every cluster of jobs has are in ../errors.ts.
 import { AcmeError } from "@acme/protocol";
 
-/** There is no Spark application for the workers. */
+/** Thrown when the Spark application for the workers cannot be started. */
 export class SparkStartError extends AcmeError {
   readonly code = "SPARK_START";
-  /** The file with Spark's own output; null: it is that of the program. */
+  /** Path of Spark's log; null if Spark writes to the program's output. */
   readonly log: string | null;
 
   constructor(why: string, log: string | null, cause?: unknown) {

@@ -11,8 +11,8 @@ import { checkSparkOptions, type SparkOptions } from "./spark-options.js";
 import type { SparkParts } from "./start-spark.js";
 
 /**
- * A scheduler in this process, and workers that are held by tasks of a Spark application: of one of its own,
- * or of that which runs the program if it was handed to `spark-submit`.
+ * A cluster whose workers run inside the tasks of a Spark application. It starts its own application, or uses the one
+ * that launched the program through `spark-submit`.
  *
  * @example
  * ```ts
@@ -21,7 +21,7 @@ import type { SparkParts } from "./start-spark.js";
  * ```
  */
 export class SparkCluster extends JobQueueCluster {
-  /** What Spark calls the application, as its pages and `yarn application` show it. */
+  /** Spark's application id, as shown in its UI and by `yarn application`. */
   readonly applicationId: string;
   readonly #application: SparkApplication;
 
@@ -35,7 +35,7 @@ export class SparkCluster extends JobQueueCluster {
   override readonly batchJobs = undefined;
 
   /**
-   * Starts the application and the scheduler, and asks for `nWorkers` if there are to be some at once.
+   * Starts the Spark application and the scheduler, and requests `nWorkers` workers, if given.
    *
    * @throws SparkStartError with what Spark said, JobOptionError, SchedulerStartError, InterfaceError
    */
@@ -56,12 +56,13 @@ export class SparkCluster extends JobQueueCluster {
     }
   }
 
-  /** @throws DetachError always: tasks of Spark end with their driver, and that with its program */
+  /** Not supported, because Spark tasks end with their driver. @throws DetachError always */
   override detach(): Promise<ClusterContact> {
     const why = "A cluster on Spark ends with its program, and cannot be left to itself";
     return Promise.reject(new DetachError(why));
   }
 
+  /** Lets the process exit while the cluster is running, which cancels its jobs. */
   override unref(): void {
     super.unref();
     this.#application.unref();

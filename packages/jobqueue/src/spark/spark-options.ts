@@ -31,19 +31,13 @@ const shared = {
   logLevel: true,
 } as const satisfies { readonly [K in keyof JobQueueOptions]?: true };
 
-/** How to start a {@link SparkCluster}. What is not given is as `spark-submit` and its files say. */
+/** Options of {@link SparkCluster.start}. Defaults come from `spark-submit` and its configuration. */
 export interface SparkOptions extends Pick<JobQueueOptions, keyof typeof shared> {
-  /**
-   * `"spark://host:7077"`, `"yarn"`, or `"local-cluster[2,1,1024]"` to try it on this machine: two
-   * machines with one core and 1024 MB each.
-   */
+  /** Spark master URL: `"spark://host:7077"`, `"yarn"`, or `"local-cluster[2,1,1024]"` for a local test. */
   master?: string | undefined;
-  /** Whatever else Spark is to know, such as `{ "spark.yarn.queue": "long" }`. */
+  /** Additional Spark properties, such as `{ "spark.yarn.queue": "long" }`. */
   conf?: Readonly<Record<string, string | number | boolean>> | undefined;
-  /**
-   * For machines that have no node: what `acme spark pack` has made, as a path here or an address
-   * that Spark reads (`hdfs://`, `s3://`).
-   */
+  /** Path or URL (`hdfs://`, `s3://`) of an archive from `acme spark pack`, for machines without Node.js. */
   archive?: string | undefined;
   /** Where Spark is installed; default: `SPARK_HOME`, else wherever `spark-submit` is on the PATH. */
   sparkHome?: string | undefined;

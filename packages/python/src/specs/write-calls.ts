@@ -24,8 +24,9 @@ const specs = "dask._task_spec";
 /** Tells the key of a value that stands for another task's result; else undefined. */
 export type ReferenceOf = (value: object) => string | undefined;
 
-/** Keyword arguments of one call, as its last argument. */
+/** Keyword arguments for a Python function; created by `kwargs()`. */
 export class KeywordArguments {
+  /** The arguments by name. */
   readonly entries: Readonly<Record<string, unknown>>;
 
   constructor(entries: Readonly<Record<string, unknown>>) {

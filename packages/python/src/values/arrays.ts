@@ -21,16 +21,15 @@ export type ArrayData =
   | Uint8Array
   | Uint8ClampedArray;
 
-/**
- * A NumPy array that is no typed array by itself: of several dimensions or none, or of a dtype
- * that has no typed array. Complex numbers are interleaved, float16 are bits, bool are 0 and 1.
- */
+/** A NumPy array that does not map to a plain typed array, because of its dimensions or its dtype. */
 export interface PythonArray {
+  /** The elements. Complex numbers are interleaved, float16 values are bits, and booleans are 0 and 1. */
   readonly data: ArrayData | readonly string[];
+  /** Size of each dimension. */
   readonly shape: readonly number[];
   /** NumPy's name of the dtype, such as `"float64"`; `"str"` for text. */
   readonly dtype: string;
-  /** Distance of neighbours per dimension in elements, if the last index is not the fastest. */
+  /** Stride of each dimension in elements, if the array is not in C order. */
   readonly strides?: readonly number[];
 }
 

@@ -36,14 +36,11 @@ export interface ExceptionFacts {
   readonly cause?: unknown;
 }
 
-/**
- * An exception that Python raised. `name` is the name of its class, `stack` ends with the traceback
- * of Python.
- */
+/** Thrown when a Python function raises an exception. `name` is its class, and `stack` ends with its traceback. */
 export class PythonException extends RemoteError {
   /** Module and name of the class, such as `"builtins.ValueError"`. */
   readonly pythonType: string;
-  /** What the exception was made with, as far as it has a form here. */
+  /** The exception's arguments, as far as they convert to JavaScript. */
   readonly args: readonly unknown[];
   /** The traceback as Python prints it; from Dask's workers without the lines of source. */
   readonly traceback: string;
@@ -69,7 +66,7 @@ export class PythonException extends RemoteError {
     return this.#facts.output;
   }
 
-  /** The same with the traceback of a message, which goes further than that of the pickle. */
+  /** Returns a copy of the exception with the given, more complete traceback. */
   withTraceback(traceback: string): PythonException {
     return new PythonException({ ...this.#facts, traceback });
   }

@@ -314,8 +314,8 @@ function typeNameOf(node: PickleNode): string {
 }
 
 /**
- * A handle on a Python value that JavaScript has no form for: an instance of a class, a function,
- * a data frame. It may be an argument of any further Python task, which gets the value itself.
+ * An opaque Python value with no JavaScript equivalent, such as a data frame. Pass it to another Python task, which
+ * receives the original value.
  *
  * @example
  * ```ts
@@ -325,7 +325,7 @@ function typeNameOf(node: PickleNode): string {
  * ```
  */
 export class PythonObject {
-  /** Module and name of its class, or of what made it, as far as its bytes tell. */
+  /** Module and name of the value's class or constructor, if known. */
   readonly typeName: string;
   /** @internal The whole value that it came with, verbatim. */
   readonly payload: Serialized | Pickled;

@@ -23,8 +23,8 @@ export function optionsVersion(): number {
 }
 
 /**
- * Says how one function travels, overriding the rule that exported functions go by reference and
- * all others by value. Gives back the same function.
+ * Sets how a function is sent to workers, and returns the same function. By default, exported functions are sent by
+ * reference and all others by value.
  *
  * @example
  * ```ts
@@ -52,8 +52,7 @@ export function taskChoice(target: object): TaskOptions["by"] | undefined {
 }
 
 /**
- * Makes every function of these modules travel by value, as functions of the main module do:
- * for code that workers cannot import.
+ * Sends all functions of a module or folder by value, for code that workers cannot import.
  *
  * @param module - URL of a module or folder (ending in `/`), or an absolute path
  * @example
@@ -80,8 +79,8 @@ function asFolder(prefix: string): string {
 }
 
 /**
- * Names an exported function without examining it: works where node:inspector does not, as under
- * `--permission` or in Bun. Called here, it imports the module and calls the export.
+ * Refers to an exported function by module URL and name, without inspecting it. Works where node:inspector does not, as
+ * under `--permission` or in Bun. Calling it locally imports the module and calls the export.
  *
  * @param url - URL of the module, as by `new URL("./tasks.js", import.meta.url)`
  * @param name - name of the export, `"default"` for the default one
@@ -126,11 +125,10 @@ export function importedName(
 }
 
 /**
- * A value made once in every process that asks for it, by calling `factory` there: the place for
- * database handles, caches and other live objects that cannot travel.
+ * Creates a value lazily, once per process, for database handles, caches and other unserializable objects.
  *
- * @param factory - makes the value; travels like any function
- * @returns a function that gives the value of the process it is called in
+ * @param factory - creates the value; sent to workers like any function
+ * @returns a function that returns the current process's value
  * @example
  * ```ts
  * const pool = perWorker(() => createPool({ host: "db" }));

@@ -213,10 +213,9 @@ export interface FunctionReport extends Omit<PackedFunction, "frames" | "refs"> 
 }
 
 /**
- * Tells how a function would travel: by reference or by value, what it imports and captures, and
- * how many bytes that makes.
+ * Explains how a function would be serialized: by reference or by value, with which imports and captures, and size.
  *
- * @throws FunctionShipError exactly where packing would
+ * @throws FunctionShipError if it cannot be serialized
  * @example
  * ```ts
  * const report = await explainFunction((x: number) => x + offset);

@@ -30,8 +30,8 @@ function registry(): Map<object, StoredEncoding> {
 }
 
 /**
- * Says how instances of a class travel, to tasks and back: needed when they hold `#private` state,
- * which no code outside the class can read. Subclasses are not covered.
+ * Registers how instances of a class are serialized, which is needed if they have `#private` fields. Subclasses are not
+ * covered.
  *
  * @param kind - the class
  * @param encoding - `encode` runs where the instance is, `decode` where it is wanted; both are

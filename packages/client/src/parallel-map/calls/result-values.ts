@@ -17,11 +17,10 @@ import { ResultShapeError, ResultValueError } from "../map-errors.js";
 const brand = Symbol.for("acme.tuple");
 
 /**
- * Several results of one call: each becomes a dataset of its own, `result_0`, `result_1`, … A plain
- * list does so only if there is an array in it; a list of numbers is one dataset.
+ * Marks several return values of one call, each stored as its own dataset: `result_0`, `result_1`, … A plain list is
+ * split this way only if it contains an array; a list of numbers is one dataset.
  *
- * @param results - the results, in order
- * @returns the same as a list, which is what a caller in memory gets
+ * @returns the same values as a list, which is what `output: "memory"` yields
  * @example
  * ```ts
  * const meanAndCount = (xs: number[]) => tuple(mean(xs), xs.length);
@@ -47,7 +46,7 @@ export interface StorageRules {
   readonly kind?: FileOutputKind | undefined;
 }
 
-/** `null` stands for the number of calls; `Infinity` for a length that differs between results. */
+/** Shape of the stacked results: `null` is the call axis, `Infinity` a length that varies between results. */
 export type ResultShape = readonly (number | null)[];
 
 /** How results become one array. */

@@ -16,16 +16,17 @@ import { sizeOf } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
 import { commonDtype, type ResultLayout } from "./result-values.js";
 
-/** What `compute({ output: "memory", resultShape })` gives. */
+/** The result of `compute({ output: "memory", resultShape })`: all results as one array. */
 export interface StackedResults {
   /** Elements in C order; complex numbers are interleaved, `float16` are bits, `bool` are 0 and 1. */
   readonly data: TypedArray;
+  /** Size of each dimension. */
   readonly shape: readonly number[];
   /** numpy's name of the element type. */
   readonly dtype: Dtype;
   /** Length of each result along the dimension that is `Infinity` in `resultShape`. */
   readonly lengths?: readonly number[];
-  /** What calls returned besides, per call; only if one did. */
+  /** Additional return values of each call, if any call had some. */
   readonly others?: readonly (readonly NDArray[])[];
 }
 

@@ -75,11 +75,11 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
 }
 
 /**
- * Ends a detached run and all its jobs. Finished results stay, and the run can be resumed.
+ * Cancels a detached run and all its jobs. Finished results are kept, and the run can be resumed.
  *
- * @param dir - the folder of the run, or the map
- * @returns the run as it has ended; one that had ended before stays as it is
- * @throws NoRunError if the run was not detached; JobClusterError if jobs stay in the queue
+ * @param dir - the run folder, or the map
+ * @returns the final state of the run; a run that had already ended is left unchanged
+ * @throws NoRunError if the run was not detached; JobClusterError if jobs remain in the queue
  * @example
  * ```ts
  * const { done, calls } = await cancelRun("fits");
@@ -109,9 +109,9 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
 }
 
 /**
- * Waits until nothing computes a run any more, whether it was detached or not.
+ * Waits until a run, detached or not, has ended.
  *
- * @param dir - the folder of the run, or the map
+ * @param dir - the run folder, or the map
  * @throws NoRunError if there is no run
  * @example
  * ```ts

@@ -17,24 +17,24 @@ import {
   type Submission,
 } from "./records.js";
 
-/** A run that was detached, as {@link describeRun} finds it. */
+/** The status of a detached run, as reported by {@link describeRun}. */
 export interface DetachedStatus {
   /**
-   * `waiting`: for its coordinator's job. `failed`: every call has ended, and some failed. `died`: it ended
-   * before its calls did. `unknown`: the batch system does not answer, or the run is another user's.
+   * State of the run. `waiting`: its coordinator job is pending. `failed`: all calls ended and some failed. `died`: it
+   * stopped early. `unknown`: the batch system does not respond, or the run belongs to another user.
    */
   readonly state: "waiting" | "running" | "unknown" | RunEnd["state"];
-  /** Why it died, or why its state is unknown. */
+  /** Why the run died, or why its state is unknown. */
   readonly cause?: string | undefined;
-  /** Where the coordinator runs, in words. */
+  /** Description of where the coordinator runs. */
   readonly coordinator?: string | undefined;
-  /** The state of each worker job, with the reason why it waits. */
+  /** State of each worker job, with its pending reason. */
   readonly jobs?: readonly string[] | undefined;
-  /** At the rate so far; undefined until a call has ended. */
+  /** Estimated seconds remaining; undefined until a call has finished. */
   readonly secondsLeft?: number | undefined;
-  /** The link works on `machine`. */
+  /** Dashboard link, and the machine on which it works. */
   readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
-  /** Path of the coordinator's output. */
+  /** Path of the coordinator's log. */
   readonly log: string;
 }
 

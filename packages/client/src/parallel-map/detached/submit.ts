@@ -29,27 +29,27 @@ import {
 } from "./records.js";
 import { jobsOf } from "./status.js";
 
-/** Options of {@link ParallelMap.detach}: those of `compute()`, but for what needs this process. */
+/** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
 export interface DetachOptions
   extends Omit<ComputeMapOptions, "client" | "signal" | "onProgress" | "stopClient"> {
   /**
-   * A shell command that runs once when the run has ended, whatever the outcome. It gets a summary on
-   * standard input, and `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE`
-   * and `ACME_FAILED`.
+   * Shell command to run once when the run ends, whatever the outcome. It receives a summary on stdin and the variables
+   * `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE` and `ACME_FAILED`.
    */
   readonly thenCommand?: string | undefined;
-  /** `"here"`: the coordinator is a background process of this machine, also where it could be a job. */
+  /** Where the coordinator runs: as a batch job if possible (default), or as a local background process (`"here"`). */
   readonly coordinator?: "job" | "here" | undefined;
-  /** Directives of the coordinator's jobs, in place of `jobOptions`, such as `"--partition=cpu"`. */
+  /** Directives that replace `jobOptions` for the coordinator's jobs, such as `"--partition=cpu"`. */
   readonly coordinatorOptions?: string | readonly string[] | undefined;
 }
 
-/** A run that goes on without the process that started it. */
+/** A run that continues independently of the process that submitted it. */
 export interface DetachedRun {
+  /** Path of the run folder. */
   readonly folder: string;
   /** Path of the HDF5 container, once there are results; undefined with `output: "serialized"`. */
   readonly resultsContainer: string | undefined;
-  /** The first coordinator's job; undefined if it is a background process. */
+  /** Id of the first coordinator job; undefined for a background process. */
   readonly job: string | undefined;
 }
 

@@ -188,11 +188,11 @@ function usageGroup({ usages, count, calls }: ContainerContent, dimension: strin
   return group({ members, attributes: { covers } });
 }
 
-/** The fields of the objects that calls returned. */
+/** Which fields of the objects returned by the calls are stored in the container. */
 export interface ContainerFields {
-  /** The datasets in the group `results`. */
+  /** Fields stored as datasets in the group `results`. */
   readonly stored: readonly string[];
-  /** Fields that only the files of the calls have, for some calls or all. */
+  /** Fields that, for some or all calls, are only in the per-call files. */
   readonly leftOut: readonly string[];
 }
 

@@ -47,7 +47,7 @@ import {
 } from "./run-paths.js";
 import { restoreFunction } from "./stored-code.js";
 
-/** A map that was computed, or the folder of its run. */
+/** A run, given as its folder or as the map that computed it. */
 export type RunTarget = string | { readonly resultsContainer: string | undefined };
 
 /** The folder of a run. */
@@ -59,19 +59,19 @@ export function folderOf(target: RunTarget): string {
   throw new ArgumentError("this map has written no files yet: compute() it, or give a folder");
 }
 
-/** Which run, where a folder holds those of several functions. */
+/** Selects a run in a folder that holds runs of several functions. */
 export interface WhichRun {
-  /** The function's name in file names. */
+  /** The function's name, as used in file names. */
   readonly name?: string | undefined;
 }
 
-/** Which run, and what to go on with. */
+/** Selects a run, and the version of its function to resume with. */
 export interface WhichMap extends WhichRun {
-  /** Instead of the function that was stored with the run: once its module has changed. */
+  /** Function to use instead of the one stored with the run. */
   readonly fn?: ((...args: never[]) => unknown) | undefined;
   /**
-   * true: the modules or the Python file of the stored function are loaded as they are now. Default: an
-   * edited module is refused, unless the run is resumed with `update`, `plan` or `acceptNewCode`.
+   * Whether to load the function's current source files. By default edited files are refused, unless the run is resumed
+   * with `update`, `plan` or `acceptNewCode`.
    */
   readonly reload?: boolean | undefined;
 }
@@ -190,67 +190,64 @@ export async function workingFolderOf(dir: string, which: WhichRun = {}): Promis
   return workingFolder(run.place, paths.folder);
 }
 
-/** A run, as it is on disk. */
+/** The state of a run as recorded on disk; returned by {@link describeRun}. */
 export interface RunDescription {
+  /** Path of the run folder. */
   readonly folder: string;
-  /** The mapped function. */
+  /** Name of the mapped function. */
   readonly function: string;
-  /** Its name in file names. */
+  /** The function's name, as used in file names. */
   readonly name: string;
-  /** When it was begun, as ISO 8601. */
+  /** Start time of the run, in ISO 8601 format. */
   readonly created: string;
+  /** How the results are stored. */
   readonly output: "files" | "single" | "serialized";
-  /** How many calls there are; null while the inputs have not told. */
+  /** Total number of calls; null until lazy inputs are exhausted. */
   readonly calls: number | null;
+  /** Number of successful calls. */
   readonly done: number;
+  /** Number of failed calls. */
   readonly failed: number;
-  /** Neither done nor failed; null like `calls`. */
+  /** Number of calls that are neither done nor failed; null if `calls` is. */
   readonly missing: number | null;
-  /** Results whose files are `.msgpack` or `.pickle`, such as objects; `readSerialized` reads them. */
+  /** Number of results stored as `.msgpack` or `.pickle` files, which {@link readSerialized} reads. */
   readonly notHdf5: number;
-  /** What the container has of them; null if nothing, as while the run goes on. */
+  /** Fields of object results that the container holds; null if none, as while the run is in progress. */
   readonly fields: ContainerFields | null;
-  /** The process that computes the run now; null if none does, or nobody can see it from here. */
+  /** The process that is computing the run; null if there is none or it is not visible from here. */
   readonly computedBy: { readonly host: string; readonly pid: number } | null;
-  /** How it is since it was detached; null if it was not, or has been resumed otherwise since. */
+  /** Status of the detached run; null if it was not detached, or was since resumed in the foreground. */
   readonly detached: DetachedStatus | null;
-  /** What its calls used, and what to ask for next time; null if there is nothing to say. */
+  /** Resource usage of the calls, and what to request next time; null if there is no advice. */
   readonly advice: string | null;
-  /** Bytes of all result files, the container included. */
+  /** Total size of all result files in bytes, including the container. */
   readonly bytes: number;
   /** Path of the HDF5 container; null if there is none. */
   readonly container: string | null;
-  /**
-   * Whether the container has the results themselves; false: it refers to their files, which have to stay
-   * beside it. null if there is none.
-   */
+  /** Whether the container holds the results (true) or links to the per-call files (false); null if there is none. */
   readonly holdsResults: boolean | null;
-  /** Results that were written and that the container refers to, whose files are gone. */
+  /** Number of result files that the container links to but that are missing. */
   readonly lost: number;
-  /** Shape of `result_0` in the container; null if it shows no array over all calls. */
+  /** Shape of `result_0` in the container; null if the results are not stacked. */
   readonly shape: readonly number[] | null;
-  /** By position of the call; with its `taskId` where an update has made that another number. */
+  /** The failed calls in input order, each with its `taskId` if an update made that differ from its index. */
   readonly failures: readonly {
     readonly index: number;
     readonly taskId?: number;
     readonly error: string;
   }[];
-  /** Path of the file that tells of failures with arguments and stacks; null if there is none. */
+  /** Path of the file with the arguments and stack traces of failed calls; null if there is none. */
   readonly failuresFile: string | null;
-  /**
-   * What each call was given, by the names of the arguments: `inputs.subject[17]` is that of call 17. null
-   * if that was not kept or is too much.
-   */
+  /** Inputs by argument name: `inputs.subject[17]` belongs to call 17. Null if not recorded or too large. */
   readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
   /** Paths of result files, by index of the call. */
   readonly paths: readonly string[];
 }
 
 /**
- * Tells what is done of a run and what is not.
+ * Reads the progress, failures and file locations of a run from its folder.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
+ * @param target - the run folder, or the map
  * @throws NoRunError if there is no run
  * @example
  * ```ts
@@ -370,33 +367,35 @@ async function sizeOf(files: readonly string[]): Promise<number> {
   return bytes;
 }
 
-/** One thing that is not as it must be. */
+/** A problem found by {@link verify}. */
 export interface VerifyProblem {
-  /** The call, where it is about one. */
+  /** Index of the affected call, if any. */
   readonly index?: number;
   /** Path of the file. */
   readonly path: string;
+  /** Kind of problem. */
   readonly problem: "missing" | "size" | "checksum" | "structure" | "left-over";
-  /** The same for people. */
+  /** Human-readable description of the problem. */
   readonly text: string;
 }
 
-/** What {@link verify} found. */
+/** The result of {@link verify}. */
 export interface VerifyReport {
+  /** Whether no problems were found. */
   readonly ok: boolean;
-  /** Results that were looked at. */
+  /** Number of results checked. */
   readonly checked: number;
-  /** Calls that have a result; the others are among the problems as `missing`. */
+  /** Number of calls that have a result; the others are listed as `missing` problems. */
   readonly present: number;
+  /** The problems found. */
   readonly problems: readonly VerifyProblem[];
 }
 
 /**
- * Checks the results of a run: each file's size and CRC-32 against the journal, the checksums of its
- * headers, the container, and what was left over. It reads all files once and changes none.
+ * Checks the integrity of a run without modifying it: the size and checksums of each result file, the container, and
+ * leftover files.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
+ * @param target - the run folder, or the map
  * @throws NoRunError if there is no run
  * @example
  * ```ts
@@ -465,14 +464,12 @@ async function checkFile(
 }
 
 /**
- * The result in a `.msgpack` file: what `output: "serialized"` writes per call, and other outputs for
- * values that HDF5 cannot hold, such as objects. Functions inside are loaded: read only files whose
- * origin you know. Of a `.pickle` file, which Python functions leave, nothing is run: what only Python
- * knows is a `PythonObject`, to be passed on to Python functions.
+ * Reads a result from a `.msgpack` or `.pickle` file, as written by `output: "serialized"` and for values that HDF5
+ * cannot hold. Functions in a msgpack file are loaded, so read only files you trust. Pickles are never executed:
+ * Python-only values become a `PythonObject`.
  *
- * @param path - one of the paths that `compute()` gives
- * @returns the value as the function returned it
- * @throws SerializedFileError if there is no such file, or it is another one or damaged
+ * @param path - one of the paths that `compute()` returns
+ * @throws SerializedFileError if the file is missing, damaged or of another format
  * @example
  * ```ts
  * const paths = await new ParallelMap(fit, subjects).compute({ output: "serialized" });

@@ -80,14 +80,11 @@ async function asOwner<T>(known: KnownRun, work: () => Promise<T>): Promise<T> {
 }
 
 /**
- * Brings the container of a run up to date that was ended by `kill -9` or a loss of power: until then
- * `completed` says what was done when the run was begun. `acme results` does so too, and so does
- * going on with the run.
+ * Brings the container up to date after a run was killed by `kill -9` or a power loss, which leaves its `completed`
+ * dataset stale. `acme results` and resuming do this automatically.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
- * @returns whether it was written; false: it is right, a process computes the run and will write it,
- *   the run is somebody else's, or the folder cannot be written to
+ * @param target - the run folder, or the map
+ * @returns false if the container is up to date, or the run is in progress, another user's or read-only
  * @throws NoRunError if there is no run
  * @example
  * ```ts
@@ -141,16 +138,13 @@ function isReadOnly(error: unknown): boolean {
 }
 
 /**
- * Puts the results of a run into its container, where that has only links to their files: it then reads at
- * full speed, whatever the reader's limit of open files is, and can be copied alone. A run does so by
- * itself unless its results are large or it has `container: "linked"`. Those that are missing are NaN in an
- * array over all of them, or 0 for whole numbers.
+ * Copies the results of a run into its container in place of links, so that it reads faster and can be moved on its
+ * own. Runs do this automatically unless their results are large or `container` is `"linked"`. Missing results are NaN
+ * in the stacked array, or 0 for integers.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
- * @returns path of the container
- * @throws NoRunError, RunInUseError; ArgumentError for a run without a container; Hdf5Error if
- *   the disk is full: the container is then as it was
+ * @param target - the run folder, or the map
+ * @returns the path of the container
+ * @throws NoRunError, RunInUseError; ArgumentError without a container; Hdf5Error if the disk is full (no change)
  * @example
  * ```ts
  * const container = await consolidate("results");
@@ -184,16 +178,13 @@ async function addFields(known: KnownRun): Promise<void> {
 }
 
 /**
- * Leaves the results of a run in its container alone, which takes a fraction of the room and of the files.
- * They are put there first, where they are not, and flushed to the disk. Objects keep their
- * `.msgpack` files, the results of inputs that an update has removed go, and the run can be gone on with as ever.
- * A map does so by itself with `cleanupPayload: true`.
+ * Consolidates a run and deletes its per-call files to save space, as `cleanupPayload: true` does. Objects keep their
+ * `.msgpack` files; results of inputs that an update removed are deleted. The run can still be resumed.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
- * @returns path of the container, and how many files are gone
- * @throws NoRunError, RunInUseError; ArgumentError while calls have no result, or there is no container;
- *   Hdf5Error if the disk is full: then all is as it was
+ * @param target - the run folder, or the map
+ * @returns the path of the container and the number of deleted files
+ * @throws NoRunError, RunInUseError; ArgumentError if results or the container are missing; Hdf5Error if the disk is
+ *   full (no change)
  * @example
  * ```ts
  * const { container, removed } = await tidy("results");
@@ -235,29 +226,28 @@ async function putInside(known: KnownRun): Promise<void> {
   );
 }
 
-/** What to remove. */
+/** Options of {@link cleanup}. */
 export interface CleanupOptions {
-  /** Folders that nothing was made in for so many days; 0: all. */
+  /** Minimum number of days since a run folder last changed; 0 deletes all. */
   readonly olderThanDays: number;
-  /** The folder that they are in; default: that of this process. */
+  /** Folder that contains the run folders; default: the working directory. */
   readonly folder?: string | undefined;
 }
 
-/** What {@link cleanup} did. */
+/** The result of {@link cleanup}. */
 export interface CleanupReport {
-  /** Paths of folders that are gone. */
+  /** Paths of the deleted folders. */
   readonly removed: readonly string[];
-  /** Paths of folders that could not be removed, or are being computed. */
+  /** Paths of folders that are in use or could not be deleted. */
   readonly kept: readonly string[];
 }
 
 const dayMs = 86_400_000;
 
 /**
- * Removes old run folders that maps without `outputDir` have made: those named
- * `ACME_YYYYMMDD-hhmmss-ffffff`, and no others.
+ * Deletes old run folders with default names (`ACME_YYYYMMDD-hhmmss-ffffff`), and no others.
  *
- * @throws ArgumentError if `olderThanDays` is no number from 0 on
+ * @throws ArgumentError if `olderThanDays` is not a non-negative number
  * @example
  * ```ts
  * const { removed } = await cleanup({ olderThanDays: 30 });

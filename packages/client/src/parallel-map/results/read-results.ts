@@ -22,54 +22,47 @@ import { objectFiles } from "./object-files.js";
 import { arrayShapes, type StoredCall, StoredCalls } from "./stored-calls.js";
 import { TableRows } from "./table-rows.js";
 
-/** One call of a run. Besides these it has a field for each input and each single result, null if missing. */
+/** One call of a run, with an additional field for each input and scalar result (null if missing). */
 export interface ResultRow {
-  /** Its number: the `taskId`, as in the names of its files. */
+  /** The call's `taskId`, as used in its file names. */
   readonly call: number;
-  /** `"missing"`: it has not ended yet, or its result is lost. */
+  /** State of the call; `"missing"` if it has not finished or its result is lost. */
   readonly status: "done" | "failed" | "missing";
+  /** Error message of a failed call, else null. */
   readonly error: string | null;
-  /** How long its last attempt took, and where; null if that was not recorded. */
+  /** Duration of the last attempt in seconds; null if not recorded. */
   readonly seconds: number | null;
+  /** Host of the last attempt; null if not recorded. */
   readonly host: string | null;
 }
 
-/**
- * The results of a run as they were when {@link readResults} looked. A loop over it gives a row per call,
- * in the order of the inputs, and keeps none in memory.
- */
+/** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
   extends AsyncIterable<Fields & ResultRow> {
-  /** How many rows there are. */
+  /** Number of rows. */
   readonly count: number;
-  /** The names of the fields of each row. */
+  /** The column names. */
   readonly columns: readonly string[];
-  /** What the table lacks, and why; usually nothing. */
+  /** Notes on data missing from the table; usually empty. */
   readonly warnings: readonly string[];
-  /** All rows at once. */
+  /** Reads all rows into an array. */
   rows(): Promise<(Fields & ResultRow)[]>;
-  /**
-   * The table as `acme results --table` prints it, piece by piece, as `writeFile` takes it.
-   *
-   * @param format - default: `"csv"`
-   */
+  /** Streams the table as `acme results --table` prints it, for `writeFile`. @param format - default: `"csv"` */
   text(format?: TableFormat): AsyncIterable<string>;
   /**
-   * What one call returned. An object is as `readSerialized` gives it, so read only folders whose origin
-   * you know. A list of numbers is a typed array, an array of more dimensions `{ data, shape, dtype }`, and
-   * several outputs are a list.
+   * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
+   * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
    *
-   * @param call - the field `call` of its row
-   * @throws NoResultError if it has no result, or that is damaged; SerializedFileError
+   * @param call - the `call` field of its row
+   * @throws NoResultError if the result is missing or damaged; SerializedFileError
    */
   value<T = unknown>(call: number): Promise<T>;
 }
 
 /**
- * Reads the results of a run: while it goes on, after a crash, or after `tidy`.
+ * Reads the results of a run as a table. Also works during the run, after a crash and after `tidy`.
  *
- * @param target - the folder of the run, or the map
- * @param which - `name`: the function, where the folder holds runs of several
+ * @param target - the run folder, or the map
  * @throws NoRunError if there is no run
  * @example
  * ```ts
