@@ -26,8 +26,8 @@ export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promis
   );
   if (chosen.length === 0) {
     if (cluster !== undefined) throw new UsageError(noJobs(cluster, all));
-    const others = all.length > 0 ? ` ${countText(all)} of clusters that may be alive stay.` : "";
-    tell(`No jobs of clusters that are gone.${others}\n`);
+    const others = all.length > 0 ? ` ${countText(all)} of clusters that may still be running were kept.` : "";
+    tell(`No orphaned jobs.${others}\n`);
     return true;
   }
   tell(jobsText(chosen));
@@ -39,7 +39,7 @@ export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promis
 
 function noJobs(cluster: string, all: readonly ListedJobs[]): string {
   const names = [...new Set(all.map((job) => job.cluster))].join(", ");
-  const there = names === "" ? "no cluster has any" : `those that have some: ${names}`;
+  const there = names === "" ? "no cluster has any" : `clusters with jobs: ${names}`;
   return `The cluster ${cluster} has no jobs in the queue; ${there}`;
 }
 
@@ -48,7 +48,7 @@ async function isWanted(
   tell: (text: string) => void,
 ): Promise<boolean> {
   if (process.stdin.isTTY !== true) {
-    tell("Nothing was cancelled: there is nobody to ask. With --yes it does not ask.\n");
+    tell("Nothing was cancelled: confirmation needs a terminal. Use --yes to skip it.\n");
     return false;
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });

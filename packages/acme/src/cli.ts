@@ -112,11 +112,11 @@ const actions: Actions = {
     const { openTunnel } = await import("./tunnel.js");
     const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
     tell(
-      `The cluster ${name} of ${target} is here now, as ${localName}, at ${tunnel.address}.\n` +
+      `The cluster ${name} of ${target} is now available as ${localName}, at ${tunnel.address}.\n` +
         `JavaScript: Client.connect({ name: "${localName}" })\n` +
         `Python:     eval "$(npx @acme/acme env ${localName})"\n` +
         (tunnel.httpPort === null ? "" : `Browser:    npx @acme/acme status ${localName}\n`) +
-        "Ctrl-C ends it.\n",
+        "Press Ctrl-C to close the tunnel.\n",
     );
     // The tunnel ends on this machine, for all of its users.
     const warning = plaintextWarning(tunnel.address);

@@ -44,7 +44,7 @@ async function get(url: string, headers: Record<string, string>, name: string): 
     return await fetch(url, { headers, redirect: "manual", signal });
   } catch (cause) {
     throw new StatusError(
-      `The page of ${name} does not answer at ${new URL(url).origin}: its scheduler is busy, or a ` +
+      `The dashboard of ${name} does not answer at ${new URL(url).origin}: its scheduler is busy, or a ` +
         "firewall is in between. Try again, or on the machine of the scheduler.",
       { cause },
     );
@@ -75,6 +75,6 @@ async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
 
 const seenFrom = (name: string, { link, machine }: Dashboard): StatusError =>
   new StatusError(
-    `The page of ${name} can be seen on ${machine} alone. There, npx @acme/acme status ${name} ` +
+    `The dashboard of ${name} is only reachable on ${machine}. There, npx @acme/acme status ${name} ` +
       `prints its link; to open that here: ${tunnelTo(link, machine)}`,
   );

@@ -36,8 +36,8 @@ export class FunctionEditedError extends AcmeError {
   constructor(run: string, name: string, file: string, cause: unknown) {
     const change = `--function FILE#${name} --accept-new-code`;
     super(
-      `${file} was edited after this run had begun. To keep its results and compute the rest with ` +
-        `the new version: npx @acme/acme resume ${run} ${change}. To compute all with it: ` +
+      `${file} was edited after this run started. To keep its results and compute the rest with ` +
+        `the new version: npx @acme/acme resume ${run} ${change}. To recompute everything: ` +
         `npx @acme/acme resume ${run} --update`,
       { cause },
     );
@@ -50,8 +50,8 @@ export class NoQueueError extends AcmeError {
 
   constructor() {
     super(
-      "There is no SLURM, HTCondor or OAR on this machine. Jobs of other systems carry no mark of " +
-        "their cluster: see qstat, or whatever lists them",
+      "There is no SLURM, HTCondor or OAR on this machine. Jobs of other systems are not tagged with " +
+        "their cluster: list them with qstat or its equivalent",
     );
   }
 }

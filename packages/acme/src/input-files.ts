@@ -20,7 +20,7 @@ export function matchFiles(patterns: readonly string[]): string[] {
     if (existsSync(pattern)) return pattern;
     const found = glob(pattern.replace(/^~(?=\/)/, homeFolder()));
     if (found.length > 0) return found;
-    throw new MapUsageError(`--files ${pattern} matches no file, seen from ${process.cwd()}`);
+    throw new MapUsageError(`--files ${pattern} matches no file in ${process.cwd()}`);
   });
   return [...new Set(names)].sort();
 }

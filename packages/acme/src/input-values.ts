@@ -48,7 +48,7 @@ export function wordValues(words: readonly string[], rules: ValueRules): readonl
   }
   const no = words.find(looksLikeFalse);
   if (no !== undefined) {
-    warn(`${no} stays text, which JavaScript takes for true; add --type ${name}=boolean or =text`);
+    warn(`${no} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`);
   }
   return values;
 }
@@ -57,7 +57,7 @@ export function wordValues(words: readonly string[], rules: ValueRules): readonl
 function converted(word: string, type: ValueType, name: string): unknown {
   const value = convertText(word, type);
   if (value !== undefined) return value;
-  throw new MapUsageError(`--type ${name}=${type}: ${JSON.stringify(word)} is no ${type}`);
+  throw new MapUsageError(`--type ${name}=${type}: ${JSON.stringify(word)} is not a valid ${type}`);
 }
 
 function hasSameNumber(words: readonly string[], { name, warn }: ValueRules): boolean {
@@ -104,7 +104,7 @@ export function parseJson(json: string, file?: string): unknown {
     const line = marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
     const place = file !== undefined && at !== undefined ? `, line ${line},` : "";
     const why = message.replace(/ (?:in JSON )?at position .*/s, "");
-    throw new MapUsageError(`${file ?? json}${place} is no JSON: ${why}`, { cause: error });
+    throw new MapUsageError(`${file ?? json}${place} is not valid JSON: ${why}`, { cause: error });
   }
 }
 

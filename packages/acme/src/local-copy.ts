@@ -58,7 +58,7 @@ export function clearName(name: string): void {
   if (!existsSync(folder)) return;
   if (!isLeft(join(folder, markFile))) {
     throw new UsageError(
-      `There is a cluster ${name} on this machine already: call the copy otherwise with --as OTHER`,
+      `There is a cluster ${name} on this machine already: choose another local name with --as OTHER`,
     );
   }
   rmSync(folder, { recursive: true, force: true });

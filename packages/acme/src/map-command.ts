@@ -47,7 +47,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   }
   if (flags.times === undefined && flags.inputs.every(({ isShared }) => isShared)) {
     throw new MapUsageError(
-      "nothing says how many calls to make: give --input values or --files, one per call, or --times n",
+      "the number of calls is unknown: give --input values or --files, one per call, or --times n",
     );
   }
   const keepsTexts = flags.command !== undefined;
@@ -106,8 +106,8 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
   const line = flags.command;
   if (target !== undefined && line !== undefined) {
     throw new MapUsageError(
-      `${target} stands beside --command: values of one --input have commas between them, and the ` +
-        "line of --command is in quotes. For file names: --files *.nii",
+      `unexpected argument ${target} with --command: separate --input values with commas, and ` +
+        "quote the whole --command line. For file names: --files *.nii",
     );
   }
   if (target === undefined && line === undefined) {
@@ -141,7 +141,7 @@ function programOf(line: string, flags: MapFlags): AnyFunction {
   const texts = [program, ...args, ...Object.values(env), cwd, stdin];
   if (inputs.length > 0 && !texts.some((text) => /\{[^{}]/.test(text ?? ""))) {
     warn(
-      `nothing in ${line} has a place for the inputs, as ${line} {0} has: all calls are the same`,
+      `${line} has no placeholder for the inputs, as in ${line} {0}: all calls are the same`,
     );
   }
   return fn;

@@ -82,7 +82,7 @@ function refuseUnknownTypes(stated: readonly string[], known: ReadonlySet<string
   const unknown = stated.find((name) => !known.has(name));
   if (unknown === undefined) return;
   const names = [...known].join(", ") || "none";
-  throw new MapUsageError(`--type ${unknown}: no input or column is called so; there are ${names}`);
+  throw new MapUsageError(`--type ${unknown}: no input or column has that name; available: ${names}`);
 }
 
 /** For each list its values, one per call. @throws MapUsageError */
@@ -163,7 +163,7 @@ function linesOf(text: string, { warn }: ValueRules): string[] {
     if (line.trim() !== "") lines.push(line.trim());
     if (lines.length > commandLimits.listValues) throw tooMany(`${path} has`, "lines");
   }
-  if (lines.length === 0) throw new MapUsageError(`${path} is empty: it has no line to call with`);
+  if (lines.length === 0) throw new MapUsageError(`${path} is empty: there are no inputs`);
   if (isTable(text) && /[\t;,]/.test(lines[0] as string)) {
     warn(`each line of ${path} is one text; without @ it is a table: --input ${path}`);
   }
@@ -190,7 +190,7 @@ function rowsOf(path: string, rules: ValueRules, { types }: ReadingRules): List 
   }
   const [first] = rows;
   if (first === undefined) {
-    throw new MapUsageError(`${path} names columns, but has no row to call with`);
+    throw new MapUsageError(`${path} has a header but no rows`);
   }
   // Asking is what makes a name known.
   for (const name of Object.keys(first)) rules.typeOf(name);
@@ -202,7 +202,7 @@ function readRange(text: string, rules: ValueRules): List {
   const words = text.split(":");
   if (words.length > 3 || !words.every((word) => /^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(word))) {
     throw new MapUsageError(
-      `--input ${text} looks like a range and is none: give first:end or first:end:step, as in ` +
+      `--input ${text} is not a valid range: give first:end or first:end:step, as in ` +
         `0:1:0.25, or a list if it is a text: ["${text}"]`,
     );
   }
@@ -210,7 +210,7 @@ function readRange(text: string, rules: ValueRules): List {
   const whole = (word: string) => Math.round(Number(word) * 10 ** places);
   const [start, stop, by] = [...words.map(whole), 10 ** places] as [number, number, number];
   if (![start, stop].every(Number.isSafeInteger)) {
-    throw new MapUsageError(`--input ${text} has too many digits to count with: list the values`);
+    throw new MapUsageError(`--input ${text} has too many digits for a range: list the values`);
   }
   const count = by === 0 ? Infinity : Math.ceil((stop - start) / by);
   if (count > commandLimits.listValues) throw tooMany(`--input ${text} has`, "numbers");
@@ -239,7 +239,7 @@ function padded(numbers: readonly number[], model: string | undefined, rules: Va
 
 function listIn(list: unknown, where: string, rules: ValueRules): List {
   if (Array.isArray(list)) return jsonValues(list, rules);
-  throw new MapUsageError(`--input ${where} is no list: one value for all calls is a --share`);
+  throw new MapUsageError(`--input ${where} is not a list: use --share to pass one value to all calls`);
 }
 
 /** A value that all calls get: JSON, a text, or what is in a file. */

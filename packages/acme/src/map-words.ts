@@ -10,7 +10,7 @@ export function readShape(text: string): (number | null)[] {
     if (/^inf(inity)?$/i.test(size)) return Number.POSITIVE_INFINITY;
     if (/^\d+$/.test(size)) return Number(size);
     throw new MapUsageError(
-      `--result-shape ${text}: "${word}" is no size. Give whole numbers, _ where calls are ` +
+      `--result-shape ${text}: "${word}" is not a size. Give whole numbers, _ where calls are ` +
         "stacked, inf where results differ in length, as in 28,28,_",
     );
   });
@@ -27,7 +27,7 @@ export function splitWords(line: string): string[] {
   const words: string[] = [];
   while (pattern.lastIndex < line.length) {
     const [, word] = pattern.exec(line) ?? [];
-    if (word === undefined) throw new MapUsageError(`a quote does not end in: ${line}`);
+    if (word === undefined) throw new MapUsageError(`unterminated quote in: ${line}`);
     words.push(unquoted(word));
   }
   return words;

@@ -31,7 +31,7 @@ export async function resultsCommand(
   if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
   if (tidies) {
     const { container, removed } = await tidy(folder, { name });
-    tell(`tidied: ${removed} files are gone, all results are in ${container}\n`);
+    tell(`tidied: ${removed} files removed, all results are in ${container}\n`);
   }
   const run = await describeRun(folder, { name });
   const checked = verifies ? await verify(folder, { name }) : undefined;
@@ -82,8 +82,8 @@ function runText(run: RunDescription, name: string | undefined): string {
   const rows: [string, string][] = [
     ["function", run.function],
     ...detachedRows(run),
-    ["begun", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
-    ["calls", calls === null ? "as many as came" : String(calls)],
+    ["started", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
+    ["calls", calls === null ? "not known in advance" : String(calls)],
     ...inputRows(run),
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
     ["failed", String(failed)],
@@ -174,12 +174,12 @@ function linksText({ folder, holdsResults, lost }: RunDescription): string {
   if (holdsResults !== false) return "";
   if (lost > 0) {
     return (
-      `warning: the container refers to files of results that are gone (${lost}): it shows NaN or 0 in ` +
-      "their place, until they are back or the run is gone on with\n"
+      `warning: the container links to result files that are missing (${lost}): it shows NaN or 0 in ` +
+      "their place, until they are restored or the run is resumed\n"
     );
   }
   return (
-    "the container refers to the files of the results, which have to stay beside it; to have all in one " +
+    "the container links to the per-call files, which must stay next to it; to copy them into one " +
     `file: npx @acme/acme results ${folder} --consolidate\n`
   );
 }
@@ -201,7 +201,7 @@ function goOnText(run: RunDescription, name?: string): string {
     return `being computed by process ${computedBy.pid} on ${computedBy.host}\n`;
   }
   if (failed === 0 && (missing ?? 0) === 0) return "";
-  return `to go on: npx @acme/acme resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
+  return `to resume: npx @acme/acme resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
 }
 
 const percent = (part: number, all: number): string =>

@@ -30,12 +30,12 @@ export function checkShellSigns(line: string, warn: (message: string) => void): 
     word[0].includes("`") ||
     (at === 0 && word[0].startsWith("~"));
   const sure = words.find(isSure);
-  const said = "no shell reads the line of --command, so that";
+  const said = "--command is not run by a shell, so";
   if (sure !== undefined) {
     const sign = written(sure);
     throw new MapUsageError(
-      `${said} ${sign} would be a word for the program. With a shell: --command ${inShell(line)}` +
-        `\nIf ${sign} is meant as such, put it in quotes`,
+      `${said} ${sign} would be passed as an argument. With a shell: --command ${inShell(line)}` +
+        `\nIf ${sign} is meant literally, quote it`,
     );
   }
   const maybe = words.find(

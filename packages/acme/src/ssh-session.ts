@@ -59,7 +59,7 @@ export class SshSession {
   /** @throws UsageError */
   constructor(options: SshOptions) {
     if (!/^[^-\s][^\s]*$/.test(options.target)) {
-      throw new UsageError(`${JSON.stringify(options.target)} is no user@host for ssh`);
+      throw new UsageError(`${JSON.stringify(options.target)} is not a valid user@host for ssh`);
     }
     this.#options = options;
     removeLeftFolders();
@@ -89,7 +89,7 @@ export class SshSession {
     }
     if (text.length > commandLimits.remoteBytes) {
       throw new TunnelError(
-        `${this.#options.target} sends too much: that is no cluster directory.`,
+        `${this.#options.target} sent too much data: that is not a cluster directory.`,
       );
     }
     const { originalMessage, exitCode = null } = await this.#process;

@@ -19,13 +19,13 @@ export function statusText(numbers: StatusNumbers): string {
   const limit = memory.limitBytes ? ` of ${mebibytes(memory.limitBytes)}` : "";
   const running = Math.min(tasks.processing ?? 0, threads);
   const lines = [
-    `${numbers.workerCount} workers with ${threads} threads, ${running} at work, ` +
+    `${numbers.workerCount} workers with ${threads} threads, ${running} busy, ` +
       `${mebibytes(memory.usedBytes)}${limit} of memory used, ${numbers.clients} clients`,
     ...functions.slice(0, commandLimits.functionsShown).map(functionText),
   ];
   const more = functions.length - commandLimits.functionsShown;
   if (functions.length === 0) lines.push("no tasks");
-  if (more > 0) lines.push(`and ${more} functions more`);
+  if (more > 0) lines.push(`and ${more} more functions`);
   return lines.map((line) => `${line}\n`).join("");
 }
 

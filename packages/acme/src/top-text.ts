@@ -95,13 +95,13 @@ function headLines({ name, status }: Overview): string[] {
   const { done, failed, skipped, open } = totalsOf(status);
   const unknown = status.longest?.some((run) => run.isOverdue) ? ", overdue" : "";
   const left = timeLeftMs === null ? unknown : `, about ${formatDuration(timeLeftMs)} left`;
-  const ofInputs = skipped === 0 ? "" : ` (${number(skipped)} for a failed input)`;
+  const ofInputs = skipped === 0 ? "" : ` (${number(skipped)} due to failed dependencies)`;
   return [
     `${name}, up ${formatDuration(status.atMs - status.startedMs)}`,
     `${count(workerCount, "worker")}, ${busyThreads} of ${count(threads, "thread")} busy, ` +
       `${formatBytes(memory.usedBytes)}${limit} used, ${count(clients, "client")}`,
     `tasks: ${number(done)} done, ${number(failed)} failed${ofInputs}, ` +
-      `${number(open)} to go${open === 0 ? "" : left}`,
+      `${number(open)} remaining${open === 0 ? "" : left}`,
   ];
 }
 
@@ -133,7 +133,7 @@ function functionsOf({ functions, functionCount }: Status): Section {
     const running = `${states.processing ?? 0}`;
     return [name, bar(done + failed, made), `${done}/${made}`, running, `${failed}`, each];
   };
-  const titles = ["FUNCTIONS", "PROGRESS", "DONE", "RUNNING", "FAILED", "ONE TAKES"];
+  const titles = ["FUNCTIONS", "PROGRESS", "DONE", "RUNNING", "FAILED", "PER TASK"];
   return { titles, rows: functions.map(row), count: functionCount };
 }
 
@@ -151,7 +151,7 @@ function longestOf({ longest = [] }: Status, size: Size): Section {
       usualMs === null ? "-" : formatDuration(usualMs),
     ];
   };
-  const titles = ["RUNNING LONGEST", "FOR", "USUALLY"];
+  const titles = ["LONGEST RUNNING", "ELAPSED", "TYPICAL"];
   return { titles, rows: longest.map(row), count: longest.length };
 }
 

@@ -54,7 +54,7 @@ async function forwardAll(
   if (isLoopback(schedulerHost) && !sameMachine) {
     const user = target.includes("@") ? `${target.split("@", 1)[0]}@` : "";
     throw new TunnelError(
-      `The scheduler of ${name} can be reached on ${contact.host} alone, not from ${host}: start ` +
+      `The scheduler of ${name} is only reachable on ${contact.host}, not from ${host}: start ` +
         `it with --host, or acme connect ${user}${contact.host} ${name}`,
     );
   }

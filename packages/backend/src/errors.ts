@@ -34,7 +34,7 @@ export class BroadcastLostError extends AcmeError {
   readonly code = "BROADCAST_LOST";
 
   constructor(name: string, why: string) {
-    super(`the broadcast value ${name} is not there: ${why}`);
+    super(`the broadcast value ${name} is not available: ${why}`);
   }
 }
 

@@ -14,7 +14,7 @@ import { backendLimits } from "./limits.js";
  */
 export async function fetchBroadcast(name: string): Promise<unknown> {
   const task = runningTask();
-  if (task === undefined) throw new BroadcastLostError(name, "this is no task of a cluster");
+  if (task === undefined) throw new BroadcastLostError(name, "this is not a task of a cluster");
   const { address, security } = await task.cluster();
   pool ??= new RpcPool({ security });
   const keys = [wireKey(taskKey(name.slice(name.indexOf(" ") + 1)))];

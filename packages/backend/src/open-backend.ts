@@ -89,7 +89,7 @@ function check(options: BackendOptions): void {
   for (const name of ["parallelism", "processPerModel", "threadsPerRank"] as const) {
     const value = options[name];
     if (value === undefined || (Number.isSafeInteger(value) && value > 0)) continue;
-    throw wrongArgument(`the option ${name}`, value, `a count from 1 on, as in { ${name}: 2 }`);
+    throw wrongArgument(`the option ${name}`, value, `a count of at least 1, as in { ${name}: 2 }`);
   }
   const { client, spark, seed, verbose = false } = options;
   if (typeof verbose !== "boolean")

@@ -50,7 +50,7 @@ export async function askUser(question: Question): Promise<string> {
   terminal.on("close", () => left.abort());
   const signal = AbortSignal.any([late, left.signal]);
   const seconds = Math.round(waitMs / 1000);
-  const prompt = `${text} [${fallback}, in ${seconds} s by itself] `;
+  const prompt = `${text} [${fallback}, chosen in ${seconds} s] `;
   try {
     for (;;) {
       const given = (await terminal.question(prompt, { signal })).trim();

@@ -44,7 +44,7 @@ function computeCalls(
   const wrong = roots.findIndex((root) => !(root instanceof Delayed));
   if (wrong >= 0) {
     const call = `call ${wrong} of compute()`;
-    throw wrongArgument(call, roots[wrong], "one that delayed() has made, as add(1, 2)");
+    throw wrongArgument(call, roots[wrong], "a delayed() call, as add(1, 2)");
   }
   const onCluster = keysOnCluster(options);
   const keys = roots.map((root) => onCluster(root.key));

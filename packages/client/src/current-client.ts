@@ -197,11 +197,11 @@ export async function compute(
   const calls = (isCall ? callsAndOptions : callsAndOptions.slice(0, -1)) as readonly Delayed[];
   const wrong = calls.find((call) => !(call instanceof Delayed));
   if (wrong !== undefined) {
-    throw wrongArgument("a call of compute()", wrong, "one that delayed() has made");
+    throw wrongArgument("a call of compute()", wrong, "a delayed() call");
   }
   const given = isPlainObject(last) ? { client: undefined, ...last } : last;
   if (calls.length === 0) {
-    throw wrongArgument("the first call of compute()", undefined, "one that delayed() has made");
+    throw wrongArgument("the first call of compute()", undefined, "a delayed() call");
   }
   const client =
     givenClient(isCall ? undefined : given, "compute()", "compute(call, { client })") ??

@@ -86,7 +86,7 @@ export class WaitTimeoutError extends AcmeError {
   readonly timeoutMs: number;
 
   constructor(what: string, timeoutMs: number) {
-    super(`${what} did not happen within ${timeoutMs} ms; give a longer timeoutMs, or look why`);
+    super(`${what} did not happen within ${timeoutMs} ms; raise timeoutMs, or check what delays it`);
     this.timeoutMs = timeoutMs;
   }
 }
@@ -100,8 +100,8 @@ export class CallTimeoutError extends AcmeError {
   constructor(timeLimitMs: number) {
     super(
       (spell) =>
-        `the call took longer than its time limit of ${timeLimitMs} ms: give a higher ${spell("timeLimitMs")}, ` +
-        "or look what it waits for",
+        `the call took longer than its time limit of ${timeLimitMs} ms: raise ${spell("timeLimitMs")}, ` +
+        "or check whether it hangs",
     );
     this.timeLimitMs = timeLimitMs;
   }

@@ -146,7 +146,7 @@ export class Future<T = unknown> extends RemoteValue {
     const key = this.#key;
     if (key !== undefined) return key;
     throw new FutureUseError(
-      "this call has no key yet: it is being packed; `await future.submitted()`, or give `key`",
+      "this call has no key yet: it is being serialized; `await future.submitted()`, or give `key`",
     );
   }
 
@@ -228,7 +228,7 @@ export class Future<T = unknown> extends RemoteValue {
   /** @internal See `fireAndForget`. */
   fire(): void {
     const { session, submission, index, released } = this.#hold;
-    if (released) throw new FutureUseError(`${this.describe()} was released: fire it before that`);
+    if (released) throw new FutureUseError(`${this.describe()} was released: call fireAndForget() before release()`);
     session.fired.add(submission, index);
   }
 
@@ -258,7 +258,7 @@ export class Future<T = unknown> extends RemoteValue {
 
   /** Returns a short description for messages. */
   describe(): string {
-    return this.#key ?? "a future that is being packed";
+    return this.#key ?? "a future that is being serialized";
   }
 
   /** @internal Its key for use as an argument, or what has to end before it has one. */

@@ -225,11 +225,11 @@ export async function waitForWorkers(
     if (isLate || looks % clientLimits.waitForWorkersWhyLooks === 0) {
       const { coming, why, never } = await expectedWorkers(session, ending());
       if (never && running.size + coming < count) {
-        const here = `${running.size} of ${count} workers are here`;
-        throw new WorkersNotStartedError(`${here}, and the others will not come: ${why}`);
+        const here = `${running.size} of ${count} workers are connected`;
+        throw new WorkersNotStartedError(`${here}, and the others cannot start: ${why}`);
       }
       if (isLate) {
-        const what = `the arrival of ${count} workers (${running.size} are there${why && `; ${why}`})`;
+        const what = `the arrival of ${count} workers (${running.size} connected${why && `; ${why}`})`;
         throw new WaitTimeoutError(what, timeoutMs as number);
       }
     }

@@ -85,17 +85,17 @@ const isText = (value: unknown): boolean => typeof value === "string";
 
 /** What the scheduler would refuse to read, and with it the connection. */
 const rules: readonly [keyof (TaskOptions & CallLimits), (value: unknown) => boolean, string][] = [
-  ["retries", isCount, "a whole number from 0 on"],
+  ["retries", isCount, "a whole number of at least 0"],
   ["priority", (value) => Number.isFinite(value), "a number"],
-  ["workers", (value) => [value].flat().every(isText), "a text or a list of texts"],
+  ["workers", (value) => [value].flat().every(isText), "a string or a list of strings"],
   ["allowOtherWorkers", (value) => typeof value === "boolean", "true or false"],
-  ["resources", areAmounts, "an object of numbers from 0 on, such as { GPU: 1 }"],
-  ["slots", (value) => isCount(value) && value !== 0, "a whole number from 1 on"],
-  ["ranks", (value) => isCount(value) && value !== 0, "a whole number from 1 on"],
+  ["resources", areAmounts, "an object of numbers of at least 0, such as { GPU: 1 }"],
+  ["slots", (value) => isCount(value) && value !== 0, "a whole number of at least 1"],
+  ["ranks", (value) => isCount(value) && value !== 0, "a whole number of at least 1"],
   ["executor", (value) => value === "thread" || value === "process", '"thread" or "process"'],
-  ["maxDurationMs", isAmount, "a number from 0 on"],
-  ["memoryBytes", isAmount, "a number from 0 on"],
-  ["timeLimitMs", isAmount, "milliseconds, as a number from 0 on"],
+  ["maxDurationMs", isAmount, "a number of at least 0"],
+  ["memoryBytes", isAmount, "a number of at least 0"],
+  ["timeLimitMs", isAmount, "milliseconds, as a number of at least 0"],
 ];
 
 function areAmounts(value: unknown): boolean {

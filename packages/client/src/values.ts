@@ -186,7 +186,7 @@ function pythonError(key: string, exception: RemoteBytes, traceback: RemoteBytes
     return readPythonException(exception, traceback);
   } catch (cause) {
     if (!isAcmeError(cause)) throw cause;
-    return new TaskError(key, `Python raised what cannot be read here: ${cause.message}`);
+    return new TaskError(key, `Python raised an exception that cannot be decoded: ${cause.message}`);
   }
 }
 

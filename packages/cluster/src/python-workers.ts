@@ -178,7 +178,7 @@ function lackIn(line: string, executable: string): string | undefined {
     have = JSON.parse(line);
   } catch {
     const said = line === "" ? "it said nothing" : `it said: ${line}`;
-    return `${executable} is no Python that runs workers (${said}): name one as python.executable`;
+    return `${executable} is not a Python that can run workers (${said}): name one as python.executable`;
   }
   const mend =
     `install it there with: ${installing(executable)}\n` +

@@ -69,5 +69,5 @@ function failure(error: ConnectionClosedError, address: string, also?: string): 
 function isOurs(hello: WireValue, address: string): boolean {
   const fields = hello instanceof Map ? hello : new Map<unknown, unknown>();
   if (typeof fields.get("pickle-protocol") === "number") return fields.get("acme") === acmeProtocol;
-  throw new HandshakeError(address, "its first message is no dask handshake; check the port");
+  throw new HandshakeError(address, "its first message is not a dask handshake; check the port");
 }

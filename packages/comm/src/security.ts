@@ -32,7 +32,7 @@ export function plaintextWarning(address: string): string | undefined {
   const parsed = parseAddress(address);
   if (isEncrypted(parsed) || parsed.scheme === "inproc") return undefined;
   return (
-    `the connection with ${address} is not encrypted, and whoever can reach that port can run ` +
+    `the connection with ${address} is not encrypted, and anyone who can reach that port can run ` +
     "code as the user of its workers; leave out --insecure (or security: false) where its " +
     "scheduler is started"
   );

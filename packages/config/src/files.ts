@@ -156,7 +156,7 @@ function asWeReadIt(tag: Tags[number]): Tags {
 }
 
 function syntaxError(cause: Error, origin: Origin): ConfigError {
-  return new ConfigError(`this is no valid YAML or JSON: ${cause.message}`, {
+  return new ConfigError(`this is not valid YAML or JSON: ${cause.message}`, {
     code: "CONFIG_SYNTAX",
     ...origin,
     cause,
@@ -199,7 +199,7 @@ function readMap(map: YAMLMap, source: Source): Tree {
 /** A wrong letter in a path or an account is found out much later, and by somebody else. */
 function refuseDoubtful(setting: unknown, origin: Origin, { doubt }: Source): void {
   if (doubt === undefined || !/[^\0-\x7f]/.test(JSON.stringify(setting))) return;
-  const message = "this setting has letters that are no UTF-8: save the file as UTF-8";
+  const message = "this setting has characters that are not UTF-8: save the file as UTF-8";
   throw new ConfigError(message, { code: "TEXT_ENCODING", ...origin });
 }
 

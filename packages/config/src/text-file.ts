@@ -70,7 +70,7 @@ function readWindows(bytes: Buffer, file: string): TextFile {
   const latin = bytes.toString("latin1");
   if (/[\u0080-\ufffc]/.test(asUtf8) || /[\x81\x8d\x8f\x90\x9d\0]|[\x80-\xff]{3}/.test(latin)) {
     throw new ConfigError(
-      "this is no UTF-8, and nothing tells what else it is: save the file as UTF-8 (in Excel as " +
+      "this is not UTF-8, and its encoding is unknown: save the file as UTF-8 (in Excel as " +
         '"CSV UTF-8"), or convert it, as with iconv -f WINDOWS-1251 -t UTF-8',
       { code: "TEXT_ENCODING", file, line },
     );
@@ -79,7 +79,7 @@ function readWindows(bytes: Buffer, file: string): TextFile {
   const place = (text.split(lineEnd)[line - 1] as string).trim();
   const shown = place.length > 60 ? /.{0,25}[\u0080-\uffff].{0,25}/.exec(place)?.[0] : place;
   const doubt =
-    `${file} is no UTF-8 and was read as Windows-1252, so that line ${line} says ` +
+    `${file} is not UTF-8 and was read as Windows-1252, so that line ${line} says ` +
     `${JSON.stringify(shown)}. If that is wrong, save the file as UTF-8`;
   return { text, doubt };
 }
@@ -122,7 +122,7 @@ export function decodePython(bytes: Buffer, file: string): string {
   } catch (cause) {
     const what =
       named === undefined
-        ? "this is no UTF-8, and its first line names no other encoding, as # coding: latin-1 does"
+        ? "this is not UTF-8, and its first line names no other encoding, as # coding: latin-1 does"
         : `this cannot be read as ${named}, which it names as its encoding`;
     const line = name === "utf-8" ? strayLine(bytes.toString("utf8")) : undefined;
     const message = `${what}: save the file as UTF-8`;

@@ -107,7 +107,7 @@ async function assertGone(contact: Contact, directory: ClusterDirectory): Promis
   if (elsewhere && contact.addresses.every((address) => isLoopback(parseAddress(address).host))) {
     throw new ClusterNameError(
       `The cluster ${name} belongs to a scheduler on another machine (${who}), and from here ` +
-        `nobody can see whether it still runs: ${other}, or, if it is gone, rm ${files.contact}`,
+        `it is unknown whether it still runs: ${other}, or, if it is gone, rm ${files.contact}`,
     );
   }
   const answers = await Promise.all(

@@ -143,7 +143,7 @@ function readContact(path: string): Contact | null {
   try {
     return parseContact(text);
   } catch (cause) {
-    const why = `${path} is no contact file: ${(cause as Error).message}`;
+    const why = `${path} is not a contact file: ${(cause as Error).message}`;
     throw new ContactFileError(path, why, cause);
   }
 }

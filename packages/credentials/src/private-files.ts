@@ -62,7 +62,7 @@ export function checkPrivateFolder(path: string): void {
   }
   if (found.isSymbolicLink()) throw linked(path);
   if (!found.isDirectory()) {
-    throw new LooseCredentialsError(path, `${path} is no directory: name a cluster's directory`);
+    throw new LooseCredentialsError(path, `${path} is not a directory: name a cluster's directory`);
   }
   checkOwner(path, found);
   if (allows(found, forOthers)) throw loose(path, found, "700");
@@ -99,7 +99,7 @@ export function readPrivateFile(path: string): string {
   }
   try {
     const found = fstatSync(file);
-    if (!found.isFile()) throw new LooseCredentialsError(path, `${path} is no plain file`);
+    if (!found.isFile()) throw new LooseCredentialsError(path, `${path} is not a regular file`);
     checkOwner(path, found);
     if (allows(found, forOthers)) throw loose(path, found, "600");
     return readAll(path, file);

@@ -46,7 +46,7 @@ export const scheduler: Source = {
     const request = { signal, headers: tokenInAddress() };
     const answer = await fetch(`${path}?${new URLSearchParams(query)}`, request).catch(() => {
       // What browsers say here differs, and helps nobody.
-      throw new Error(signal.aborted ? "it takes too long" : "it cannot be reached");
+      throw new Error(signal.aborted ? "the request timed out" : "it cannot be reached");
     });
     if (answer.ok) return answer.json();
     throw new Error((await answer.text()).trim() || `it answers with status ${answer.status}`);
@@ -83,7 +83,7 @@ export function recorded(recording: Recording): Source {
     isRecorded: true,
     async ask(path, query = {}) {
       const answer = answers[path] ?? details(query)[path];
-      if (answer === undefined) throw new Error("The report does not tell more about it.");
+      if (answer === undefined) throw new Error("The report has no further details.");
       return answer;
     },
   };

@@ -28,7 +28,7 @@ export class BatchOutputError extends AcmeError {
 
   constructor(command: string, output: string, why: string) {
     const shown = output.trim() === "" ? "nothing" : JSON.stringify(output.slice(0, 500));
-    super(`${command} printed what is not understood (${why}): ${shown}`);
+    super(`${command} printed output that cannot be parsed (${why}): ${shown}`);
     this.command = command;
     this.output = output;
   }

@@ -378,7 +378,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     for (const failure of prologueFailures(job.prologue, notes)) {
       if (this.#failedLines.has(failure)) continue;
       this.#failedLines.add(failure);
-      const advice = "The job goes on without it. Correct the line, or add || true if it may fail";
+      const advice = "The job continues without it. Correct the line, or add || true if it may fail";
       this.#log({ level: "warn", text: `${failure}\n${advice}${logs}` });
     }
   }
@@ -402,7 +402,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   #leaveToWatchdog(): void {
     this.#watchdog.takeOver();
-    const text = "the queue still has jobs of this cluster: a process beside this one cancels them";
+    const text = "the queue still has jobs of this cluster: a watchdog process will cancel them";
     this.#log({ level: "warn", text });
   }
 

@@ -43,7 +43,7 @@ export function checkClusterOptions(options: MPIClusterOptions): void {
   const { teams = 1, ranks = 2, launcherArgs = [] } = options;
   checkTeams(teams);
   if (!Number.isSafeInteger(ranks) || ranks < 1) {
-    throw new ArgumentError(`ranks is ${ranks}: give the number of processes of a team, from 1 on`);
+    throw new ArgumentError(`ranks is ${ranks}: give the number of processes of a team, at least 1`);
   }
   if (!Array.isArray(launcherArgs) || launcherArgs.some((arg) => typeof arg !== "string")) {
     throw new ArgumentError('launcherArgs is a list of texts, such as ["--mpi=pmi2"]');
@@ -53,7 +53,7 @@ export function checkClusterOptions(options: MPIClusterOptions): void {
 /** @throws ArgumentError */
 export function checkTeams(teams: number): void {
   if (Number.isSafeInteger(teams) && teams >= 0) return;
-  throw new ArgumentError(`there cannot be ${teams} teams: give a whole number from 0 on`);
+  throw new ArgumentError(`there cannot be ${teams} teams: give a whole number of at least 0`);
 }
 
 /** Bytes for each team; null: no limit. */

@@ -172,7 +172,7 @@ export function checkSplit(color: number | undefined, key: number): void {
   const isColor = color === undefined || (isInt32(color) && color >= 0);
   if (isColor && isInt32(key)) return;
   throw new CommunicatorError(
-    `split(${color}, ${key}): a colour is a whole number from 0 on or undefined, a key a whole number`,
+    `split(${color}, ${key}): a colour is a whole number of at least 0 or undefined, a key a whole number`,
   );
 }
 

@@ -17,7 +17,7 @@ export class NotOnTeamError extends AcmeError {
 
   constructor(ranks: number) {
     super(
-      `a call on ${ranks} ranks needs a team of MPI processes, and this is none\n` +
+      `a call on ${ranks} ranks needs a team of MPI processes, and this worker has none\n` +
         "  what to do: start an MPICluster, and give the call to a client of it",
     );
   }

@@ -383,7 +383,7 @@ type Combine = (
 
 function checkTag(tag: number): void {
   if (Number.isInteger(tag) && tag >= 0 && tag <= mpiLimits.tag) return;
-  throw new CommunicatorError(`the tag ${tag} is no whole number from 0 to ${mpiLimits.tag}`);
+  throw new CommunicatorError(`the tag ${tag} is not a whole number from 0 to ${mpiLimits.tag}`);
 }
 
 const kindOf = (array: NumericArray): number => {

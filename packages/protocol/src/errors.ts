@@ -111,7 +111,7 @@ const kinds = {
   ],
   object: ["an object", (value: unknown) => typeof value === "object" && value !== null],
   count: [
-    "a whole number from 0 on",
+    "a whole number of at least 0",
     (value: unknown) => Number.isSafeInteger(value) && (value as number) >= 0,
   ],
 } as const;

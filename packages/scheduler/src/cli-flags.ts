@@ -145,7 +145,7 @@ function refusePlaintext(listen: readonly string[], insecure: boolean): void {
   const plain = listen.find((address) => plaintextWarning(address) !== undefined);
   if (plain === undefined || insecure) return;
   throw new UsageError(
-    `${plain} is not encrypted: whoever can reach it could run code as you. Leave --protocol out ` +
+    `${plain} is not encrypted: anyone who can reach it could run code as you. Leave --protocol out ` +
       "for tls, or add --insecure if that is what you want",
   );
 }

@@ -218,8 +218,8 @@ async function hostTowards(host: string): Promise<string> {
 
 function insecureLines(addresses: readonly string[]): string[] {
   return [
-    "WARNING: --insecure: connections are not encrypted and nobody is asked who they are.",
-    `WARNING: Whoever can reach ${addresses.join(", ")} can run code as you and read your data.`,
+    "WARNING: --insecure: connections are not encrypted and not authenticated.",
+    `WARNING: Anyone who can reach ${addresses.join(", ")} can run code as you and read your data.`,
   ];
 }
 

@@ -245,7 +245,7 @@ function portsOf(flag: string, text: string): number[] {
   const last = Number(parts?.[2] ?? first);
   if (parts === null || last > 65_535 || last < first) {
     throw new PortsError(
-      `${flag}: ${JSON.stringify(text)} is no port and no range of ports such as 3000:3026`,
+      `${flag}: ${JSON.stringify(text)} is not a port or a port range such as 3000:3026`,
     );
   }
   return Array.from({ length: last - first + 1 }, (_, i) => first + i);

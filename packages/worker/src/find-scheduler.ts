@@ -124,7 +124,7 @@ async function addressIn(path: string): Promise<string | null> {
   try {
     file = JSON.parse(text);
   } catch (cause) {
-    const why = `--scheduler-file: ${path} is no JSON; is it a scheduler's file?`;
+    const why = `--scheduler-file: ${path} is not valid JSON; is it a scheduler file?`;
     throw new UsageError(why, { cause });
   }
   if (typeof file?.address !== "string") {

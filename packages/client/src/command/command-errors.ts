@@ -25,7 +25,7 @@ interface ProgramEnd {
 }
 
 const killedAdvice = (spell: Spelling): string =>
-  ` (if nobody killed it, it took too much memory: raise ${spell("memPerCall")})`;
+  ` (probably out of memory: raise ${spell("memPerCall")})`;
 
 /** Thrown when a program exits with a code that does not count as success, or is killed by a signal. */
 export class CommandFailedError extends AcmeError {
@@ -50,10 +50,10 @@ export class CommandFailedError extends AcmeError {
     const how = (spell: Spelling) =>
       signal === undefined
         ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
-        : `was ended by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
+        : `was killed by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
     const tail =
-      errorTail === "" ? "; it wrote no error" : `; the end of what it said:\n${errorTail}`;
-    const whole = log === undefined ? "" : `\nall of it: ${log}`;
+      errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
+    const whole = log === undefined ? "" : `\nfull log: ${log}`;
     super((spell) => `${placeText(place)} ${how(spell)}${tail}${whole}`);
     this.program = place.program;
     this.args = place.args;
@@ -92,11 +92,11 @@ export class CommandTimeoutError extends AcmeError {
   readonly errorTail: string;
 
   constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string) {
-    const tail = errorTail === "" ? "" : `; the end of what it said:\n${errorTail}`;
+    const tail = errorTail === "" ? "" : `; last output:\n${errorTail}`;
     super(
       (spell) =>
-        `${placeText(place)} took longer than ${timeLimitMs} ms and was ended: give a higher ` +
-        `${spell("timeLimitMs")}, or look what it waits for${tail}`,
+        `${placeText(place)} took longer than ${timeLimitMs} ms and was killed: raise ` +
+        `${spell("timeLimitMs")}, or check whether it hangs${tail}`,
     );
     this.timeLimitMs = timeLimitMs;
     this.errorTail = errorTail;

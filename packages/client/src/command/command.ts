@@ -141,7 +141,7 @@ export function commandNotes(fn: object, count: number): string[] {
   const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
   if (file === undefined) return [];
   const better = file.replace(/(\.\w+)?$/, "_{taskId}$1");
-  return [`every call writes ${file}, and the last one's stays: for a file each write ${better}`];
+  return [`every call writes ${file}, overwriting the others: for one file per call, use ${better}`];
 }
 
 function check(program: string, args: readonly string[], options: CommandOptions): void {
@@ -150,21 +150,21 @@ function check(program: string, args: readonly string[], options: CommandOptions
   }
   if (!Array.isArray(args) || args.some((arg) => typeof arg !== "string")) {
     throw new ArgumentError(
-      `the arguments of ${program} are a list of texts, one per word: ["-s", "{subject}"]`,
+      `the arguments of ${program} must be a list of strings: ["-s", "{subject}"]`,
     );
   }
   checkOptions(commandNames, options);
   refuseNoText(options);
   const { output = "text", exitCodes = [0], timeLimitMs, ranks = 1 } = options;
   if (!Number.isSafeInteger(ranks) || ranks < 1) {
-    throw new ArgumentError(`ranks is ${ranks}: give the number of processes, from 1 on`);
+    throw new ArgumentError(`ranks is ${ranks}: give the number of processes, at least 1`);
   }
   if (!commandOutputs.includes(output)) {
     throw new ArgumentError(`output "${output}" is unknown: give ${commandOutputs.join(", ")}`);
   }
   if (exitCodes.length === 0 || exitCodes.some((code) => !Number.isInteger(code) || code < 0)) {
     throw new ArgumentError(
-      (spell) => `${spell("exitCodes")} is a list of whole numbers from 0 on, as [0, 1]`,
+      (spell) => `${spell("exitCodes")} must be a list of non-negative integers, as [0, 1]`,
     );
   }
   if (options.gracePeriodMs !== undefined && !isGracePeriod(options.gracePeriodMs)) {

@@ -118,7 +118,7 @@ function stateOf(pattern: FilePattern): string | undefined {
 export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace): () => void {
   const missing = fillPatterns(needs, call).find((pattern) => filesOf(pattern) === undefined);
   if (missing !== undefined) {
-    const text = `the call needs ${missing.path}, which is not there on ${hostname()}`;
+    const text = `the call needs ${missing.path}, which does not exist on ${hostname()}`;
     throw new DeclaredFileError("needs", missing.path, text);
   }
   const products = fillPatterns(makes, call);
@@ -141,8 +141,8 @@ export function checkProducts(
     if (now !== undefined && (now === "" || now !== before[at])) continue;
     const why =
       now === undefined
-        ? `which is not there on ${hostname()}: look at the call's log, or correct the path`
-        : "which is from before and may be incomplete: move it away, or let the call overwrite it";
+        ? `which does not exist on ${hostname()}: check the call's log, or correct the path`
+        : "which predates the call and may be incomplete: move it away, or let the call overwrite it";
     const text = `the call ended without writing ${pattern.path}, ${why}`;
     throw new DeclaredFileError("makes", pattern.path, text);
   }

@@ -83,8 +83,8 @@ function refuseSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
   const better = written.replace(/(\.[^./{}]*)?$/, areNumbered ? ".{taskId}$1" : ".{0}$1");
   const refuse = (who: string) => {
     throw new ArgumentError(
-      `${who} write the log ${written} at once, and words would be lost: put what tells calls ` +
-        `apart into its name, as in ${better}`,
+      `${who} write the log ${written} at once, and output would be lost: put a per-call ` +
+        `placeholder in its name, as in ${better}`,
     );
   };
   if (places.every(isSame)) refuse("all calls would");

@@ -37,7 +37,7 @@ export function readResult(call: ProgramCall, end: ProgramEnd, written: Written)
   try {
     return readOutput(output, text);
   } catch (error) {
-    const why = `wrote what is no ${output}: ${(error as Error).message}; ${shown(text)}`;
+    const why = `wrote output that is not valid ${output}: ${(error as Error).message}; ${shown(text)}`;
     throw new CommandOutputError(call, why, error);
   }
 }
@@ -71,13 +71,13 @@ function whyNot(call: ProgramCall, error: NodeJS.ErrnoException, path: string): 
   if (code === "EACCES") return "it is not executable: chmod +x it, or call its interpreter";
   if (code !== "ENOENT") return message;
   if (program.includes("/")) {
-    return `there is no such file, seen from ${folder}, or its first line names no interpreter`;
+    return `there is no such file relative to ${folder}, or its shebang interpreter is missing`;
   }
   // All of it is in the error's `path`.
   const isShort = path.length <= programLimits.pathShown;
   const places = isShort ? path || "none" : `${path.split(":").length} folders`;
   return (
-    `it is in no folder of PATH there (${places}): install it, load its module before workers start, ` +
+    `it is not in PATH (${places}): install it, load its module before workers start, ` +
     "or give its path"
   );
 }
@@ -139,7 +139,7 @@ function readNumbers(text: string): Float64Array {
     const infinite = /^([+-]?)inf(?:inity)?$/i.exec(word);
     if (infinite !== null) return infinite[1] === "-" ? -Infinity : Infinity;
     const hint = /^\[\d+\]$/.test(word) ? "; in R, write with cat() instead of print()" : "";
-    throw new Error(`${JSON.stringify(word)} is no number${hint}`);
+    throw new Error(`${JSON.stringify(word)} is not a number${hint}`);
   });
 }
 

@@ -100,7 +100,7 @@ function warn(context: ProgramContext, text: string): void {
 function leftBehindText({ program }: ProgramCall, names: readonly string[], graceMs: number) {
   return (
     `${program} left ${[...new Set(names)].sort().join(", ")} behind, still running after ` +
-    `${graceMs / 1_000} s and then ended. If that wrote results, they may be incomplete: let the ` +
+    `${graceMs / 1_000} s and then killed. If that wrote results, they may be incomplete: let the ` +
     "script wait for it, or give a longer gracePeriodMs (--grace-period)"
   );
 }

@@ -30,7 +30,7 @@ const placePattern =
  * @throws ArgumentError for a brace that belongs to no place and is not doubled
  */
 export function readTemplate(word: string): Template {
-  if (word.includes("\0")) throw new ArgumentError(`no word of a command may hold a zero: ${word}`);
+  if (word.includes("\0")) throw new ArgumentError(`a command argument must not contain a NUL character: ${word}`);
   const parts: (string | Place)[] = [];
   let text = "";
   for (let at = 0; at < word.length; at++) {
@@ -51,7 +51,7 @@ export function readTemplate(word: string): Template {
   }
   if (text !== "") parts.push(text);
   if (parts.length > 1 && parts.some((part) => typeof part !== "string" && part.isSpread)) {
-    throw new ArgumentError(`${word}: a place with ... becomes several words, so it stands alone`);
+    throw new ArgumentError(`${word}: a placeholder with ... expands to several arguments, so it must stand alone`);
   }
   return parts;
 }
@@ -74,8 +74,8 @@ function readPlace(text: string): Place | undefined {
 
 function badBrace(word: string): ArgumentError {
   return new ArgumentError(
-    `${JSON.stringify(word)}: in braces stands the place of an input, as {0}, or the name of a ` +
-      "field, as {subject}; a brace that is meant as such is doubled: {{ or }}",
+    `${JSON.stringify(word)}: a placeholder is an input position, as {0}, or a ` +
+      "field name, as {subject}; for a literal brace write {{ or }}",
   );
 }
 

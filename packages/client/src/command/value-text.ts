@@ -15,7 +15,7 @@ export function textOf(value: unknown, place: string): string {
   const own = ownText(value, place);
   if (typeof own === "number") return numberText(own);
   if (typeof own !== "string") return jsonText(own, place, 0);
-  if (own.includes("\0")) throw new CommandInputError(`${place} holds a zero character`);
+  if (own.includes("\0")) throw new CommandInputError(`${place} contains a NUL character`);
   return own;
 }
 
@@ -27,7 +27,7 @@ function ownText(value: unknown, place: string): unknown {
   if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
   if (Buffer.isBuffer(value)) {
     if (isUtf8(value)) return value.toString();
-    throw new CommandInputError(`${place} is a Buffer of no text: write a file, and give its path`);
+    throw new CommandInputError(`${place} is a binary Buffer: write a file, and give its path`);
   }
   if (value instanceof Date && Number.isNaN(value.getTime())) {
     throw new CommandInputError(`${place} is an invalid date`);
@@ -39,7 +39,7 @@ function ownText(value: unknown, place: string): unknown {
 /** As JSON.stringify, but for what that leaves out, and for infinity, which it calls null. */
 function jsonText(value: unknown, place: string, depth: number): string {
   if (depth > programLimits.inputDepth) {
-    throw new CommandInputError(`${place} holds itself, or is nested too deeply for a text`);
+    throw new CommandInputError(`${place} is circular or nested too deeply`);
   }
   const inside = (each: unknown): string => {
     const own = ownText(each, place);
@@ -59,7 +59,7 @@ function jsonText(value: unknown, place: string, depth: number): string {
   }
   const what = depth === 0 ? "is" : "holds";
   throw new CommandInputError(
-    `${place} ${what} ${kindOf(value)}, which has no text: ${advice(value)}`,
+    `${place} ${what} ${kindOf(value)}, which cannot be converted to text: ${advice(value)}`,
   );
 }
 
@@ -75,7 +75,7 @@ function advice(value: unknown): string {
   if (value instanceof Map) return "give Object.fromEntries(map)";
   if (value instanceof Set) return "give a list, as [...set]";
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";
-  if (typeof value === "number") return "JSON has no word for it. {name...} gives a list as words";
+  if (typeof value === "number") return "JSON cannot represent it. {name...} expands a list into arguments";
   return 'give one, which may be empty: ""';
 }
 

@@ -51,7 +51,7 @@ export function gathered(
 function missing(turn: Turn, entry: FutureEntry): void {
   entry.failedGathers += 1;
   if (entry.failedGathers > clientLimits.failedGathers) {
-    giveUp(turn, entry, "its holders did not have it whenever it was asked for");
+    giveUp(turn, entry, "the workers that should hold it repeatedly did not have it");
     return;
   }
   if (entry.status !== "finished") return;

@@ -311,7 +311,7 @@ function heartbeat(turn: Turn): void {
 // its future was acknowledged: before that it speaks of an earlier future of the same key.
 
 const unknownKeyText =
-  "the scheduler does not know it, as after it was started anew: submit or scatter it again";
+  "the scheduler does not know it, probably after a restart: submit or scatter it again";
 
 type Report<Op> = Extract<SchedulerToClient, { op: Op }>;
 

@@ -9,7 +9,7 @@ import type { PackedTemplate, PackedValue } from "./task-batch.js";
 
 export function assertFunction(method: string, fn: unknown): void {
   if (typeof fn === "function") return;
-  throw new ArgumentError(`the first argument of ${method}() is a function, not ${typeof fn}`);
+  throw new ArgumentError(`the first argument of ${method}() must be a function, not ${typeof fn}`);
 }
 
 export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
@@ -23,7 +23,7 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
   );
   if (bad >= 0) {
     throw new ArgumentError(
-      `list ${bad} of map() is no array: give one list per argument, as in map(f, [[1, 2, 3]])`,
+      `list ${bad} of map() is not an array: give one list per argument, as in map(f, [[1, 2, 3]])`,
     );
   }
   const lengths = new Set(lists.map((list) => list.length));

@@ -89,7 +89,7 @@ export class ReferenceNames {
 
 /** For places where remote values make no sense. */
 export const refuseRemote: NameRemote = (value) => {
-  throw new FutureUseError(`${value.describe()} cannot stand here: give the value itself`);
+  throw new FutureUseError(`${value.describe()} cannot be used here: give the value itself`);
 };
 
 // Large buffers of many values. They are copied when a call is packed, because they belong to the

@@ -161,7 +161,7 @@ function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
         state.set(key, "open");
         for (const need of needsOf(batch)) {
           if (state.get(need) === "open")
-            throw new ArgumentError(`the graph is a cycle at ${need}`);
+            throw new ArgumentError(`the graph has a cycle at ${need}`);
           if (state.get(need) === undefined) stack.push(need);
         }
       }

@@ -17,11 +17,11 @@ import { firstOf } from "./rerun/plan-text.js";
 export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
   if (reader === "shell") {
     const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
-    return `to go on with it: npx @acme/acme resume ${asTyped(folder)}${which}`;
+    return `to resume: npx @acme/acme resume ${asTyped(folder)}${which}`;
   }
   const text = JSON.stringify(folder);
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-  return `to go on with it: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
+  return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
 
 /** Which of the runs in a folder is meant. */
@@ -50,7 +50,7 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 export function fieldsText(folder: string, { stored }: ContainerFields, name?: string): string {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   const names = firstOf(stored, ", ", mapLimits.fallbacksTold);
-  return `its group results has ${names}; as a table: npx @acme/acme results ${asTyped(folder)}${which} --table`;
+  return `its "results" group has ${names}; as a table: npx @acme/acme results ${asTyped(folder)}${which} --table`;
 }
 
 /** That a function came out of the records of its run, whatever has become of its file since. */

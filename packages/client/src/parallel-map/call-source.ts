@@ -137,8 +137,8 @@ export class CallSource {
       return undefined;
     }
     throw new ArgumentError(
-      `${short.join(", ")} ended after ${this.#given} calls, but there are to be more: make all ` +
-        "inputs equally long, or wrap what every call is to get whole in shared()",
+      `${short.join(", ")} ended after ${this.#given} calls, but more were expected: make all ` +
+        "inputs equally long, or wrap values meant for every call in shared()",
     );
   }
 }
@@ -166,7 +166,7 @@ function openLazy(name: string, lazy: Lazy<unknown>): Reader & { readonly isAsyn
   if (begun.has(iterator)) {
     throw new ArgumentError(
       `${name} was read by an earlier run and cannot be read again: give each() a function that ` +
-        "makes it anew, as in each(() => generate())",
+        "recreates it, as in each(() => generate())",
     );
   }
   begun.add(iterator);

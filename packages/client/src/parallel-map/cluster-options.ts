@@ -55,10 +55,10 @@ export type Rule = readonly [isRight: (value: unknown) => boolean, wanted: strin
 const isText = (value: unknown): boolean => typeof value === "string" && value !== "";
 const wholeFrom = (least: number): Rule => [
   (value) => Number.isSafeInteger(value) && Number(value) >= least,
-  `a whole number from ${least} on`,
+  `a whole number of at least ${least}`,
 ];
 const time: Rule = [(value) => isText(value) || Number(value) > 0, 'a time such as "2:00:00"'];
-const lines: Rule = [(value) => [value].flat().every(isText), "a text, or a list of texts"];
+const lines: Rule = [(value) => [value].flat().every(isText), "a string or a list of strings"];
 
 /** For sbatch a number alone means megabytes; here it is bytes, so small ones are mistakes. */
 function isMemory(value: unknown): boolean {
@@ -78,7 +78,7 @@ export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>
   local: [(value) => typeof value === "boolean", "true or false"],
   partition: true,
   memPerWorker: true,
-  setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds from 0 on"],
+  setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds, 0 or more"],
   batchSystem: [isText, 'a name such as "slurm" or "sge"'],
   walltime: time,
   maxWalltime: time,

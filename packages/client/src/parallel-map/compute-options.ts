@@ -203,7 +203,7 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   resultShape: true,
   resultDtype: true,
   resultDims: true,
-  units: [isText, 'a text such as "mV"'],
+  units: [isText, 'a string such as "mV"'],
   cleanupPayload: trueOrFalse,
   container: [(value) => value === "auto" || value === "linked", '"auto" or "linked"'],
   attributes: true,
@@ -289,7 +289,7 @@ function refuseWrong(options: ComputeMapOptions): void {
   const { client } = options;
   if (client !== undefined && !isClient(client)) {
     throw new ArgumentError(
-      "the option client is no Client: give what `await Client.connect(…)` resolves with",
+      "the option client is not a Client: give what `await Client.connect(…)` resolves with",
     );
   }
   if (client !== undefined && options.local === true) {
@@ -380,7 +380,7 @@ export function mapRules(options: ComputeMapOptions): MapRules {
   for (const name of ["maxInFlight", "parallelism"] as const) {
     const count = options[name];
     if (count === undefined || (Number.isSafeInteger(count) && count > 0)) continue;
-    throw new ArgumentError(`${name} is ${count}: give a whole number from 1 on`);
+    throw new ArgumentError(`${name} is ${count}: give a whole number of at least 1`);
   }
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs <= mapLimits.timeLimitMaxMs)) {
     throw new ArgumentError(
@@ -413,8 +413,8 @@ function retryRules(given: number | RetryOptions): RetryRules {
     [rules.backoffFactor, rules.memoryFactor].every((x) => Number.isFinite(x) && x >= 1);
   if (isRight) return rules;
   throw new ArgumentError(
-    "retries is a whole number from 0 on, or { max, backoffMs, backoffMaxMs, backoffFactor, " +
-      "memoryFactor }: max as before, times from 0 on, factors from 1 on",
+    "retries must be a whole number of at least 0, or { max, backoffMs, backoffMaxMs, backoffFactor, " +
+      "memoryFactor }: max and times at least 0, factors at least 1",
   );
 }
 

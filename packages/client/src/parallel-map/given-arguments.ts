@@ -90,7 +90,7 @@ function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn
     const entry = entryOf(value);
     if (typeof entry === "string") room -= entry.length;
     else if (typeof entry === "object") room -= entry.json.length;
-    if (room < 0) return column(name, ["too much to be told here"], { isShared: true });
+    if (room < 0) return column(name, ["too large to show"], { isShared: true });
     entries.push(entry);
   }
   return column(name, entries);

@@ -50,13 +50,13 @@ export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
   if (lengths.size === 0 && reader.columns.length > 0) return reader.inputs(Infinity);
   if (lengths.size === 0) {
     throw new ArgumentError(
-      "nothing says how many calls to make: give a list, range(n) or each(values) as an " +
+      "the number of calls is unknown: give a list, range(n) or each(values) as an " +
         "argument, or ParallelMap.times(n, f, ...args) for n calls with the same arguments",
     );
   }
   throw new ArgumentError(
     `lists of different length cannot be zipped: ${listed(reader.columns)}; ${gridText(fn, args)}` +
-      "make them equally long, or wrap what every call is to get whole in shared()",
+      "make them equally long, or wrap values meant for every call in shared()",
   );
 }
 
@@ -67,7 +67,7 @@ export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
  */
 export function repeatInputs(count: number, fn: AnyFunction, args: readonly unknown[]): Inputs {
   if (!Number.isSafeInteger(count) || count < 0) {
-    throw new ArgumentError(`${count} calls cannot be made: give a whole number from 0 on`);
+    throw new ArgumentError(`${count} calls cannot be made: give a whole number of at least 0`);
   }
   const reader = new InputReader(fn, args, () => false);
   const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
@@ -88,7 +88,7 @@ export function countedInputs(
   if (count === "auto") return zipInputs(fn, args);
   if (!Number.isSafeInteger(count) || count < 1) {
     throw new ArgumentError(
-      `nInputs is ${String(count)}: give a whole number from 1 on, or "auto"`,
+      `nInputs is ${String(count)}: give a whole number of at least 1, or "auto"`,
     );
   }
   const all = new InputReader(fn, args, isList);
@@ -163,7 +163,7 @@ class InputReader {
   }
 
   #spread(name: string, { values, lazy }: Omit<Column, "name">): number {
-    this.#notes.push(`${name}: distributed (${values?.length ?? "as they come"})`);
+    this.#notes.push(`${name}: distributed (${values?.length ?? "lazily"})`);
     return this.columns.push({ name, values, lazy }) - 1;
   }
 
@@ -247,7 +247,7 @@ function refuseSurplus(
 function refuseTooFew(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
-  throw new ArgumentError(`${fn.name} has places for ${needed} inputs, but ${given} were given`);
+  throw new ArgumentError(`${fn.name} has placeholders for ${needed} inputs, but ${given} were given`);
 }
 
 const listed = (columns: readonly Column[]): string =>
@@ -301,5 +301,5 @@ export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
 
 function listOf({ name, values }: Column): NonNullable<Column["values"]> {
   if (values !== undefined) return values;
-  throw new ArgumentError(`${name} is read only while the map runs: nothing can be told before`);
+  throw new ArgumentError(`${name} is read only while the map runs: its values are not known in advance`);
 }

@@ -119,7 +119,7 @@ export async function startOwn(
       if (setupTimeout !== undefined) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
-      return { client, origin: `a cluster of its own, ${title}`, isOwn: true };
+      return { client, origin: `a new cluster, ${title}`, isOwn: true };
     } catch (error) {
       await client.close();
       throw error;

@@ -79,7 +79,7 @@ export class ClosedRunError extends AcmeError {
   readonly code = "RUN_CLOSED";
 
   constructor() {
-    super("this run of a map was left before its end: what was not done is cancelled");
+    super("the map run was closed early: its unfinished calls are cancelled");
   }
 }
 
@@ -92,7 +92,7 @@ export class OutputExistsError extends AcmeError {
   constructor(path: string) {
     super(
       (spell) =>
-        `${path} is there already and would be mixed with new results: ` +
+        `${path} already exists and would be mixed with new results: ` +
         `give another folder (${spell("outputDir")}), or move it away`,
     );
     this.path = path;
@@ -189,7 +189,7 @@ export class InputsChangedError extends AcmeError {
   constructor(path: string, what: Wording, index?: number, whatToDo?: string) {
     const advice = (spell: Spelling) =>
       whatToDo ??
-      `Give the same inputs to go on with that run, or another folder (${spell("outputDir")}) for a new one.`;
+      `Give the same inputs to resume that run, or another folder (${spell("outputDir")}) for a new one.`;
     super(
       (spell) => `${path} holds results for other inputs: ${worded(what, spell)}. ${advice(spell)}`,
     );
@@ -289,7 +289,7 @@ export class DryRunDeclinedError extends AcmeError {
   readonly code = "DRY_RUN_DECLINED";
 
   constructor() {
-    super("no call was sent: the dry run was answered with no");
+    super("no calls were submitted: you declined after the dry run");
   }
 }
 

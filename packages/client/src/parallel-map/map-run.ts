@@ -276,7 +276,7 @@ export class MapRun<R, O extends Output = "files">
     const { options } = this.#plan;
     return (paths) => {
       this.#printer.say(
-        `large files have new times: workers compare the content of ${paths.length}`,
+        `large files have new timestamps: workers are comparing the content of ${paths.length}`,
       );
       const wish = clusterWish(options, paths.length, undefined);
       const cluster = { ...options, wish, signal, stopClient: "auto" } as const;
@@ -319,12 +319,12 @@ export class MapRun<R, O extends Output = "files">
   /** Every result is there from earlier sessions, or there are no calls: no cluster is needed. */
   async #handOut(calls: RunCalls, known: number): Promise<void> {
     if (this.#plan.inputs.count === 0) {
-      this.#printer.say("there are no calls to make: a list without entries was given");
+      this.#printer.say("there are no calls to make: an input list is empty");
       this.#report.end("complete");
       return this.#close("complete");
     }
     this.#report.begin();
-    this.#printer.say(`all ${known} results are there already`);
+    this.#printer.say(`all ${known} results already exist`);
     let unfinished: Unfinished;
     try {
       calls.handOut();

@@ -52,7 +52,7 @@ export function each<T>(values: Lazy<T>): Each<T> {
     throw wrongArgument(
       "what each() is given",
       values,
-      "a list, or what gives values one by one, as in each([1, 2, 3])",
+      "a list or another iterable, as in each([1, 2, 3])",
     );
   }
   return isLazy(values) ? new Each(undefined, values) : new Each(Array.from(values as Iterable<T>));
@@ -160,5 +160,5 @@ function listIn(values: unknown, what: string): unknown[] {
   if (typeof values === "object" && values !== null && Symbol.iterator in values) {
     return Array.from(values as Iterable<unknown>);
   }
-  throw new ArgumentError(`${what} of grid() is no list: put a single value in [ ]`);
+  throw new ArgumentError(`${what} of grid() is not a list: put a single value in [ ]`);
 }

@@ -169,7 +169,7 @@ export class RunCalls {
     const onMissing = (language: string | null) => {
       const worker = language === null ? "worker" : `${language} worker`;
       const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
-      const other = language === "Python" ? `; with ${own} our own workers make them` : "";
+      const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
       const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
       this.#printer.say(text, "WARNING");
     };
@@ -203,7 +203,7 @@ export class RunCalls {
     } else if (isOutOfMemory(error)) {
       const spell = spellingFor(this.#plan.options.advice);
       const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
-      const text = `was killed, probably for its memory: raise ${spell("memPerCall")}${ceiling}`;
+      const text = `was killed, probably out of memory: raise ${spell("memPerCall")}${ceiling}`;
       this.#tellOnce("memory", index, text);
     }
   }

@@ -60,7 +60,7 @@ export class RunPrinter {
   /** The same estimate, with a word before and after it; undefined if calls cannot be tried here. */
   estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
     return async () => {
-      this.say("making a few calls here, to know how much memory they take");
+      this.say("running a few calls locally to estimate their memory use");
       try {
         const bytes = await estimateMemory();
         if (bytes) this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
@@ -96,7 +96,7 @@ export class RunPrinter {
     // Calls without arguments have none.
     if (description !== "") this.say(description);
     const of = Number.isFinite(count) ? ` of ${count}` : "";
-    if (known > 0) this.say(`${known}${of} results are there already, from an earlier run`);
+    if (known > 0) this.say(`${known}${of} results already exist from an earlier run`);
     for (const note of notes) this.say(note, "WARNING");
     if (!this.#prints || this.#verbose === false) return;
     this.#bar = new ProgressBar(count, standardError, undefined, known);
@@ -146,7 +146,7 @@ export class RunPrinter {
     if (pickles.length === 0) return;
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
-      `${pickles.length} results are objects that only Python knows, and are pickles in ${payload}: ` +
+      `${pickles.length} results are Python-only objects, stored as pickles in ${payload}: ` +
         `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
@@ -156,7 +156,7 @@ export class RunPrinter {
   interrupted(signalName: string): void {
     this.#bar?.breakLine();
     const how = signalName === "SIGINT" ? "Ctrl-C" : signalName;
-    tell(`${how}: cancelling; what is done is kept. A second one leaves at once`);
+    tell(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
   }
 
   /** @param counts - what there is of the run, with what ended while it was cancelled */

@@ -263,8 +263,8 @@ export class TaskSender implements CallSender {
     if (bytes < mapLimits.sharedToldBytes) return;
     const size = `${Math.round(bytes / 1e6)} MB`;
     const message =
-      `what all calls share takes ${size}, and every worker loads it: ` +
-      "if that is slow, put it into a file that they read";
+      `the shared arguments take ${size}, and every worker loads them: ` +
+      "if that is slow, put them in a file that the calls read";
     this.#session.warnOnce("large-shared", message);
   }
 

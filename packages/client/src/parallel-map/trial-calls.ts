@@ -68,7 +68,7 @@ export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): strin
 export async function askToGoOn(isInteractive: boolean): Promise<void> {
   if (!isInteractive || !hasTerminal()) return;
   const { answerMs: waitMs } = mapLimits;
-  const question = { text: "acme: make all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };
+  const question = { text: "acme: run all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };
   if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
 }
 
@@ -110,7 +110,7 @@ export async function estimateMap(
   const { fn, inputs } = plan;
   if (!Number.isSafeInteger(sample) || sample < 1 || !(seconds > 0)) {
     throw new ArgumentError(
-      "estimate() takes a whole number of calls from 1 on, and seconds above 0",
+      "estimate() takes a whole number of calls of at least 1, and seconds above 0",
     );
   }
   if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");

@@ -76,8 +76,8 @@ export const packByName: Pack = async (calls, context) => {
   const named = importedName(fn);
   if (named === undefined) {
     throw new ArgumentError(
-      `${fn.name || "this function"} cannot be sent through a scheduler of dask's own, which passes ` +
-        "on what Python can be told of: name it with importFunction(url, name), or give python(...)",
+      `${fn.name || "this function"} cannot be sent through Dask's own scheduler, which only forwards ` +
+        "what Python can represent: name it with importFunction(url, name), or give python(...)",
     );
   }
   const target = () => jsCallable({ module: named.url, export: named.name });

@@ -89,7 +89,7 @@ export function python<F extends AnyFunction>(where: string): PythonFunction<F> 
     return pythonFromText<F>(source, resolve(path), place);
   }
   if (!dotted.test(place)) {
-    throw new ArgumentError(`${JSON.stringify(place)} is no module of Python, and no file *.py`);
+    throw new ArgumentError(`${JSON.stringify(place)} is neither a Python module nor a .py file`);
   }
   return functionOf<F>({ target: { type: "module", module: place, name }, keywords: {} });
 }
@@ -119,7 +119,7 @@ function source<F extends AnyFunction>(
   filename = `<${name}>`,
 ): PythonFunction<F> {
   if (!dotted.test(name)) {
-    throw new ArgumentError(`${JSON.stringify(name)} is no name of a Python function`);
+    throw new ArgumentError(`${JSON.stringify(name)} is not a valid Python function name`);
   }
   return pythonFromText<F>({ text, filename, name });
 }

@@ -47,7 +47,7 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
     checkOptions(queueNames, given.options);
     const { maxSize = 0 } = given.options;
     if (!Number.isSafeInteger(maxSize) || maxSize < 0) {
-      throw wrongArgument("maxSize of a Queue", maxSize, "a whole number from 0 on");
+      throw wrongArgument("maxSize of a Queue", maxSize, "a whole number of at least 0");
     }
     this.#maxSize = maxSize;
   }

@@ -55,7 +55,7 @@ export class Semaphore extends Shared {
     checkOptions(semaphoreNames, given.options);
     const { leases = 1, leaseTimeoutMs = clientLimits.leaseTimeoutMs } = given.options;
     if (!Number.isSafeInteger(leases) || leases < 1) {
-      throw wrongArgument("leases of a Semaphore", leases, "a whole number from 1 on");
+      throw wrongArgument("leases of a Semaphore", leases, "a whole number of at least 1");
     }
     if (!(leaseTimeoutMs > 0)) {
       throw wrongArgument("leaseTimeoutMs of a Semaphore", leaseTimeoutMs, "milliseconds");

@@ -207,7 +207,7 @@ export class SchedulerLink {
     if (typeof warning === "string" && !this.isDask) options.onWarning(warning);
     const error = reply?.get("error") || (reply?.get("status") === "error" && reply.get("message"));
     if (error || reply?.get("op") !== "stream-start") {
-      const why = error ? String(error) : "its answer is no stream-start";
+      const why = error ? String(error) : "its answer is not stream-start";
       registered.reject(new RegistrationError(address, why));
     } else {
       this.#client = options;
@@ -251,7 +251,7 @@ type Identity = Pick<SchedulerLink, "isDask" | "httpPort">;
 
 /** Asked before registering: a scheduler in Python takes ours for a mistake. */
 async function askIdentity(connection: Connection, options: LinkOptions): Promise<Identity> {
-  const timer = new Timer(() => connection.abort("it did not say who it is"), options.timeoutMs);
+  const timer = new Timer(() => connection.abort("it did not identify itself"), options.timeoutMs);
   try {
     connection.send({ op: "identity", n_workers: 0 });
     const identity = await connection.read();
@@ -260,9 +260,9 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
       const port = services instanceof Map ? Number(services.get("dashboard") ?? 0) : 0;
       return { isDask: identity.get("acme") === undefined, httpPort: port || null };
     }
-    throw new RegistrationError(options.address, "it is no scheduler; give the address of one");
+    throw new RegistrationError(options.address, "it is not a scheduler; give the address of one");
   } catch (error) {
-    connection.abort("it is no scheduler");
+    connection.abort("it is not a scheduler");
     throw error;
   } finally {
     timer.clear();

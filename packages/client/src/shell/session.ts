@@ -409,7 +409,7 @@ export class Session {
       try {
         await this.#locate();
         await this.#register(clientLimits.reconnectTryMs, signal);
-        this.#log("info", "reconnected", `connected with ${this.address} again`);
+        this.#log("info", "reconnected", `reconnected to ${this.address}`);
         return;
       } catch (error) {
         if (!isAcmeError(error)) throw error;
@@ -420,7 +420,7 @@ export class Session {
       }
     }
     if (!this.isOpen) return;
-    await this.#end("warn", `${this.address} is gone for ${limitMs / 1000} s: ${reason}`);
+    await this.#end("warn", `${this.address} has been unreachable for ${limitMs / 1000} s: ${reason}`);
   }
 
   /** Nobody asked for it, so that the program may want to know. */

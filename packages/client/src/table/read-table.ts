@@ -115,14 +115,14 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPla
       `${counted(cells.length, "value")}, where line ${line} names ` +
       `${counted(names.length, "column")}: ${names.join(", ")}`;
     const isTitle = isLonger && places.length === 1;
-    throw new TableError(path, at, isTitle ? `${why}. Take out what is above the names` : why);
+    throw new TableError(path, at, isTitle ? `${why}. Remove any lines above the header` : why);
   }
   // A title above the table leaves all columns but the first without a name.
   const nameless = names.findIndex(
     (name, at) => at > 0 && name === "" && rows.some(({ cells }) => cells[at] !== ""),
   );
   if (nameless > 0) {
-    const why = `column ${nameless + 1} has values and no name: give it one, or take out what is above the names`;
+    const why = `column ${nameless + 1} has values and no name: give it one, or remove any lines above the header`;
     throw new TableError(path, line, why);
   }
   const twice = places.find(({ name, at }) => names.indexOf(name) !== at);
@@ -135,7 +135,7 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPla
     throw new TableError(
       path,
       line,
-      `the first line is to name the columns, but ${JSON.stringify(places[0]?.name)} looks like the ` +
+      `the first line must name the columns, but ${JSON.stringify(places[0]?.name)} looks like the ` +
         "values below: add a line with names",
     );
   }
@@ -177,7 +177,7 @@ function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unkn
   return (type === "number" ? cellsOf(column, reader) : written).map((cell, at) => {
     const value = convertText(cell, type);
     if (value !== undefined) return value;
-    const why = `${column.name} is to be a ${type}, but says ${JSON.stringify(cell)}`;
+    const why = `${column.name} must be a ${type}, but is ${JSON.stringify(cell)}`;
     throw new TableError(path, rows[at]?.line, why);
   });
 }
@@ -197,7 +197,7 @@ function readColumn(column: ColumnPlace, reader: TableReader): unknown[] {
   if (!areNumbers(cells)) {
     const no = cells.find(looksLikeFalse);
     if (no === undefined) tellOfText(name, at, rows, reader);
-    else doubt(`stays text, and JavaScript takes the text ${no} for true`, "boolean");
+    else doubt(`stays text, and the text ${no} is truthy in JavaScript`, "boolean");
     return written.map((cell) => (cell === "n/a" ? null : cell));
   }
   const same = findSameNumber(cells);
@@ -230,7 +230,7 @@ function tellOfThousands(name: string, given: readonly string[], reader: TableRe
   }
   reader.onWarning(
     `${reader.path}: ${name} has ${example}, which was read as a fraction. If it is ` +
-      `${example.replace(".", "")}, save the column without points between thousands`,
+      `${example.replace(".", "")}, save the column without thousands separators`,
   );
 }
 

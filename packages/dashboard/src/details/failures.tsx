@@ -36,7 +36,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   useFunctionColours(tasks.answer?.failures.map((one) => one.function));
   const trouble = tasks.trouble ?? status.trouble;
   if (tasks.answer === undefined || status.answer === undefined) {
-    return <p class={trouble ? "failed" : "soft"}>{trouble ?? "One moment …"}</p>;
+    return <p class={trouble ? "failed" : "soft"}>{trouble ?? "Loading ……"}</p>;
   }
   const { maps } = status.answer;
   const all = incidentsOf(tasks.answer, maps);
@@ -61,7 +61,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
         skipped={totalsOf(status.answer).skipped}
       />
       <Panel
-        title={kind === null && called === null ? "One by one" : `One by one: ${kind ?? called}`}
+        title={kind === null && called === null ? "All failures" : `Failures: ${kind ?? called}`}
         aside={count(chosen.length, "failure")}
       >
         <div class="tools">
@@ -83,8 +83,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
         <Incidents key={`${kind} ${called} ${text} ${isLatestFirst}`} of={chosen} />
         {total > all.length ? (
           <p class="soft">
-            {count(total - all.length, "other failure")} happened of which nothing is kept but their
-            number.
+            {count(total - all.length, "other failure")} occurred, for which no details were kept.
           </p>
         ) : null}
       </Panel>
@@ -95,7 +94,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
 const NothingFailed = () => (
   <Panel title="Failures">
     <p>Nothing has failed.</p>
-    <p class="soft">Tasks and calls of maps that fail stand here, with their errors and stacks.</p>
+    <p class="soft">Failed tasks and map calls appear here, with their errors and stack traces.</p>
   </Panel>
 );
 
@@ -113,7 +112,7 @@ function Kinds(props: {
       <table class="kinds">
         <thead>
           <tr>
-            <th>times</th>
+            <th>count</th>
             <th class="text">function</th>
             <th class="text">error</th>
             <th>first</th>
@@ -146,7 +145,7 @@ function Kinds(props: {
       </table>
       {props.skipped === 0 ? null : (
         <p class="soft">
-          With {count(props.skipped, "task")} that needed their results and never ran,{" "}
+          With {count(props.skipped, "task")} that depended on them and never ran,{" "}
           {number(props.total + props.skipped)} failed in all.
         </p>
       )}
@@ -156,7 +155,7 @@ function Kinds(props: {
 
 function Incidents({ of: all }: { of: readonly Incident[] }) {
   const [most, setMost] = useState(shownAtOnce);
-  if (all.length === 0) return <p class="soft">None is like that.</p>;
+  if (all.length === 0) return <p class="soft">No matching failures.</p>;
   return (
     <>
       <ol class="incidents">
@@ -206,7 +205,7 @@ export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?
       <a href={linkTo("worker", query)}>{atMs === null ? "open" : "at that time"}</a>,
     ]);
   }
-  if (log !== null) facts.push(["File with its output", <code>{log}</code>]);
+  if (log !== null) facts.push(["Log file", <code>{log}</code>]);
   return (
     <div class="incident">
       {isOwn || one.traceback.startsWith(one.error) ? null : (
@@ -214,8 +213,8 @@ export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?
       )}
       <Facts of={facts} />
       <Part title="Arguments" text={one.arguments} />
-      <Part title="Stack" text={one.traceback} />
-      <Part title="Printed last" text={one.output} />
+      <Part title="Stack trace" text={one.traceback} />
+      <Part title="Last output" text={one.output} />
     </div>
   );
 }

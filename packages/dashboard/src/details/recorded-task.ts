@@ -23,7 +23,7 @@ export function taskInGraph(graph: GraphView, key: string | undefined): TaskDeta
     key: node.name,
     function: node.function,
     state: stateOf(place),
-    why: "This is how it was when the report was made. Reports tell more only of tasks that failed.",
+    why: "This was its state when the report was written. Reports have details only for failed tasks.",
     workers: [],
     resultBytes: null,
     dependencies: related(1),

@@ -9,11 +9,11 @@ interface Look {
 
 /** In the order in which a task goes through them. */
 export const stateLooks: Readonly<Record<string, Look>> = {
-  released: { words: "not wanted now", tone: "soft" },
-  waiting: { words: "waiting for inputs", tone: "waiting" },
-  "no-worker": { words: "without a suitable worker", tone: "warn" },
+  released: { words: "released", tone: "soft" },
+  waiting: { words: "waiting for dependencies", tone: "waiting" },
+  "no-worker": { words: "no suitable worker", tone: "warn" },
   queued: { words: "waiting for a worker", tone: "waiting" },
-  processing: { words: "at a worker", tone: "running" },
+  processing: { words: "processing", tone: "running" },
   memory: { words: "done", tone: "done" },
   erred: { words: "failed", tone: "failed" },
   forgotten: { words: "forgotten", tone: "soft" },

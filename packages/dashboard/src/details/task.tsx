@@ -48,10 +48,10 @@ function Task({ of: task }: { of: TaskDetails }) {
           ...(task.resultBytes === null ? [] : [["Result", bytes(task.resultBytes)] as const]),
           [
             task.state === "processing"
-              ? "Runs on"
+              ? "Running on"
               : task.state === "erred"
                 ? "Failed on"
-                : "Is on",
+                : "Stored on",
             task.workers.length === 0
               ? "no worker"
               : task.workers.map((address) => <WorkerLink key={address} address={address} />),
@@ -60,19 +60,19 @@ function Task({ of: task }: { of: TaskDetails }) {
       />
       {task.failure === null ? null : (
         <section>
-          <h2>Its failure</h2>
+          <h2>Failure</h2>
           <IncidentStory of={taskIncident(task.failure, 0)} isOwn />
           <a href={linkTo("failures", { function: task.function })}>
             All failures of {task.function}
           </a>
         </section>
       )}
-      <Related title="Needs" of={task.dependencies} none="It needs no other task." />
-      <Related title="Needed by" of={task.dependents} none="No other task needs it." />
+      <Related title="Dependencies" of={task.dependencies} none="No dependencies." />
+      <Related title="Dependents" of={task.dependents} none="No dependents." />
       <section>
-        <h2>Its story</h2>
+        <h2>State transitions</h2>
         {task.story.length === 0 ? (
-          <p class="soft">The scheduler has kept nothing of it.</p>
+          <p class="soft">No transitions are recorded.</p>
         ) : (
           <Notices of={task.story} />
         )}

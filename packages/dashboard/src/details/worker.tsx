@@ -32,7 +32,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
       <p class="soft">{worker.address}</p>
       <p class="why">
         <b>
-          {worker.status === "running" ? (idle === null ? "At work." : "Idle.") : worker.status}
+          {worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}
         </b>{" "}
         {idle}
       </p>
@@ -40,13 +40,13 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
         of={[
           ["Threads", number(worker.threads)],
           ["Running", count(worker.executing, "task")],
-          ["Given to it", count(worker.processing, "task")],
+          ["Assigned", count(worker.processing, "task")],
           ...(worker.cpuPercent === null
             ? []
-            : [["Processor", percents(worker.cpuPercent)] as const]),
+            : [["CPU", percents(worker.cpuPercent)] as const]),
           ["Memory", `${bytes(worker.memoryBytes)} of ${bytes(worker.memoryLimitBytes)}`],
-          ["Results held", bytes(worker.heldBytes)],
-          ["On disk", bytes(worker.spilledBytes)],
+          ["Managed memory", bytes(worker.heldBytes)],
+          ["Spilled to disk", bytes(worker.spilledBytes)],
         ]}
       />
       {history.atMs.length > 1 ? (
@@ -60,7 +60,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           />
           {worker.cpuPercent === null ? (
             <TimeChart
-              title="Threads at work"
+              title="Busy threads"
               history={history}
               column="busyThreads"
               format={rate}
@@ -68,7 +68,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
             />
           ) : (
             <TimeChart
-              title="Processor"
+              title="CPU"
               history={history}
               column="cpuPercent"
               format={percents}
@@ -77,10 +77,10 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           )}
         </section>
       ) : null}
-      <Related title="Has been given" of={executing} none="It has no task now." />
+      <Related title="Assigned tasks" of={executing} none="No tasks." />
       <Held of={holds} />
       <section>
-        <h2>Its log</h2>
+        <h2>Log</h2>
         <Log of={log} aroundMs={aroundMs} />
       </section>
     </>
@@ -90,9 +90,9 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
 function Held({ of: holds }: { of: WorkerDetails["holds"] }) {
   return (
     <section>
-      <h2>Holds results</h2>
+      <h2>Stored results</h2>
       {holds.length === 0 ? (
-        <p class="soft">It holds no results.</p>
+        <p class="soft">No results.</p>
       ) : (
         <table>
           <thead>
@@ -124,10 +124,10 @@ function Log(props: { of: WorkerDetails["log"]; aroundMs: number | undefined }) 
   if (props.of === null) {
     return (
       <p class="soft">
-        {isRecorded ? "A report has no logs of workers." : "It does not answer when asked for it."}
+        {isRecorded ? "Reports do not include worker logs." : "The worker is not responding."}
       </p>
     );
   }
-  if (props.of.length === 0) return <p class="soft">It has logged nothing.</p>;
+  if (props.of.length === 0) return <p class="soft">The log is empty.</p>;
   return <LogLines of={props.of} aroundMs={props.aroundMs} />;
 }

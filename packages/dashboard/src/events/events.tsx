@@ -8,11 +8,11 @@ export function EventsView() {
   const asked = useAnswer("events.json", {}, 2000);
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return (
-    <Panel title="What the scheduler tells" aside={`latest first, times of ${timeZone}`}>
+    <Panel title="Scheduler events" aside={`latest first, times in ${timeZone}`}>
       <Answer of={asked}>
         {(events) =>
           events.length === 0 ? (
-            <p class="soft">{isRecorded ? "It told nothing in that time." : "Nothing yet."}</p>
+            <p class="soft">{isRecorded ? "No events were recorded." : "No events yet."}</p>
           ) : (
             <LogLines of={events} />
           )

@@ -41,7 +41,7 @@ export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | und
       </div>
       <Lines of={found.slice(0, shownAtOnce)} aroundMs={props.aroundMs} />
       {found.length > shownAtOnce ? (
-        <p class="soft">Older lines are left out: search for what you need.</p>
+        <p class="soft">Older lines are hidden: use the search to find them.</p>
       ) : null}
     </>
   );
@@ -56,7 +56,7 @@ const withLinks = (text: string): ComponentChildren[] =>
 function Lines({ of: lines, aroundMs }: { of: readonly Notice[]; aroundMs: number | undefined }) {
   const near = useRef<HTMLLIElement>(null);
   useEffect(() => near.current?.scrollIntoView({ block: "center" }), [aroundMs]);
-  if (lines.length === 0) return <p class="soft">No line is like that.</p>;
+  if (lines.length === 0) return <p class="soft">No matching lines.</p>;
   // The last that was written before that time.
   const place = aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
   return (

@@ -57,10 +57,10 @@ export function Canvas(props: {
     <>
       <div class="tools">
         {children}
-        <button type="button" title="Closer (+)" onClick={() => zoom(zoomStep)}>
+        <button type="button" title="Zoom in (+)" onClick={() => zoom(zoomStep)}>
           +
         </button>
-        <button type="button" title="Farther (−)" onClick={() => zoom(1 / zoomStep)}>
+        <button type="button" title="Zoom out (−)" onClick={() => zoom(1 / zoomStep)}>
           −
         </button>
         <button type="button" onClick={showAll}>
@@ -72,7 +72,7 @@ export function Canvas(props: {
         class={`graph ${scale < readableScale ? "far" : ""}`}
         ref={host}
         role="application"
-        aria-label="Graph: arrows go from box to box, Enter opens one"
+        aria-label="Graph: arrow keys move between nodes, Enter opens one"
         onKeyDown={press}
       >
         <div style={{ width: `${width * scale}px`, height: `${height * scale}px` }}>

@@ -45,8 +45,8 @@ const Empty = () => (
   <Panel title="Graph">
     <p>There are no tasks now.</p>
     <p class="soft">
-      The graph shows the tasks that the scheduler knows, and which need which. Tasks that nobody
-      wants any more are gone from it; what they did is in the task stream.
+      The graph shows the tasks that the scheduler knows, and their dependencies. Released tasks are
+      not shown; see the task stream for those.
     </p>
   </Panel>
 );
@@ -103,7 +103,7 @@ function Looked({ at: { of, looked, total, nodes } }: { at: Graph }) {
   return (
     <>
       {count(nodes.length, "function")} of {count(total, "task")}
-      {looked < total ? `; what they need is known of ${number(looked)} of them` : ""}
+      {looked < total ? `; dependencies are known for ${number(looked)} of them` : ""}
     </>
   );
 }

@@ -18,7 +18,7 @@ export function Maps({ of: maps, atMs }: { of: readonly MapStatus[]; atMs: numbe
   );
 }
 
-const words = { running: "runs", done: "done", failed: "failed", cancelled: "cancelled" };
+const words = { running: "running", done: "done", failed: "failed", cancelled: "cancelled" };
 
 function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   const { name, state, calls, done, failed, startedMs, endedMs, folder, container } = map;
@@ -52,7 +52,7 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
         )}
       </p>
       {folder === null && container === null ? (
-        <p class="soft">Results go to the program.</p>
+        <p class="soft">Results are returned in memory.</p>
       ) : (
         <p>
           Results: <code>{container ?? folder}</code>

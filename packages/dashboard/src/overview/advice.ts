@@ -48,14 +48,14 @@ function* noWorkers({ status }: Known): Generator<Advice> {
   const pending = jobs.filter(({ workers }) => workers === 0);
   const starts = pending.flatMap(({ expectedStartMs }) => expectedStartMs ?? []);
   const first =
-    starts.length === 0 ? "" : `, the first from about ${clock(Math.min(...starts))} on`;
+    starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
   yield {
     tone: "failed",
     what: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
     todo:
       pending.length > 0
-        ? `${count(pending.length, "job")} will bring some${first}.`
-        : "Start some, for example with acme-worker, or let the program ask for more.",
+        ? `${count(pending.length, "job")} pending in the queue${first}.`
+        : "Start workers, for example with acme-worker, or scale the cluster up.",
     link: linkTo("events"),
   };
 }
@@ -67,10 +67,10 @@ function* failures({ status, failures: known }: Known): Generator<Advice> {
   const [kind] = kindsOf(incidentsOf(known, status.maps), status.maps);
   const who = [
     ...(tasks > 0 ? [count(tasks, "task")] : []),
-    ...(calls > 0 ? [count(calls, "call of a map", "calls of maps")] : []),
+    ...(calls > 0 ? [count(calls, "map call", "map calls")] : []),
   ];
   const others = totalsOf(status).skipped;
-  const also = others > 0 ? `, and ${number(others)} that need their results` : "";
+  const also = others > 0 ? `, and ${number(others)} that depend on them` : "";
   yield {
     tone: "failed",
     what: `${who.join(" and ")} failed${also}.`,
@@ -96,7 +96,7 @@ function* pausedWorkers({ workers }: Known): Generator<Advice> {
   yield {
     tone: "warn",
     what: `${named(paused)} ${paused.length === 1 ? "has" : "have"} paused: memory is full.`,
-    todo: "Release futures that nobody needs, or give workers more memory or fewer threads.",
+    todo: "Release unused futures, or give workers more memory or fewer threads.",
     link: linkOf(paused),
   };
 }
@@ -107,8 +107,8 @@ function* silentWorkers({ status, workers }: Known): Generator<Advice> {
   const longest = Math.max(...silent.map((worker) => silenceOf(worker, status.atMs)));
   yield {
     tone: "warn",
-    what: `${named(silent)} ${silent.length === 1 ? "has" : "have"} said nothing for ${duration(longest)}.`,
-    todo: "A machine may be gone, or a function keeps its process from answering.",
+    what: `${named(silent)} ${silent.length === 1 ? "has" : "have"} not responded for ${duration(longest)}.`,
+    todo: "A node may be down, or a function is blocking the worker process.",
     link: linkOf(silent),
   };
 }
@@ -119,8 +119,8 @@ function* unfitWorkers({ status }: Known): Generator<Advice> {
   const [first] = status.functions.filter(({ states }) => (states["no-worker"] ?? 0) > 0);
   yield {
     tone: "warn",
-    what: `${count(homeless, "task")}${first ? ` of ${first.name}` : ""} fit no worker.`,
-    todo: "They ask for a worker, a resource or a language that none of the workers has.",
+    what: `${count(homeless, "task")}${first ? ` of ${first.name}` : ""} cannot run on any worker.`,
+    todo: "They require a worker name, resource or language that no worker provides.",
     link: linkTo("tasks"),
   };
 }
@@ -133,7 +133,7 @@ function* busyScheduler({ history }: Known): Generator<Advice> {
   yield {
     tone: "warn",
     what: `The scheduler itself is busy ${Math.round(100 * share)} % of the time.`,
-    todo: "Tasks may wait for it. Let each task do more, for example several inputs at once.",
+    todo: "It may be the bottleneck. Use larger tasks, for example by batching inputs.",
     link: linkTo("tasks"),
   };
 }
@@ -148,7 +148,7 @@ function* oneFunction({ status }: Known): Generator<Advice> {
   yield {
     tone: "soft",
     what: `All threads are busy with ${name}${each}.`,
-    todo: "More workers make it end sooner; its profile tells where its time goes.",
+    todo: "Add workers to finish sooner; the profile shows where the time goes.",
     link: linkTo("profile", { function: name }),
   };
 }
@@ -161,8 +161,8 @@ function* idleThreads({ status }: Known): Generator<Advice> {
   const [most] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
   yield {
     tone: "soft",
-    what: `${number(idle)} of ${count(status.threads, "thread")} have nothing to do.`,
-    todo: `${count(forInputs, "task")} wait for the results of others, such as ${most?.of.name}.`,
+    what: `${number(idle)} of ${count(status.threads, "thread")} are idle.`,
+    todo: `${count(forInputs, "task")} wait for dependencies, such as ${most?.of.name}.`,
     link: linkTo("graph"),
   };
 }
@@ -172,7 +172,7 @@ function* onDisk({ status }: Known): Generator<Advice> {
   if (spilledBytes < heldBytes / 5 || spilledBytes < 2 ** 30) return;
   yield {
     tone: "soft",
-    what: `${bytes(spilledBytes)} of results are on disk, since memory is short.`,
+    what: `${bytes(spilledBytes)} of results were spilled to disk because memory is low.`,
     todo: "Reading them back takes time: more workers or smaller results help.",
     link: linkTo("workers"),
   };

@@ -43,8 +43,8 @@ export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps
             <th>running</th>
             <th>waiting</th>
             <th>failed</th>
-            <th>one takes</th>
-            {isBrief ? null : <th title="Time of all runs, and its share">in all</th>}
+            <th>per task</th>
+            {isBrief ? null : <th title="Total compute time, and its share">total time</th>}
           </tr>
         </thead>
         <tbody>

@@ -38,7 +38,7 @@ export function Headline({ status, recorded }: HeadlineProps) {
           name="running"
           tone="running"
           value={number(running)}
-          note={`of ${count(threads, "thread")} at work`}
+          note={`of ${count(threads, "thread")} busy`}
         />
         <Tile
           name="waiting"
@@ -97,10 +97,10 @@ function waitingFor({ tasks, workerCount }: Status, all: number): string {
   const { waiting = 0, queued = 0, "no-worker": homeless = 0 } = tasks;
   if (workerCount === 0 && queued + homeless > 0) return "for a worker";
   // Calls of a map that have no task of their own yet.
-  if (all > 2 * openTasks(tasks)) return "for their turn";
+  if (all > 2 * openTasks(tasks)) return "to be submitted";
   if (all === 0 || waiting + queued + homeless === 0) return "";
-  if (homeless > waiting + queued) return "for a fitting worker";
-  return waiting > queued ? "for inputs" : "for a free thread";
+  if (homeless > waiting + queued) return "for a suitable worker";
+  return waiting > queued ? "for dependencies" : "for a free thread";
 }
 
 function timeLeft(

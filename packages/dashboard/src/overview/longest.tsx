@@ -8,15 +8,15 @@ import { linkTo } from "../shell/views.js";
 export function Longest({ of: runs }: { of: readonly LongRun[] }) {
   if (runs.length === 0) return null;
   return (
-    <Panel title="Running longest">
+    <Panel title="Longest running">
       <table class="longest">
         <thead>
           <tr>
             <th>function</th>
             <th class="text">task</th>
             <th class="text">inputs</th>
-            <th>running for</th>
-            <th>usually</th>
+            <th>elapsed</th>
+            <th>typical</th>
             <th class="text">worker</th>
           </tr>
         </thead>

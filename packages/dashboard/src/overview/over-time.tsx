@@ -10,11 +10,11 @@ export function OverTime({ status: { threads, memory } }: { status: Status }) {
     <Answer of={useAnswer("history.json", {}, 5000)}>
       {(history) =>
         history.atMs.length < 2 ? (
-          <p class="soft">Begins with the first worker.</p>
+          <p class="soft">Charts appear when the first worker connects.</p>
         ) : (
           <div class="charts">
             <TimeChart
-              title="Threads at work"
+              title="Busy threads"
               history={history}
               column="busyThreads"
               format={number}

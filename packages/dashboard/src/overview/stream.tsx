@@ -25,7 +25,7 @@ export function Stream({ status, workers, room = 360 }: StreamProps) {
       <Answer of={timeline}>
         {(bars) =>
           bars.lastMs === 0 ? (
-            <p class="soft">Nothing has run yet. What runs will stand here, for the whole run.</p>
+            <p class="soft">Nothing has run yet. Tasks appear here as they run.</p>
           ) : (
             <TaskStream {...{ bars, endMs, nameOf, room }} />
           )

@@ -60,9 +60,9 @@ export function WorkerField({ workers, isTroubled }: FieldProps) {
       </div>
       <p class="soft">
         {pointed === null
-          ? "Each cell is a worker: blue as far as its threads work, the line at its left is memory."
+          ? "Each cell is a worker: blue shows busy threads, the line on its left shows memory."
           : `${pointed.name}: ${number(busyThreads(pointed))} of ${number(pointed.threads)} threads ` +
-            `at work, ${bytes(pointed.memoryBytes)} of ${bytes(pointed.memoryLimitBytes)} memory`}
+            `busy, ${bytes(pointed.memoryBytes)} of ${bytes(pointed.memoryLimitBytes)} memory`}
       </p>
     </div>
   );

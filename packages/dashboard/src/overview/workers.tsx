@@ -16,9 +16,9 @@ const fullMemory = 0.8;
 function troubleOf(worker: WorkerStatus, nowMs: number): string | null {
   const { status, memoryBytes, memoryLimitBytes } = worker;
   const silence = silenceOf(worker, nowMs);
-  if (silence > 0) return `silent for ${duration(silence)}`;
+  if (silence > 0) return `unresponsive for ${duration(silence)}`;
   if (status === "paused") return "paused: memory is full";
-  if (status === "closing_gracefully") return "closes, and hands its results over";
+  if (status === "closing_gracefully") return "retiring";
   if (status !== "running") return status;
   if (memoryBytes !== null && memoryLimitBytes !== null) {
     const share = memoryBytes / memoryLimitBytes;
@@ -40,7 +40,7 @@ const namedTroubles = 6;
 /** A row for each, or with many of them a field with a cell for each. */
 export function Workers({ workers, atMs, bars }: WorkersProps) {
   if (workers.length === 0) {
-    return <p class="soft">None is connected. Tasks wait until one is.</p>;
+    return <p class="soft">No workers are connected. Tasks wait for one.</p>;
   }
   if (workers.length <= fewWorkers) return <WorkersTable {...{ workers, atMs, bars }} />;
   const troubled = workers.flatMap((worker) => {
@@ -79,8 +79,8 @@ const share = (part: number | null, whole: number | null): number =>
 /** What the columns are sorted by, most first. */
 const orders = {
   worker: null,
-  "at work": (worker) => share(busyThreads(worker), worker.threads),
-  processor: ({ cpuPercent }) => cpuPercent ?? 0,
+  busy: (worker) => share(busyThreads(worker), worker.threads),
+  CPU: ({ cpuPercent }) => cpuPercent ?? 0,
   memory: ({ memoryBytes, memoryLimitBytes }) => share(memoryBytes, memoryLimitBytes),
   results: ({ heldBytes }) => heldBytes,
   trouble: (worker, atMs) => (troubleOf(worker, atMs) === null ? 0 : 1),
@@ -110,7 +110,7 @@ function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & 
                 aria-sort={name === order ? "descending" : undefined}
               >
                 <button type="button" class="plain" onClick={() => setOrder(name)}>
-                  {name === "trouble" ? "does" : name}
+                  {name === "trouble" ? "activity" : name}
                 </button>
               </th>
             ))}

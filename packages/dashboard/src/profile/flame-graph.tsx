@@ -31,7 +31,7 @@ export function FlameGraph({ of: root, search }: { of: ProfileNode; search: stri
         class="flames"
         ref={host}
         role="application"
-        aria-label="Flame graph: arrows go from call to call, Enter enlarges one"
+        aria-label="Flame graph: arrow keys move between calls, Enter zooms in"
         onKeyDown={(event) => drawn.current?.press(event)}
       />
     </>

@@ -17,7 +17,7 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
   const [search, setSearch] = useState("");
   return (
     <Panel
-      title="What functions do"
+      title="Time by function"
       aside={asked.answer?.samples ? <Sampled of={asked.answer} /> : undefined}
     >
       <div class="tools">
@@ -51,12 +51,12 @@ const Sampled = ({ of: { samples, workers, workerCount } }: { of: Profile }) => 
 
 /** In one sentence, and what would change it. */
 function whyNothing({ workers, workerCount }: Profile, status: Status | undefined): string {
-  if (workerCount === 0) return "No worker is connected: there is nobody to take samples.";
-  if (workers === 0) return "None of the workers that were asked takes samples.";
+  if (workerCount === 0) return "No samples: no workers are connected.";
+  if (workers === 0) return "None of the selected workers is profiling.";
   if ((status?.tasks.processing ?? 0) === 0) {
-    return "No task runs now. Samples are taken while tasks run and this view is open.";
+    return "No tasks are running. Samples are taken while tasks run and this view is open.";
   }
-  return "No samples yet: workers have just begun to take them. They stand here in a few seconds.";
+  return "No samples yet: profiling has just started. They appear in a few seconds.";
 }
 
 function Choices({ query, status }: { query: URLSearchParams; status: Status }) {
@@ -108,15 +108,15 @@ function Hottest({ of: { root }, onChoose }: { of: Profile; onChoose: (name: str
       <thead>
         <tr>
           <th>hottest functions</th>
-          <th>itself</th>
-          <th>with calls</th>
+          <th>self time</th>
+          <th>total time</th>
         </tr>
       </thead>
       <tbody>
         {hot.slice(0, rowsShown).map(({ name, place, own, whole }) => (
           <tr key={`${name} ${place}`}>
             <td>
-              <button type="button" title="Find it" onClick={() => onChoose(name)}>
+              <button type="button" title="Find in the flame graph" onClick={() => onChoose(name)}>
                 {name}
               </button>{" "}
               <small class="soft">{place}</small>

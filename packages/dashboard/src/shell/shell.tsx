@@ -46,7 +46,7 @@ export function Shell({ views }: { views: readonly View[] }) {
           ))}
         </nav>
         <Contact asked={asked} />
-        <button type="button" title="Keys (?)" onClick={() => setHelpOpen(true)}>
+        <button type="button" title="Keyboard shortcuts (?)" onClick={() => setHelpOpen(true)}>
           ?
         </button>
       </header>
@@ -80,8 +80,8 @@ class Guarded extends Component<{ children: ComponentChildren }, { error: unknow
     if (error === null) return this.props.children;
     return (
       <section class="panel">
-        <p class="failed">This view has a fault and cannot be shown: {String(error)}</p>
-        <p>The others go on. Load the page again to try once more.</p>
+        <p class="failed">This view failed to render: {String(error)}</p>
+        <p>The other views still work. Reload the page to try again.</p>
       </section>
     );
   }
@@ -158,11 +158,11 @@ function Contact({ asked }: { asked: Asked<Status> }) {
     return (
       <p class="contact failed" role="status">
         No answer from the scheduler since {clock(answer?.atMs ?? troubleSinceMs)}: {trouble}
-        {answer === undefined ? null : " What you see is from then."} Asking again.
+        {answer === undefined ? null : " Showing the last data received."} Retrying.
       </p>
     );
   }
-  if (answer === undefined) return <p class="contact">One moment …</p>;
+  if (answer === undefined) return <p class="contact">Loading ……</p>;
   return (
     <p class="contact soft" role="status">
       {isRecorded
@@ -194,15 +194,15 @@ function Help({ views, close }: { views: readonly View[]; close: () => void }) {
   const keys = [
     ...views.map(({ name }, i) => [String(i + 1), name]),
     ["Esc", "close details"],
-    ["?", "these keys"],
+    ["?", "show this help"],
     ["← →", "task stream: earlier, later"],
-    ["+ −", "task stream: closer, farther"],
-    ["n", "task stream: follow the present"],
+    ["+ −", "task stream: zoom in, zoom out"],
+    ["n", "task stream: follow live"],
     ["w", "task stream: the whole run"],
   ];
   return (
     <Drawer close={close}>
-      <h1>Keys</h1>
+      <h1>Keyboard shortcuts</h1>
       <dl class="keys">
         {keys.map(([key, meaning]) => (
           <div key={key}>

@@ -8,10 +8,10 @@ import { type Reserved, reserved, reservedLook } from "./looks.js";
 
 const words: Readonly<Record<Reserved, string>> = {
   failed: "failed",
-  waiting: "waits for its own tasks",
+  waiting: "waiting for subtasks",
   transfer: "transfer",
   disk: "disk",
-  convert: "packing",
+  convert: "serialization",
 };
 
 const most = 6;

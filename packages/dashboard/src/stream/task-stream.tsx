@@ -76,7 +76,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
         <button
           type="button"
           aria-pressed={view.spanMs === "recent"}
-          title="Follow the present (n)"
+          title="Follow live (n)"
           onClick={() => setView(recentView)}
         >
           Now
@@ -84,15 +84,15 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
         <button
           type="button"
           aria-pressed={view === wholeRun}
-          title="From its first task on (w)"
+          title="Show the whole run (w)"
           onClick={() => setView(wholeRun)}
         >
           Whole run
         </button>
-        <button type="button" title="Closer (+)" onClick={() => zoom(2)}>
+        <button type="button" title="Zoom in (+)" onClick={() => zoom(2)}>
           +
         </button>
-        <button type="button" title="Farther (−)" onClick={() => zoom(1 / 2)}>
+        <button type="button" title="Zoom out (−)" onClick={() => zoom(1 / 2)}>
           −
         </button>
         {only === workers ? null : (
@@ -125,10 +125,10 @@ function explain(
   const { workersPerRow } = rows;
   const group = workersPerRow === 1 ? "one worker" : count(workersPerRow, "worker");
   const parts = [
-    workersPerRow > 0 ? `Each row is ${group}, filled as far as threads work: click one.` : "",
+    workersPerRow > 0 ? `Each row is ${group}, filled by its share of busy threads: click to expand.` : "",
     joined > 0
       ? `${count(joined, "bar")} shorter than a pixel (${duration(msPerPixel)}) ` +
-        `${joined === 1 ? "is" : "are"} joined with others.`
+        `${joined === 1 ? "is" : "are"} merged with others.`
       : "",
   ];
   return parts.filter((part) => part !== "").join(" ");

@@ -57,11 +57,11 @@ export function StreamTip({ pointed, bars, rows, nameOf, width }: TipProps) {
 const doings: Readonly<Record<Bar["kind"], string>> = {
   compute: "",
   failed: "failed",
-  waiting: "waits for tasks of its own",
+  waiting: "waiting for subtasks",
   transfer: "fetched from other workers",
   "disk-read": "read from disk",
   "disk-write": "written to disk",
-  serialize: "packed to be sent",
+  serialize: "serialized for transfer",
   deserialize: "unpacked",
 };
 
@@ -90,7 +90,7 @@ function Busy({ of, row }: { of: readonly (readonly [string, number])[]; row: Ro
   return (
     <>
       <b>
-        {number(busy)} of {count(row.threads, "thread")} at work
+        {number(busy)} of {count(row.threads, "thread")} busy
       </b>
       {of.map(([name, threads]) => (
         <p key={name}>

@@ -12,7 +12,7 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   const { state, nowMs } = turn;
   state.pollUnderWay = false;
   // As loud as the message that it did not.
-  if (state.pollFailures > 0) turn.out.log.push({ level: "warn", text: "the queue answers again" });
+  if (state.pollFailures > 0) turn.out.log.push({ level: "warn", text: "the batch system answers again" });
   state.pollFailures = 0;
   const byName = new Map<string, JobStatus>();
   for (const status of statuses) byName.set(slotName(status.ref), status);
@@ -43,7 +43,7 @@ export function pollFailed(turn: Turn, message: string): void {
   state.pollUnderWay = false;
   state.pollFailures += 1;
   if (state.pollFailures > 1) return;
-  out.log.push({ level: "warn", text: `the queue does not answer: ${message}` });
+  out.log.push({ level: "warn", text: `the batch system does not answer: ${message}` });
 }
 
 export function planPoll(turn: Turn): void {

@@ -22,7 +22,7 @@ export function answerWaiters(turn: Turn): void {
 
 /** Why this many workers will never be here; null: they may still come. */
 function verdict({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: number) {
-  const counted = `${here} of ${workers} workers are here`;
+  const counted = `${here} of ${workers} workers are connected`;
   // What the jobs said is worth waiting for: reading it takes no time.
   if (state.isBroken && state.tails.size > 0 && nowMs < deadlineMs) return null;
   const obstacle = obstacleOf(state);
@@ -31,7 +31,7 @@ function verdict({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: 
   const failure = state.failures.at(-1);
   // Those that wait or start now say nothing of why those before them are not here.
   const before = failure === undefined ? "" : ` Before, ${failure.text}`;
-  return `${counted} after the time given. ${waitingFor(state)}${before}`;
+  return `${counted} after the timeout. ${waitingFor(state)}${before}`;
 }
 
 /** What keeps jobs from ever running, and how many workers there can be all the same. */

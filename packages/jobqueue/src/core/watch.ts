@@ -30,13 +30,13 @@ function overdue(turn: Turn, slot: Slot): void {
       fail(
         turn,
         slot,
-        `job ${name} runs, but its workers did not come within ${limits.startMs / 1000} s`,
+        `job ${name} is running, but its workers did not connect within ${limits.startMs / 1000} s`,
       );
       cancel(turn, slot, "failed");
       return;
     case "silent":
       // Not a failure of the job: its node, or the network, is gone.
-      turn.out.log.push({ level: "warn", text: `job ${name} has fallen silent and is replaced` });
+      turn.out.log.push({ level: "warn", text: `job ${name} stopped responding and is being replaced` });
       // Those of its workers that are still there hand over first.
       drain(turn, slot, "failed");
       return;
@@ -156,7 +156,7 @@ const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boo
     phase !== "starting");
 
 const atTimeLimit =
-  "timeout, at its time limit. Tasks that were running start again from their beginning: if one " +
+  "timeout, at its time limit. Tasks that were running restart from the beginning: if one " +
   "takes longer than a job may run, ask for a longer walltime, or a partition that allows one";
 
 function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
@@ -202,7 +202,7 @@ function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): 
         ? `, exit code ${status.exitCode}`
         : "";
   const why = status?.reason ? ` (${status.reason})` : "";
-  const when = phase === "queued" || phase === "starting" ? " before its workers were here" : "";
+  const when = phase === "queued" || phase === "starting" ? " before its workers connected" : "";
   return `${outcome ?? "unknown to the queue"}${why}${exit}${when}`;
 }
 

@@ -201,7 +201,7 @@ function parseCondorJson(stdout: string): JobStatus[] {
   if (stdout.trim() === "") return [];
   const jobs = parseJson("condor_q -json", stdout);
   if (!Array.isArray(jobs)) {
-    throw new BatchOutputError("condor_q -json", stdout, "it is no list of jobs");
+    throw new BatchOutputError("condor_q -json", stdout, "it is not a list of jobs");
   }
   return jobs.map(statusOf);
 }

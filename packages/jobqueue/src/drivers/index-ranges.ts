@@ -66,7 +66,7 @@ export const rangeNames = (refs: readonly JobRef[], separator = ""): string[] =>
 export function indicesIn(command: string, text: string): number[] {
   const indices = parseRanges(text);
   if (indices !== null) return indices;
-  throw new BatchOutputError(command, text, "these are no indices of an array");
+  throw new BatchOutputError(command, text, "these are not job array indices");
 }
 
 /** The id on the last line that is one: wrappers at some sites print more. @throws BatchOutputError */

@@ -9,7 +9,7 @@ export function parseJson(command: string, stdout: string): unknown {
   try {
     return JSON.parse(stdout);
   } catch {
-    throw new BatchOutputError(command, stdout, "it is no JSON");
+    throw new BatchOutputError(command, stdout, "it is not valid JSON");
   }
 }
 

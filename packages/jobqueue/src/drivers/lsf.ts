@@ -104,7 +104,7 @@ function memoryOf({ jobMemory, memoryBytes }: ResolvedJob, unit: string): string
   const letter = /^(\w)b?$/i.exec(unit)?.[1]?.toUpperCase() ?? "?";
   const power = units.indexOf(letter) + 1;
   if (power > 0) return String(Math.ceil(bytes / 1000 ** power));
-  throw new JobOptionError("lsfUnits", `${JSON.stringify(unit)} is no unit such as "mb"`);
+  throw new JobOptionError("lsfUnits", `${JSON.stringify(unit)} is not a unit such as "mb"`);
 }
 
 /** `HH:MM`, rounded up. */

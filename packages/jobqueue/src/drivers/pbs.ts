@@ -254,7 +254,7 @@ const forgotten = /^subjob (finished|failed|terminated)$/i;
 /** @throws BatchOutputError */
 function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const match = /^(\d+)(?:\[(\d*)\])?/.exec(id);
-  if (match === null) throw new BatchOutputError("qstat -f", id, "it is no job id");
+  if (match === null) throw new BatchOutputError("qstat -f", id, "it is not a job id");
   const [, jobId = "", index] = match;
   const comment = fields.get("comment") ?? "";
   // The array itself is in the answer as well as its elements.

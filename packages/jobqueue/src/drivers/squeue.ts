@@ -217,17 +217,17 @@ const hopeless: ReadonlyMap<string, string> = new Map([
     "PartitionConfig",
     "the partition does not allow a job of this size or time limit; ask for less",
   ],
-  ["PartitionNodeLimit", "the partition gives no job so many nodes"],
-  ["PartitionTimeLimit", "the partition lets no job run for so long; give a shorter walltime"],
-  ["MaxMemPerLimit", "no job may have so much memory for each core or node; ask for less"],
-  ["BadConstraints", "no node has all that is asked for"],
+  ["PartitionNodeLimit", "the job exceeds the partition's node limit"],
+  ["PartitionTimeLimit", "the job exceeds the partition's time limit; give a shorter walltime"],
+  ["MaxMemPerLimit", "the job exceeds the memory limit per core or node; ask for less"],
+  ["BadConstraints", "no node satisfies the job's constraints"],
   ["AccountNotAllowed", "the account may not use the partition"],
   ["QOSNotAllowed", "the quality of service may not be used there"],
   ["InvalidAccount", "the account does not exist, or is not yours"],
   ["InvalidQOS", "the quality of service does not exist, or is not yours"],
   ["ReservationDeleted", "the reservation does not exist any more"],
   ["ReservationInvalid", "the reservation does not exist, or is not for you"],
-  ["DependencyNeverSatisfied", "a job that it waits for has failed"],
+  ["DependencyNeverSatisfied", "a job that it depends on has failed"],
 ]);
 
 /** Undefined: the wait may end by itself. */
@@ -244,7 +244,7 @@ function adviceFor(reason: string): string | undefined {
   // Limits of a user or an account leave room again when other jobs end.
   if (each === undefined) return undefined;
   if (what === "WallDuration")
-    return `${giver} lets no job run for so long; give a shorter walltime`;
+    return `${giver} does not allow jobs this long; give a shorter walltime`;
   const much = amounts[what] ?? `much of this (${what})`;
   const time = minutes === undefined ? "" : " for so long";
   return `${giver} gives no ${each.toLowerCase()} so ${much}${time}; ask for less`;

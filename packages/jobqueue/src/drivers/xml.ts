@@ -19,9 +19,9 @@ export function rootOf(command: string, stdout: string, name: string): XmlElemen
     if (root?.name === name) return root;
   } catch (error) {
     if (!(error instanceof xml.XmlError)) throw error;
-    throw new BatchOutputError(command, stdout, "it is no whole XML");
+    throw new BatchOutputError(command, stdout, "it is not complete XML");
   }
-  throw new BatchOutputError(command, stdout, `it is no ${name}`);
+  throw new BatchOutputError(command, stdout, `it is not ${name}`);
 }
 
 export const childrenOf = ({ children }: XmlElement): XmlElement[] =>

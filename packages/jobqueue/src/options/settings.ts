@@ -74,7 +74,7 @@ export function readVariables(found: Found): Record<string, string> {
   const variables = entriesOf(found, read, "text");
   const bad = Object.keys(variables).find((name) => !/^[A-Za-z_]\w*$/.test(name));
   if (bad === undefined) return variables;
-  throw new JobOptionError(found.name, `${JSON.stringify(bad)} is no name of a variable`);
+  throw new JobOptionError(found.name, `${JSON.stringify(bad)} is not a valid variable name`);
 }
 
 export function readNumbers(found: Found): Record<string, number> {

@@ -123,7 +123,7 @@ export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): 
   }
   if (folder === null) {
     const why = "its scheduler has no directory where that could be noted";
-    throw new DetachError(`The cluster cannot be left: ${why}`);
+    throw new DetachError(`The cluster cannot be detached: ${why}`);
   }
   return { system: driver.system, name, folder, address: scheduler.address, tag };
 }

@@ -83,7 +83,7 @@ async function whenLate(
     );
   }
   if (ask === null) {
-    line.say(`only ${ready} of ${wanted} workers so far: going on, the others join when they come`);
+    line.say(`only ${ready} of ${wanted} workers so far: continuing, the others join as they start`);
     return "continue";
   }
   const keep = `[k]eep waiting for ${Math.round(timeoutMs / 1000)} s`;

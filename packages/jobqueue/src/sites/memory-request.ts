@@ -53,7 +53,7 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
     const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
     throw new JobOptionError("partition", `${why}: ask for less, or name another partition`);
   }
-  const warning = `${where} has no ${memoryMib} MiB for ${cores} cores: using ${most} MiB`;
+  const warning = `${where} does not allow ${memoryMib} MiB for ${cores} cores: using ${most} MiB`;
   return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
 }
 
@@ -62,7 +62,7 @@ export function parseMemory(value: string | number): number | null {
   if (value === "auto") return null;
   const bytes = parseOption("memPerWorker", () => parseBytes(value));
   if (bytes > 0) return Math.ceil(bytes / mib);
-  throw new JobOptionError("memPerWorker", "a worker needs more than no memory");
+  throw new JobOptionError("memPerWorker", "a worker's memory must be above 0");
 }
 
 /** The most that a job with so many cores may have, in MiB; null: unknown. */

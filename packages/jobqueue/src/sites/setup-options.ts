@@ -116,7 +116,7 @@ const filledIn = (site: Site) => ({
 
 function count(name: string, value: number, least: number): number {
   if (Number.isSafeInteger(value) && value >= least) return value;
-  throw new JobOptionError(name, `${value} is no whole number of at least ${least}`);
+  throw new JobOptionError(name, `${value} is not a whole number of at least ${least}`);
 }
 
 const duration = (name: string, value: number | string): number =>
@@ -125,7 +125,7 @@ const duration = (name: string, value: number | string): number =>
 function directives(lines: readonly string[]): readonly string[] {
   const bad = lines.find((line) => typeof line !== "string" || !/^-[^\r\n]+$/.test(line));
   if (bad === undefined) return lines;
-  throw new JobOptionError("jobExtra", `${JSON.stringify(bad)} is no option of sbatch`);
+  throw new JobOptionError("jobExtra", `${JSON.stringify(bad)} is not an sbatch option`);
 }
 
 /** @throws JobOptionError */

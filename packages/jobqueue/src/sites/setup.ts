@@ -34,7 +34,7 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
   const line = new StatusLine(site.name, standardError);
   const existing = site.isForgiving ? await healthyClient() : undefined;
   if (existing !== undefined) {
-    line.say(`using the client of ${existing.schedulerAddress} that is there; none was started`);
+    line.say(`using the existing client of ${existing.schedulerAddress}; no cluster was started`);
     return existing;
   }
   const cluster = await startWorkers({ setup, site, line });
@@ -88,7 +88,7 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
     });
     if (goesOn) return cluster;
     throw new WorkersNotStartedError(
-      "Stopped before workers had started, as was answered or taken as answered: no job was kept",
+      "Aborted at the prompt (or by its timeout) before workers started: all jobs were cancelled",
     );
   } catch (error) {
     await cluster.close();
@@ -167,7 +167,7 @@ async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine)
   const { nWorkers: ready } = await client.schedulerInfo(0);
   const wanted = cluster.nWorkers;
   const of = ready < wanted ? `${ready} of ${wanted} workers` : counted(ready, "worker");
-  const rest = ready < wanted ? "; the others join when they come" : "";
+  const rest = ready < wanted ? "; the others join as they start" : "";
   line.say(`ready: ${of} at ${client.schedulerAddress}${rest}`);
   if (cluster instanceof SLURMCluster) sayDashboard(cluster, line);
   return client;

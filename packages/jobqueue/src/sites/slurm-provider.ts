@@ -24,11 +24,11 @@ export const slurmProvider: ClusterProvider = {
     const { isQuiet = false, partition, batchSystem, walltime, account, jobOptions } = wish;
     if (!isOnPath("sinfo")) return false;
     // Who has named it gets an error, and not this machine.
-    const line = lineFor("acme", isQuiet || batchSystem !== undefined);
+    const line = lineFor(isQuiet || batchSystem !== undefined);
     const { SLURM_CONF: configuration = "" } = process.env;
     // For a minute sinfo would wait for the file to come.
     if (configuration !== "" && !existsSync(configuration)) {
-      sayAway(line, `SLURM_CONF names ${configuration}, which is not there`);
+      sayAway(line, `SLURM_CONF names ${configuration}, which does not exist`);
       return false;
     }
     const argv = ["sinfo", "--noheader", "--format=%P"];
@@ -65,7 +65,7 @@ export const slurmProvider: ClusterProvider = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: wish.needs !== undefined,
     };
-    const line = lineFor(site.name, isQuiet);
+    const line = lineFor(isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.
     const waitsOn = wish.setupTimeout === undefined;
     const cluster = await startWorkers({ setup, site, line, signal, waitsOn });
@@ -92,10 +92,10 @@ export function siteOf(host: string): Site {
 }
 
 const sayAway = (line: StatusLine, why = "") =>
-  line.say(`SLURM's commands are here, but it does not answer (${why}): using this machine`);
+  line.say(`SLURM's commands are installed, but it does not answer (${why}): using this machine`);
 
-const lineFor = (name: string, isQuiet: boolean): StatusLine =>
-  new StatusLine(name, isQuiet ? { write: () => true } : standardError);
+const lineFor = (isQuiet: boolean): StatusLine =>
+  new StatusLine("acme", isQuiet ? { write: () => true } : standardError);
 
 /** Without starting anything: most machines have no SLURM, and a map should begin at once there. */
 function isOnPath(command: string): boolean {

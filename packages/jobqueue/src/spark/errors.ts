@@ -9,7 +9,7 @@ export class SparkStartError extends AcmeError {
   readonly log: string | null;
 
   constructor(why: string, log: string | null, cause?: unknown) {
-    const more = log === null ? "" : `; all that Spark has said is in ${log}`;
+    const more = log === null ? "" : `; Spark's full output is in ${log}`;
     super(`Spark was not started: ${why}${more}`, { cause });
     this.log = log;
   }

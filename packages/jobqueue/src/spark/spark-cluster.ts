@@ -58,7 +58,7 @@ export class SparkCluster extends JobQueueCluster {
 
   /** Not supported, because Spark tasks end with their driver. @throws DetachError always */
   override detach(): Promise<ClusterContact> {
-    const why = "A cluster on Spark ends with its program, and cannot be left to itself";
+    const why = "A cluster on Spark ends with its program, and cannot be detached";
     return Promise.reject(new DetachError(why));
   }
 

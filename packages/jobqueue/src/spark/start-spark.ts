@@ -130,7 +130,7 @@ function scriptOf(job: ResolvedJob, tag: string): string {
 
 async function endOf({ session, log }: SparkApplication) {
   await session.ended;
-  return { who: "the Spark driver", reason: `what it has said is in ${log}` };
+  return { who: "the Spark driver", reason: `its output is in ${log}` };
 }
 
 /** Tasks end with their driver, and that with its connection to this process. */

@@ -102,7 +102,7 @@ export function step(
   for (const [id, call] of state.calls) judge(state, id, call, nowMs, out);
   for (const [at, { call, heartbeatMs }] of state.members.entries()) {
     if (call === null || nowMs - heartbeatMs < state.limits.silentMs) continue;
-    breakOff(state, `member ${at} has said nothing for ${state.limits.silentMs / 1000} s`);
+    breakOff(state, `member ${at} has not responded for ${state.limits.silentMs / 1000} s`);
   }
   if (state.broken === null) {
     for (const id of state.calls.keys()) if (!start(state, id, nowMs, out)) break;

@@ -15,7 +15,7 @@ const say = (word: MemberWord) => process.stdout.write(`${wordMark}${JSON.string
 async function main(): Promise<void> {
   const launcher = readLauncher(process.env);
   if (launcher === null) {
-    throw new MpiStartError(`${options.launcher} has not told its processes who they are`);
+    throw new MpiStartError(`${options.launcher} did not give its processes their ranks`);
   }
   // Before the first member removes the launcher's variables.
   const isOpenMpi = prefersOpenMpi(launcher);

@@ -43,7 +43,7 @@ export function numbersIn<Name extends string>(
     if (text === "") continue;
     if (!/^\d{1,16}(\.\d+)?$/.test(text)) {
       const given = JSON.stringify(text.slice(0, 100));
-      throw new QueryError(`${name} must be a number from 0 on, and is ${given}`);
+      throw new QueryError(`${name} must be a number of at least 0, and is ${given}`);
     }
     found[name] = Number(text);
   }

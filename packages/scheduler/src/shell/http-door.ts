@@ -45,7 +45,7 @@ export async function listenForHttp(options: DoorOptions): Promise<HttpServer> {
   const place = parseHttpAddress(options.address);
   if (!isLoopback(place.host)) {
     options.onWarning(
-      `HTTP on ${options.address} is plain text: whoever reads along learns the token. ` +
+      `HTTP on ${options.address} is plain text: eavesdroppers can read the token. ` +
         "Listen on 127.0.0.1 and come through `ssh -L` instead.",
     );
   }
@@ -101,7 +101,7 @@ class HttpAddressError extends AcmeError {
 
   constructor(text: string) {
     super(
-      `${JSON.stringify(text)} is no address for the HTTP server: write host:port, :port for all ` +
+      `${JSON.stringify(text)} is not an address for the HTTP server: write host:port, :port for all ` +
         "interfaces, or a port alone for this machine only",
     );
   }

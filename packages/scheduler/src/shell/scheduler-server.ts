@@ -395,8 +395,8 @@ class RunningScheduler implements SchedulerServer {
   }
 
   #crash(error: unknown): void {
-    this.#logger.fatal({ err: error }, "the scheduler made a mistake and ends");
-    const reason = "the scheduler made a mistake";
+    this.#logger.fatal({ err: error }, "the scheduler hit an internal error and is shutting down");
+    const reason = "the scheduler hit an internal error";
     this.#closing ??= this.#shutDown({ reason, error }, "everybody");
   }
 

@@ -63,7 +63,7 @@ function errorIn(decoded: unknown): Error {
   const part = decoded as ErrorPart;
   if ("error" in part) return errorOf(part.error);
   const thrown = part.value;
-  const message = `a task threw a value that is no Error: ${text(thrown)}`;
+  const message = `a task threw a value that is not an Error: ${text(thrown)}`;
   return new RemoteError(message, { cause: thrown });
 }
 

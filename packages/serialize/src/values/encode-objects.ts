@@ -274,9 +274,9 @@ function refuseUnreadable(encoder: ValueWalk, value: object): void {
     `value is an instance of ${found.kind.name || "an anonymous class"} with private state ` +
       `(${found.privateMember}), which no code outside its class can read`,
     {
-      given: "pass the data it is made from, or tell how it travels with registerClass()",
+      given: "pass the data it is made from, or define its serialization with registerClass()",
       returned:
-        "return the data it is made from, or tell how it travels with registerClass() in the " +
+        "return the data it is made from, or define its serialization with registerClass() in the " +
         "program that submits the task",
     },
   );

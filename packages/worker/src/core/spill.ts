@@ -144,7 +144,7 @@ export function loadEnded(core: Core, event: Extract<WorkerEvent, { type: "loade
     wakeWaiters(core, task);
     return;
   }
-  const message = "A spilled value cannot be read back; it is computed or fetched anew";
+  const message = "A spilled value cannot be read back; it is computed or fetched again";
   log(core, "error", message, { key: task.key });
   send(core, { op: "release-worker-data", key: task.wire, stimulus_id: core.stimulusId });
   release(core, task);
@@ -198,5 +198,5 @@ function pauseForDisk(core: Core): void {
 
 function endDiskPause(core: Core): void {
   if (!core.state.pausedFor.delete("disk")) return;
-  log(core, "info", "The spill disk is no longer in the way");
+  log(core, "info", "Spilling to disk works again");
 }

@@ -198,7 +198,7 @@ async function nameFinding(about: string, host: string): Promise<Finding> {
     return ok(about, `${host} is ${(await lookup(host)).address}`);
   } catch (error) {
     const advice = "start the scheduler with --host and an address that all machines can reach";
-    return fail(about, `nobody knows ${host}: ${(error as Error).message}`, advice);
+    return fail(about, `cannot resolve ${host}: ${(error as Error).message}`, advice);
   }
 }
 
@@ -275,7 +275,7 @@ async function reachFinding(address: string, security: Security | undefined): Pr
 function adviceFor(error: Error): string {
   const text = `${error.message} ${String(error.cause)}`;
   if (/ECONNREFUSED/.test(text)) {
-    return "nobody listens there: has the scheduler ended, or does it listen on another address?";
+    return "nothing is listening there: has the scheduler ended, or does it listen on another address?";
   }
   if (/EHOSTUNREACH|ENETUNREACH/.test(text)) {
     return "no route: choose the scheduler's network with --host or --interface";

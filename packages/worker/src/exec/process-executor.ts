@@ -117,7 +117,7 @@ export class ProcessExecutor extends Executor {
     if (signal === null) return endedWith(code ?? "unknown");
     const said = tail.trim() === "" ? "" : `; its last words: ${tail.trim().slice(-500)}`;
     if (endedForMemory.delete(this.#child.pid as number)) {
-      const what = `took more memory than its worker may have, and was ended${said}`;
+      const what = `exceeded its worker's memory limit and was killed${said}`;
       return { what, advice: memoryAdvice(limit), death: "memory" };
     }
     const what = `was killed by ${signal}${said}`;
@@ -126,7 +126,7 @@ export class ProcessExecutor extends Executor {
       return { what, advice, death: "crashed" };
     }
     const advice =
-      "if nobody killed it, the machine was out of memory: see dmesg, ask for more memory";
+      "the machine was probably out of memory: see dmesg, ask for more memory";
     return { what, advice, death: "killed" };
   }
 }

@@ -227,7 +227,7 @@ class RunningWorker implements WorkerServer {
       step: (events, nowMs) => this.#step(events, nowMs),
       act: (out, events) => this.#act(out, events),
       onCrash: (error) => {
-        const message = "the worker made a mistake";
+        const message = "the worker hit an internal error";
         this.#logger.fatal({ err: error }, `${message} and ends`);
         void this.#shutDown({ exitCode: exitCodes.mistake, message });
       },

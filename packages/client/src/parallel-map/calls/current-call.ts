@@ -93,7 +93,7 @@ export class CurrentCall implements ProgramContext {
 
   /** Its time is over. Resolves when its programs have stopped, so that no other attempt meets them. */
   async timeOut(): Promise<void> {
-    this.#timeUp?.abort(new DOMException("The call's time limit is over", "TimeoutError"));
+    this.#timeUp?.abort(new DOMException("The call exceeded its time limit", "TimeoutError"));
     await this.#programs;
   }
 

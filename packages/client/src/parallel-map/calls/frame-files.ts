@@ -73,7 +73,7 @@ export interface FilePart {
 /** @throws Error if the file ends before */
 export function readPart({ path, bytes, size }: FileStart, { at, length }: FilePart): Uint8Array {
   if (at + length <= bytes.length) return bytes.subarray(at, at + length);
-  if (at + length > size) throw new Error("it is cut");
+  if (at + length > size) throw new Error("it is truncated");
   return readInto(path, at, new Uint8Array(length));
 }
 
@@ -88,7 +88,7 @@ export function locateFrames(file: FileStart): FilePart[] {
     const mark = take(1);
     if (marks === listMarks && (mark & 0xf0) === shortListMark) return mark - shortListMark;
     for (const [width, known] of marks) if (mark === known) return take(width);
-    throw new Error("it is no msgpack list of binaries");
+    throw new Error("it is not a msgpack list of binaries");
   };
   const frames: FilePart[] = [];
   for (let left = takeLength(listMarks); left > 0; left--) {
@@ -97,7 +97,7 @@ export function locateFrames(file: FileStart): FilePart[] {
     at += length;
   }
   if (at !== file.size)
-    throw new Error(at > file.size ? "it is cut" : "it has bytes after its end");
+    throw new Error(at > file.size ? "it is truncated" : "it has bytes after its end");
   return frames;
 }
 

@@ -471,7 +471,7 @@ function asArrays(layout: ResultLayout, calls: number): ResultStore {
       if (!arrays) {
         throw new ResultValueError(
           index,
-          (spell) => `it is no array, as ${spell("resultShape")} asks for`,
+          (spell) => `it is not an array, which ${spell("resultShape")} requires`,
           undefined,
         );
       }

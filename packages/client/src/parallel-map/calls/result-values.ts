@@ -79,7 +79,7 @@ export function resultLayout(shape: ResultShape, dtype: string | null): ResultLa
   }
   const isSize = (size: unknown) =>
     size === Number.POSITIVE_INFINITY || (Number.isSafeInteger(size) && (size as number) >= 0);
-  if (!slot.every(isSize)) throw wrong("dimensions are whole numbers from 0 on");
+  if (!slot.every(isSize)) throw wrong("dimensions must be non-negative integers");
   return { slot, stackAt, dtype };
 }
 
@@ -95,9 +95,9 @@ export function checkDims(names: readonly string[], shape: ResultShape | undefin
   if (!Array.isArray(names) || names.length !== shape?.length) {
     throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);
   }
-  if (new Set(names).size < names.length) throw wrong("each dimension has a name of its own");
+  if (new Set(names).size < names.length) throw wrong("dimension names must be unique");
   const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || taken.test(name));
-  if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} cannot name one, give another`);
+  if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} is not a valid dimension name`);
 }
 
 /** @throws ArgumentError if numpy has no such type, or it is none of numbers */
@@ -111,7 +111,7 @@ export function resultDtype(name: string): string {
     });
   }
   throw new ArgumentError(
-    (spell) => `${spell("resultDtype")} "${name}" is text: give a type of numbers`,
+    (spell) => `${spell("resultDtype")} "${name}" is text: give a numeric type`,
   );
 }
 
@@ -317,6 +317,6 @@ function whyNot({ code, message, fields }: Hdf5Error, dtype: string): Wording {
       `compute without ${spell("resultShape")} and ${spell("resultDtype")} to keep it as it is`;
   }
   return (spell) =>
-    `element ${at} (${value}) does not survive from ${from} to ${dtype}; ` +
+    `element ${at} (${value}) cannot be converted exactly from ${from} to ${dtype}; ` +
     `give another ${spell("resultDtype")}, or round it before it is returned`;
 }

@@ -86,8 +86,8 @@ export async function detachRun(given: MapPlan, own: OwnOptions): Promise<Detach
     `${given.inputs.count - folder.found} calls of ${request.name} are submitted; the coordinator runs ${where}`,
   );
   say(`state and progress: npx @acme/acme results ${run}`);
-  say(`wait for the end:   npx @acme/acme results ${run} --wait`);
-  say(`stop it:            npx @acme/acme cancel ${run}`);
+  say(`wait until it ends: npx @acme/acme results ${run} --wait`);
+  say(`cancel it:          npx @acme/acme cancel ${run}`);
   return { folder: request.folder, resultsContainer: folder.container, job };
 }
 
@@ -99,9 +99,9 @@ function refuseUndetachable({ inputs, options }: MapPlan, own: OwnOptions): void
     [signal ?? onProgress, "outlives this process: use cancelRun() and describeRun()"],
     [!leavesFiles(output), `keeps its results in files, not with output "${output}"`],
     [inputs.isLazy, "needs inputs that can be stored: give lists instead of iterators"],
-    [resume?.plan, "makes calls: leave the dry run out"],
-    [coordinator !== "job" && coordinator !== "here", 'has its coordinator in a "job" or "here"'],
-    [typeof thenCommand !== "string", "ends with a command that is a text"],
+    [resume?.plan, "cannot be a dry run"],
+    [coordinator !== "job" && coordinator !== "here", 'needs "job" or "here" as its coordinator'],
+    [typeof thenCommand !== "string", "needs a string as thenCommand"],
   ] as const;
   const [, why] = problems.find(([isSo]) => isSo) ?? [];
   if (why !== undefined) throw new ArgumentError(`a detached run ${why}`);
@@ -116,7 +116,7 @@ async function checkedRequest(
 ): Promise<Request> {
   let memoryEstimate: number | undefined;
   const estimate = async () => {
-    say("making a few calls here, to know how much memory they take");
+    say("running a few calls locally to estimate their memory use");
     memoryEstimate = await estimateMemory?.().catch(() => undefined);
     return memoryEstimate;
   };

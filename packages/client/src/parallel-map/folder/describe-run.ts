@@ -410,12 +410,12 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
   const { output = "files" } = run;
   const { names, files, written, inside } = await endedCalls(known);
   const { leftOver, others } = names;
-  const temporary = "a temporary file of a process that died";
+  const temporary = "a temporary file left by a process that died";
   const problems: VerifyProblem[] = leftOver
     .filter(isTemporaryName)
     .map((file) => problem("left-over", join(payload, file), temporary));
   for (const file of output === "serialized" ? [] : others) {
-    problems.push(problem("left-over", join(payload, file), "this is no result of the run"));
+    problems.push(problem("left-over", join(payload, file), "this file is not a result of the run"));
   }
   await forEachFile(files, async ([index, file]) => {
     const found = await checkFile(payload, file, written.get(index));
@@ -429,7 +429,7 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
   }
   if (output !== "serialized" && !(await isCompleteFile(container))) {
     problems.push(
-      problem("structure", container, "the container is missing or cut: resume the run"),
+      problem("structure", container, "the container is missing or truncated: resume the run"),
     );
   }
   problems.sort((a, b) => (a.index ?? -1) - (b.index ?? -1));
@@ -460,7 +460,7 @@ async function checkFile(
     return undefined;
   }
   if ((await describeResult(payload, file)) !== undefined) return undefined;
-  return problem("structure", path, "it is cut or damaged: resume the run");
+  return problem("structure", path, "it is truncated or damaged: resume the run");
 }
 
 /**

@@ -214,14 +214,14 @@ async function putInside(known: KnownRun): Promise<void> {
   const missing = content.results.filter((result) => result === undefined).length;
   if (missing > 0) {
     throw new ArgumentError(
-      `${missing} of ${content.count} calls have no result yet: go on with the run first, then tidy it`,
+      `${missing} of ${content.count} calls have no result yet: resume the run first, then tidy it`,
     );
   }
   // An earlier session may have put all there, when the files were already being taken away.
   if (isInContainer(known.run)) throw new ArgumentError(`${container} is damaged`);
   if (await holdResults(content)) return;
   throw new ArgumentError(
-    `some results of ${payload} cannot be read: verify() names them, and going on with the ` +
+    `some results of ${payload} cannot be read: verify() names them, and resuming the ` +
       "run computes them again",
   );
 }
@@ -259,7 +259,7 @@ export async function cleanup({
   folder = ".",
 }: CleanupOptions): Promise<CleanupReport> {
   if (!(olderThanDays >= 0)) {
-    throw new ArgumentError(`olderThanDays is ${olderThanDays}: give a number of days from 0 on`);
+    throw new ArgumentError(`olderThanDays is ${olderThanDays}: give a number of days, 0 or more`);
   }
   const removed: string[] = [];
   const kept: string[] = [];
@@ -296,7 +296,7 @@ export async function tidyRunFolders(
   if (removed.length > 0)
     notes.push(`${counted(removed.length, "run folder")} older than ${olderThanDays} days removed`);
   if (kept.length > 0)
-    notes.push(`${counted(kept.length, "run folder")} kept: in use, or not ours to remove`);
+    notes.push(`${counted(kept.length, "run folder")} kept: in use, or no permission to remove`);
   return notes;
 }
 

@@ -301,7 +301,7 @@ function compareOptions({ rules, options: { seed } }: MapOnDisk, { run, paths }:
   const now = JSON.stringify(storedRules(isOlder ? { ...rules, dtype: "float64" } : rules));
   if (now !== JSON.stringify({ resultShape, resultDtype, output })) {
     const why: Wording = (spell) =>
-      `output, ${spell("resultShape")} or ${spell("resultDtype")} is not what it was`;
+      `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
     throw new InputsChangedError(paths.records, why);
   }
   if (seed === undefined || seed === (run.seed ?? 0)) return;

@@ -52,7 +52,7 @@ export class OwnerToken {
     }
     throw new RunFolderLostError(
       folder,
-      "others keep taking it: run this again when they are done",
+      "other processes keep locking it: run this again when they are done",
     );
   }
 

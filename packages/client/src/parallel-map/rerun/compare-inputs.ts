@@ -58,7 +58,7 @@ export async function compareInputs(
   const matched = matchCalls(earlier, keys);
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
   if (differences.length > 0 && before && (await sharedKey(before)) !== (await sharedKey(inputs))) {
-    differences.unshift("what all calls get has changed");
+    differences.unshift("the shared arguments have changed");
   }
   const isRevised = differences.length > 0 || keys.some((key, at) => key !== earlierKeys[at]);
   return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };

@@ -58,6 +58,6 @@ export function updateText(reader: ComputeMapOptions["advice"], isCode: boolean)
   const first = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
   return (
     `Give ${first}${update} to compute what differs (${plan} shows what), or another ${place} to ` +
-    "compute all anew."
+    "start from scratch."
   );
 }

@@ -141,7 +141,7 @@ async function readValue({ known, calls, table }: OpenResults, id: number): Prom
       outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
     }
   } catch (error) {
-    throw new NoResultError(id, `${(error as Error).message}: verify() says what to do`, error);
+    throw new NoResultError(id, `${(error as Error).message}: run verify() for details`, error);
   }
   for (const { path, output = "result_0" } of objectFiles(calls.payload, result)) {
     outputs.set(output, await readSerialized(path));

@@ -29,8 +29,8 @@ export function killedWorker(
 ): Serialized {
   const advice = "Look for memory use or a crash in native code; see the worker's log.";
   const message =
-    `Task ${show(task)} was given up: ${deaths} processes or threads of workers died while they ` +
-    `ran it, the last on ${worker}. ${words ? `It said: ${words}` : advice}`;
+    `Task ${show(task)} was given up: ${deaths} worker processes or threads died while ` +
+    `running it, the last on ${worker}. ${words ? `Last output: ${words}` : advice}`;
   const memory = memoryLimitBytes === null ? {} : { memory_limit: memoryLimitBytes };
   const fields = { key: show(task), wire: task.wire, worker, deaths, death, ...memory };
   return schedulerError("KILLED_WORKER", message, fields);

@@ -292,7 +292,7 @@ export function unreachable(turn: Turn, link: Link, why: string): void {
   const worker = turn.state.workerOfLink.get(link);
   if (worker === undefined || worker.lastSeenMs > worker.probedMs) return;
   const seconds = Math.round((turn.nowMs - worker.lastSeenMs) / 1000);
-  const reason = `silent for ${seconds} s, and its machine cannot be reached: ${why}`;
+  const reason = `no heartbeat for ${seconds} s, and its machine cannot be reached: ${why}`;
   removeWorker(turn, worker, { expected: false, reason });
 }
 
@@ -314,7 +314,7 @@ export function removeSilent(turn: Turn): void {
     for (const worker of [...state.workers.values()]) {
       if (turn.nowMs - worker.lastSeenMs >= allowedMs) {
         const seconds = Math.round((turn.nowMs - worker.lastSeenMs) / 1000);
-        removeWorker(turn, worker, { expected: false, reason: `silent for ${seconds} s` });
+        removeWorker(turn, worker, { expected: false, reason: `no heartbeat for ${seconds} s` });
         haveReplaced(turn, worker);
       } else oldestMs = Math.min(oldestMs, worker.lastSeenMs);
     }

@@ -59,11 +59,11 @@ export function taskDetails(state: State, key: TaskKey): TaskDetails {
 }
 
 function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
-  if (failure !== null) return `It failed, and nobody wants its result any more: ${failure.error}`;
+  if (failure !== null) return `It failed, and its result has been released: ${failure.error}`;
   if (wasKnown) return "Nobody wants its result any more. Who submits it again has it run again.";
   return (
-    "The scheduler does not know this key: it was never submitted, or nobody has wanted its result " +
-    "for a long time."
+    "The scheduler does not know this key: it was never submitted, or it was released " +
+    "long ago."
   );
 }
 

@@ -18,7 +18,7 @@ import { identity, keysIn, type Whereabouts, workerIdentity } from "./status.js"
 export function explain(state: EngineState, key: TaskKey): string {
   const task = state.tasks.get(key);
   if (task === undefined) {
-    return "The scheduler does not know this key: it was never submitted, or nobody wants it now.";
+    return "The scheduler does not know this key: it was never submitted, or it has been released.";
   }
   switch (task.state) {
     case "released":

@@ -361,7 +361,7 @@ function whyNot({ state }: Turn, question: Question): string {
   }
   if (failures > 0) {
     const risk = isLarge(question) ? `. Workers are not put at risk for it again. ${hint}` : "";
-    return `Nobody could unfold the graph, tried ${failures} times. The last to try said: ${lastError}${risk}`;
+    return `The graph could not be materialized, tried ${failures} times. Last error: ${lastError}${risk}`;
   }
   const known = state.questions.helper;
   const its =
