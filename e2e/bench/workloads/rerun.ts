@@ -50,7 +50,7 @@ async function run(repetition: Repetition, what: string[], fullCalls: number): P
   };
   return {
     ...(isOurs && (await timed("first run", `${calls}/${calls}`))),
-    ...(await timed("nothing to do", isOurs ? "there already" : "Nothing to be done")),
+    ...(await timed("nothing to do", isOurs ? "already exist" : "Nothing to be done")),
   };
 }
 

@@ -228,7 +228,7 @@ const methodsWithOptions = (name: string, kind: Methods & { prototype: Methods }
 const classes = Object.entries(acme).filter(([, value]) => /^class\b/.test(String(value)));
 
 const codes = /^(BAD_ARGUMENT|JOB_OPTION|LOCAL_CLUSTER|NOT_CALLABLE)$/;
-const helps = /give |there (are|is)|as in |such as |say |write |pass |no whole number|of /;
+const helps = /give |there (are|is)|as in |such as |say |write |pass |not a whole number|of /;
 
 test.each(Object.entries(table))(
   "%s says which argument is wrong",

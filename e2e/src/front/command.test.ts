@@ -42,11 +42,11 @@ it("gives the token to no stranger on the port of a scheduler that is gone", asy
   stranger.close();
   expect([status.exitCode, asked]).toEqual([1, 0]);
   expect(status.stderr).toMatch(
-    /Nobody of the cluster gone answers .* npx acme-scheduler --name gone/,
+    /The scheduler of cluster gone does not answer .* npx acme-scheduler --name gone/,
   );
   const env = await cluster.acme("env", "gone");
   expect([env.exitCode, env.stdout]).toEqual([0, expect.stringMatching(/^export DASK_SCHEDULER/)]);
-  expect(env.stderr).toMatch(/^acme: Nobody of the cluster gone answers at tls:/);
+  expect(env.stderr).toMatch(/^acme: The scheduler of cluster gone does not answer at tls:/);
   const nobody = await cluster.acme("env", "nobody");
   expect([nobody.exitCode, nobody.stdout]).toEqual([1, ""]);
   expect(nobody.stderr).toMatch(/^acme: There is no cluster directory/);

@@ -90,7 +90,7 @@ it("says why it cannot connect, and leaves nothing", async (context) => {
   const failures = [
     [await connect("login", "nowhere"), /There is no cluster nowhere on that machine/],
     [await connect("no-such-host.invalid", "a"), /ssh to no-such-host.invalid failed/],
-    [await connect("--", "-oProxyCommand=true", "a"), /is no user@host/],
+    [await connect("--", "-oProxyCommand=true", "a"), /valid user@host/],
     [await connect("login", "a;b"), /cannot be the name of a cluster/],
   ] as const;
   for (const [{ exitCode, stdout, stderr }, why] of failures) {

@@ -62,7 +62,7 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   expect(map.stderr).toContain("RangeError: no twos");
   const results = await acme("results", "out", "--paths");
   expect(results.stderr).toContain(
-    "  call 2 (x: 2): RangeError: no twos\nto go on: npx @acme/acme resume ",
+    "  call 2 (x: 2): RangeError: no twos\nto resume: npx @acme/acme resume ",
   );
   expect(results.stdout.split("\n")).toHaveLength(3);
   writeFileSync(join(cwd, "analysis.ts"), analysis.replace("x === 2", "x === 1000"));
@@ -82,10 +82,10 @@ test("of two functions in a folder advice names the one, in words of the command
   const where = ["-w", "1", "-o", "two"];
   await acme("map", "./analysis.ts#power", "-i", "0:2", "--share", "by=3", ...where);
   const map = await acme("map", "./analysis.ts#picky", "-i", "0:4", ...where);
-  expect(map.stderr).toContain("to go on with it: npx @acme/acme resume two --name picky");
+  expect(map.stderr).toContain("to resume: npx @acme/acme resume two --name picky");
   expect((await acme("results", "two")).stderr).toContain(" or --name power");
   const results = await acme("results", "two", "--name", "picky");
-  expect(results.stderr).toMatch(/to go on: npx @acme\/acme resume .*two --name picky/);
+  expect(results.stderr).toMatch(/to resume: npx @acme\/acme resume .*two --name picky/);
   writeFileSync(join(cwd, "analysis.ts"), analysis.replace("x === 2", "x === 1000"));
   const changed = ["--name", "picky", "--function", "analysis.ts#picky"];
   const { stderr } = await acme("resume", "two", ...changed, "-w", "1");
@@ -118,7 +118,7 @@ test("calls once per row of a table; a program that is not there is told of once
   expect(map.stdout, map.stderr).toBe('"007 34"\n"012 n/a"');
   const missing = await acme("map", "-c", "no-such-program {participant_id}", ...words);
   expect(missing.exitCode).toBe(1);
-  expect(missing.stderr.match(/in no folder of PATH there/g)).toHaveLength(1);
+  expect(missing.stderr.match(/not in PATH/g)).toHaveLength(1);
   expect(missing.stderr).toContain("  2 times: calls 0, 1");
 });
 
@@ -128,11 +128,11 @@ test("words that make no sense end with 2, and touch nothing", async () => {
     [["map"], /give a function, as .* or a program with --command/],
     [["map", "analysis.ts#nothing", "-i", "1"], /exports no function nothing; it exports .*picky/],
     [["map", "analysis.ts#power", "-i", "0:3", "-i", "0:4"], /add --grid for a call with each/],
-    [["map", "analysis.ts#picky", "-i", "0:3", "--result-shape", "x"], /"x" is no size/],
+    [["map", "analysis.ts#picky", "-i", "0:3", "--result-shape", "x"], /"x" is not a size/],
     [["map", "analysis.ts#picky", "-i", "0:3", "--workers", "many"], /Give a whole number/],
     [["map", "analysis.ts#picky", "-i", "0:3", "--on-error", "cry"], /Allowed choices/],
-    [["map", "-c", "awk {print}  {", "-i", "0:3"], /a brace that is meant as such is doubled/],
-    [["map", "-c", "echo {0} > out.txt", "-i", "0:3"], /no shell reads .* "sh -c 'echo \{0\} >/],
+    [["map", "-c", "awk {print}  {", "-i", "0:3"], /literal brace/],
+    [["map", "-c", "echo {0} > out.txt", "-i", "0:3"], /not run by a shell.* "sh -c 'echo \{0\} >/],
     [["map", "-c", "echo {0}", "-i", "0:3", "--log", "all.log"], /as in all\.\{taskId\}\.log/],
     [
       ["map", "-c", "echo {age}", "-i", "id=a,b"],
@@ -167,7 +167,7 @@ test("Ctrl-C keeps what is done, says how to go on, and ends with 130", async ()
   running.kill("SIGINT");
   const { exitCode, stderr } = await running;
   expect(exitCode).toBe(130);
-  expect(stderr).toMatch(/2 of 6 calls of slow are done\n.*to go on with it/);
+  expect(stderr).toMatch(/2 of 6 calls of slow are done\n.*to resume/);
   const { stdout } = await acme("results", "out", "--json");
   expect(JSON.parse(stdout)).toMatchObject({ done: 2, failed: 0, missing: 4 });
 });

@@ -19,7 +19,7 @@ it("tells the same of failures everywhere, and nothing that is no number", async
   const { stdout: link } = await cluster.acme("status", cluster.name);
   const page = await browser.open(link);
   await page.getByText("No tasks yet").first().waitFor();
-  expect(await textOf(page)).toContain("None is connected");
+  expect(await textOf(page)).toContain("No workers are connected");
   expect(await textOf(page)).not.toMatch(noNumber);
   const client = await Client.connect({ schedulerFile: cluster.contactFile });
   const root = (x: number) => {
@@ -123,7 +123,7 @@ it("can be used by keyboard alone, and is a report without a scheduler", async (
   await page.keyboard.press("Escape");
   await expect.poll(() => page.locator(".drawer").count()).toBe(0);
   await page.keyboard.press("?");
-  await page.getByRole("heading", { name: "Keys" }).waitFor();
+  await page.getByRole("heading", { name: "Keyboard shortcuts" }).waitFor();
   expect(await textOf(page)).not.toMatch(noNumber);
   expect(browser.complaints).toEqual([]);
 });

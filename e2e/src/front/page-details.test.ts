@@ -46,7 +46,7 @@ it("finds the third failure, its task and its worker", async (context) => {
   await third.getByRole("link", { name: futures[4]!.key }).click();
   const drawer = page.locator(".drawer");
   await drawer.getByText("It failed: RangeError: row 4 has <b>no</b>").waitFor();
-  expect(await textOf(page, ".drawer")).toMatch(/Needed by 1 task report-\S+ failed/);
+  expect(await textOf(page, ".drawer")).toMatch(/Dependents 1 task report-\S+ failed/);
   expect(await page.locator("b:text-is('no'), img").count()).toBe(0);
   await drawer
     .getByRole("link", { name: /:\/\/127/ })
@@ -90,7 +90,7 @@ it("counts failed calls of a map as the program does, with what they got and pri
   const index = Number(/call (\d+)/.exec(await third.innerText())?.[1]);
   expect(error.failedIndexes).toContain(index);
   expect(await third.innerText()).toContain(`Arguments\n${index}, 7`);
-  expect(await third.innerText()).toContain(`Printed last\nreading <i>${index}</i>`);
+  expect(await third.innerText()).toContain(`Last output\nreading <i>${index}</i>`);
   const inputs = await page.locator(".incidents summary .inputs").allInnerTexts();
   expect(inputs.sort()).toEqual(error.failedIndexes.map((i: number) => `${i}, 7`).sort());
   await page.getByRole("link", { name: "Overview" }).click();
@@ -116,10 +116,10 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   expect(lines?.match(/M/g)).toHaveLength(3);
   await page.locator(`.node[title^="${sums[0]!.key}"]`).click();
   const drawer = page.locator(".drawer");
-  await drawer.getByText("waiting for inputs").waitFor();
-  expect(await textOf(page, ".drawer")).toMatch(/It waits for 2 input\(s\).* Needs 2 tasks load/);
+  await drawer.getByText("waiting for dependencies").waitFor();
+  expect(await textOf(page, ".drawer")).toMatch(/It waits for 2 input\(s\).* Dependencies 2 tasks load/);
   await drawer.getByRole("link", { name: loaded[1]!.key }).click();
-  await drawer.getByText("Needed by 1 task").waitFor();
+  await drawer.getByText("Dependents 1 task").waitFor();
   cluster.startWorkers(1);
   expect(await Promise.all(sums.map((future) => future.result()))).toEqual([1, 7]);
   await drawer.getByText("It is done").waitFor();
@@ -153,7 +153,7 @@ it("shows where functions spend their time as long as one looks", async (context
   expect(await client.submit((x: number) => x, [1]).result()).toBe(1);
   const page = await dashboardOf(cluster, browser);
   await show(page, "profile");
-  await page.getByText("No task runs now.").waitFor();
+  await page.getByText("No tasks are running.").waitFor();
   const spin = (ms: number) => {
     const until = performance.now() + ms;
     function sumOfRoots() {
@@ -226,7 +226,7 @@ it("tells the same in a report, without a scheduler", async (context) => {
   await page.locator(".drawer").getByText("It failed: Error: </script><b>two</b>").waitFor();
   await show(page, "graph");
   await page.locator('.node[title="last: done"]').click();
-  await expect.poll(() => textOf(page, ".drawer")).toMatch(/last done .* Needs 2 tasks check-/);
+  await expect.poll(() => textOf(page, ".drawer")).toMatch(/last done .* Dependencies 2 tasks check-/);
   await show(page, "events");
   await page.locator(".log").getByRole("link").first().click();
   await page.locator(".drawer").getByText("Idle.").waitFor();

@@ -23,7 +23,7 @@ it("shows a map at work", async (context) => {
   const { stdout: link } = await cluster.acme("status", cluster.name);
   const before = await finished();
   const page = await browser.open(link);
-  await page.getByText("of 2 threads at work").waitFor();
+  await page.getByText("of 2 threads busy").waitFor();
   const text = await textOf(page, ".headline");
   const after = await finished();
   /** What stands after a word. */

@@ -260,7 +260,7 @@ test("arguments of all calls that are very large are worth a word", async () => 
   const large = new ParallelMap(size, [1], shared(new Uint8Array(51_000_000)));
   const options = { client, progress: false, output: "memory" } as const;
   expect(await large.compute(options)).toEqual([51_000_001]);
-  expect(told.join()).toMatch(/^large-shared: what all calls share takes 51 MB/);
+  expect(told.join()).toMatch(/^large-shared: .* 51 MB/);
 });
 
 const chatty = (x: number) => {

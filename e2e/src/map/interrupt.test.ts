@@ -61,7 +61,7 @@ test.each([
   running.kill(signal);
   const { exitCode, all } = await running;
   expect(exitCode).toBe(code);
-  expect(all).toContain(`${name}: cancelling; what is done is kept`);
+  expect(all).toContain(`${name}: cancelling`);
   expect(all).toContain("4 of 20 calls of map are done");
   expect(all).toContain(outputDir);
   expect(readdirSync(join(outputDir, "map_payload")).sort()).toEqual(
@@ -115,7 +115,7 @@ test("before the first call there is no run to go on with", async () => {
   running.kill("SIGINT");
   const { all } = await running;
   expect(all).toContain("0 of 20 calls of map are done");
-  expect(all).not.toContain("to go on with it");
+  expect(all).not.toContain("to resume");
   expect(existsSync(join(outputDir, ".acme", "run.json"))).toBe(false);
 });
 

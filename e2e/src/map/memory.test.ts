@@ -103,5 +103,5 @@ test("why a call died is a field of its error", async () => {
     death: "memory",
     memoryLimitBytes: 300 * MB,
   });
-  expect(error.message).toContain("took more memory than its worker may have");
+  expect(error.message).toContain("worker's memory limit");
 });

@@ -23,7 +23,7 @@ test("a resumed run computes what failed, from the folder alone", async () => {
   const rules = { outputDir, resultShape: [null, 2], advice: "shell" } as const;
   const failure = await pmap.compute({ ...here(), ...rules }).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: "MAP_FAILED", failedIndexes: [1, 5, 9] });
-  expect(String(failure)).toContain(`to go on with it: npx @acme/acme resume ${outputDir}`);
+  expect(String(failure)).toContain(`to resume: npx @acme/acme resume ${outputDir}`);
   const told = JSON.parse(readFileSync(join(outputDir, ".acme/errors/picky_5.json"), "utf8"));
   expect(told).toMatchObject({ index: 5, name: "RangeError", message: "no 5 yet" });
   writeFileSync(flag, "");

@@ -137,6 +137,6 @@ test("options that mean nothing are refused at once", () => {
   const pmap = new ParallelMap(wait, [1]);
   expect(() => pmap.run({ maxInFlight: 0 })).toThrow("maxInFlight is 0");
   expect(() => pmap.run({ timeLimitMs: -1 })).toThrow("timeLimitMs is -1");
-  expect(() => pmap.run({ retries: { max: 1, backoffFactor: 0 } })).toThrow("retries is a whole");
+  expect(() => pmap.run({ retries: { max: 1, backoffFactor: 0 } })).toThrow("retries must be");
   expect(() => pmap.run({ onError: "ignore" as "throw" })).toThrow('onError "ignore" is unknown');
 });

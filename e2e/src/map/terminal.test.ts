@@ -35,7 +35,7 @@ await pmap.compute({ nWorkers: 1, logfile: false, ${options} }).then(
   return { ...seen, screen: screenOf(seen.text) };
 }
 
-const question = /acme: make all calls, \[y\]es or \[n\]o\? \[y, in 120 s by itself\] /;
+const question = /acme: run all calls, \[y\]es or \[n\]o\? \[y, chosen in 120 s\] /;
 
 test("after a dry run it is asked whether to go on, and no makes nothing", async () => {
   const folder = temporaryFolder();
@@ -54,7 +54,7 @@ test("after a dry run any other answer than no makes all calls", async () => {
     [question, "\n"],
   ] as const;
   const { text } = await mapIn(folder, 'outputDir: "out", dryRun: true', { answers });
-  expect(text.match(/make all calls/g)?.length).toBeGreaterThanOrEqual(2);
+  expect(text.match(/run all calls/g)?.length).toBeGreaterThanOrEqual(2);
   expect(text).toContain("computed");
   expect(readdirSync(join(folder, "out", "f_payload"))).toHaveLength(6);
 });
@@ -82,12 +82,12 @@ test("a run that is gone on with says what is there, and its bar begins there", 
   expect(there).toBeGreaterThan(0);
   expect(there).toBeLessThan(6);
   const { text, screen } = await mapIn(folder, 'outputDir: "out"');
-  expect(text).toContain(`acme: ${there} of 6 results are there already, from an earlier run`);
+  expect(text).toContain(`acme: ${there} of 6 results already exist from an earlier run`);
   expect(text).not.toContain("0/6");
   expect(screen.find((line) => line.includes("|#"))).toMatch(/^ 100%\|#+\| 6\/6 \[/);
   const again = await mapIn(folder, 'outputDir: "out"');
   expect(again.screen.filter((line) => line.startsWith("acme:"))).toEqual([
-    "acme: all 6 results are there already",
+    "acme: all 6 results already exist",
     `acme: results are in ${join(folder, "out", "f.h5")}`,
   ]);
 });
@@ -101,9 +101,9 @@ test("Ctrl-C says what is done and how to go on, below the bar as it was", async
   const bar = screen.findIndex((line) => line.includes(" 2/6 ["));
   const after = screen.slice(bar + 1).filter((line) => line.startsWith("acme:"));
   expect(after).toEqual([
-    "acme: Ctrl-C: cancelling; what is done is kept. A second one leaves at once",
+    expect.stringMatching(/^acme: Ctrl-C: cancelling; .*kept/),
     "acme: 2 of 6 calls of f are done",
-    expect.stringMatching(/^acme: to go on with it: the same map with outputDir: ".*out"/),
+    expect.stringMatching(/^acme: to resume: the same map with outputDir: ".*out"/),
   ]);
 });
 
@@ -117,7 +117,7 @@ test("failures stand below the bar, each with its arguments, its stack and its l
     /acme: 1 of 6 calls of f failed \(the other 5 are done; container: .*f\.h5\)/,
   );
   expect(text).toMatch(/call 3, f\(3\) on .*:\n {2}RangeError: no threes\n {6}at f /);
-  expect(text).toMatch(/it wrote last:\n {4}working on 3\n\nto go on with it/);
+  expect(text).toMatch(/last output:\n {4}working on 3\n\nto resume/);
 });
 
 test("in a narrow terminal no line of the bar breaks", async () => {

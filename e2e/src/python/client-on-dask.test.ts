@@ -81,7 +81,7 @@ it("says what cannot be sent", { timeout }, async (context) => {
   const future = client.submit((x: number) => x + 1, [1]);
   await expect(future.result()).rejects.toMatchObject({
     code: "BAD_ARGUMENT",
-    message: expect.stringContaining("scheduler of dask's own"),
+    message: expect.stringContaining("Dask's own scheduler"),
   });
 });
 

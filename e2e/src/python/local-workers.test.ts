@@ -32,7 +32,7 @@ it("an interpreter without dask is named, with what to install", async () => {
     new RegExp(`need dask and distributed.*\\n?.*${executable} -m pip install`, "s"),
   );
   await expect(start(join(folder, "missing"))).rejects.toThrow(/cannot start.*python\.executable/);
-  await expect(start("true")).rejects.toThrow("true is no Python that runs workers");
+  await expect(start("true")).rejects.toThrow("true is not a Python");
 });
 
 it("a cluster ends soon, with all its processes, whatever they do", async (context) => {

@@ -29,7 +29,7 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
   await project.succeeds(...mapOf("a.dat,b.dat"));
   project.takeCalls();
   for (const name of ["a.dat", "fit.sh"]) utimesSync(project.path(name), 1, 1);
-  expect(await project.succeeds(...mapOf("a.dat,b.dat"))).toContain("all 2 results are there");
+  expect(await project.succeeds(...mapOf("a.dat,b.dat"))).toContain("all 2 results already exist");
   project.write({ "b.dat": "7" });
   expect(await project.fails(...mapOf("c.dat,b.dat,a.dat"))).toMatch(
     /1 new input \(2 calls then, 3 now\); b\.dat changed: call 1\. Give --update /,
@@ -115,7 +115,7 @@ test("files that calls write, folders and vanished files are no reason to refuse
     "figures/y": "",
   });
   rmSync(project.path("b.dat"));
-  expect(await project.succeeds(...words)).toMatch(/gone since .*: b\.dat\n.*all 2 results/);
+  expect(await project.succeeds(...words)).toMatch(/deleted since .*: b\.dat\n.*all 2 results/);
 });
 
 test("a large file is compared by its content, on a worker", async () => {
@@ -124,7 +124,7 @@ test("a large file is compared by its content, on a worker", async () => {
   const words = ["map", "--command", "head -c 1 {0}", "--input", "big.dat", "-o", "out"];
   await project.succeeds(...words);
   utimesSync(project.path("big.dat"), 1, 1);
-  expect(await project.succeeds(...words)).toMatch(/workers compare .*all 1 results/s);
+  expect(await project.succeeds(...words)).toMatch(/comparing the content .*all 1 results/s);
   project.write({ "big.dat": "y" });
   truncateSync(project.path("big.dat"), 65 * 2 ** 20);
   expect(await project.fails(...words)).toContain("big.dat changed: call 0");
@@ -139,10 +139,10 @@ test("needs are checked before anything starts, and makes when a call ends", asy
   expect(readdirSync(project.path("out"))).toEqual([]);
   project.write({ "data/b/1": "2" });
   expect(await project.fails(...words)).toMatch(
-    /ended without writing \S+b\.s\*, which is not there/,
+    /ended without writing \S+b\.s\*, which does not exist/,
   );
   project.write({ "b.sum": "half of it" });
-  expect(await project.fails(...words)).toContain("is from before and may be incomplete");
+  expect(await project.fails(...words)).toContain("may be incomplete");
   project.write({ "fit.sh": copy.replace("[ $1 = b ] || ", "") });
   await project.succeeds(...words, "--accept-new-code");
   project.takeCalls();
@@ -176,7 +176,7 @@ test("a function's run follows its project when that is copied or renamed", asyn
   project.cwd = join(project.root, "copy");
   cpSync(original, project.cwd, { recursive: true });
   project.write({ "b.dat": "5", "../study/b.dat": "9" });
-  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results are there already");
+  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results already exist");
   expect(await resultsOf(project, "read")).toEqual([2, 10]);
   project.cwd = project.root;
   renameSync(original, project.path("renamed"));
@@ -189,7 +189,7 @@ test("a function's run follows its project when that is copied or renamed", asyn
   await project.succeeds("resume", "out", "--update");
   expect(await resultsOf(project, "read")).toEqual([-3, -27]);
   const again = ["map", "./load.mjs#read", "-i", `a.dat,${project.path("b.dat")}`, "-o", "out"];
-  expect(await project.succeeds(...again)).toContain("all 2 results are there already");
+  expect(await project.succeeds(...again)).toContain("all 2 results already exist");
 });
 
 test("a script inside sh -c is code, and one that is edited during the run is reported", async () => {

@@ -24,7 +24,7 @@ async function run(program: string): Promise<unknown> {
   return printed;
 }
 
-const killed = /was ended by SIGKILL .* too much memory/;
+const killed = /SIGKILL .* out of memory/;
 
 const forks = (then: string) => `
 import os, time

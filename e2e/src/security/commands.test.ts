@@ -179,7 +179,7 @@ describe("--insecure", () => {
     await using site = await ClusterSite.start("open", "--port", "0", "--insecure");
     const { address } = site.directory.contact()!;
     expect(address).toMatch(/^tcp:\/\/127\.0\.0\.1:/);
-    await expect.poll(() => site.said).toMatch(/WARNING: Whoever can reach tcp:.* can run code/);
+    await expect.poll(() => site.said).toMatch(/WARNING: Anyone who can reach tcp:.* can run code/);
     await site.startWorkers(2);
     const warning = /the connection with tcp:\S+ is not encrypted/g;
     expect(site.said.match(warning)).toHaveLength(1);

@@ -67,7 +67,7 @@ it("says what is wrong, where, and what to do next, and fails", async () => {
   const loopback = await onNode("--cluster", cluster.name, `tls://127.0.0.1:${port}`);
   if (!farm.hasOwnNetworks) return;
   expect(loopback.exitCode).toBe(1);
-  expect(loopback.stdout).toMatch(/^fail +connection .*\n +-> nobody listens there/m);
+  expect(loopback.stdout).toMatch(/^fail +connection .*\n +-> nothing is listening/m);
   expect(loopback.stdout).toMatch(/Workers will not run here: 1 problem\./);
 });
 

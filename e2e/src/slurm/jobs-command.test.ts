@@ -43,11 +43,11 @@ it("shows jobs with state, reason, node and owner, and cancels all of one cluste
 
   const kept = await acme("jobs", "clean", "--yes");
   expect(kept.stderr).toBe(
-    "No jobs of clusters that are gone. 8 jobs of clusters that may be alive stay.",
+    "No orphaned jobs. 8 jobs of clusters that may still be running were kept.",
   );
   const asked = await acme("jobs", "clean", cluster);
   expect(asked.exitCode).toBe(1);
-  expect(asked.stderr).toContain("Nothing was cancelled: there is nobody to ask.");
+  expect(asked.stderr).toContain("Use --yes");
   expect(await queued(farm)).not.toEqual([]);
   const wrong = await acme("jobs", "clean", "other", "--yes");
   expect([wrong.exitCode, wrong.stderr]).toEqual([1, expect.stringContaining(cluster)]);
@@ -76,6 +76,6 @@ it("cancels the jobs of clusters that are gone, and says so", async () => {
   expect(await queued(farm)).toEqual([other]);
   await farm.run("scancel", [other]);
   await farm.jobsReach(other, ["CANCELLED"]);
-  expect((await acme("jobs", "clean")).stderr).toBe("No jobs of clusters that are gone.");
+  expect((await acme("jobs", "clean")).stderr).toBe("No orphaned jobs.");
   expect((await acme("jobs")).stderr).toBe("None of your clusters has jobs in the queue.");
 });

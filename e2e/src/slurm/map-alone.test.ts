@@ -54,7 +54,7 @@ it("chooses a partition by what a few calls take here, if it is told to choose",
     'async (x) => {\nif (!process.env.SLURM_JOB_ID) return "here";',
   );
   const chosen = await runUserProgram(farm, "ParallelMap", anywhere);
-  expect(chosen.stderr).toContain("making a few calls here, to know how much memory they take");
+  expect(chosen.stderr).toContain("estimate their memory use");
   expect(chosen.stderr).toMatch(/a call takes up to \d+ MB, its worker included/);
   expect(JSON.parse(chosen.stdout || "[]")[0], chosen.stderr).toBe("8GBXS");
   const untried = await runUserProgram(farm, "ParallelMap", auto);

@@ -94,7 +94,7 @@ it("takes the client that is there, and replaces one that has no workers", async
     await clusterCleanup();
   `);
   expect([stdout, exitCode], stderr).toEqual(["true\nfalse false true\nfalse", 0]);
-  expect(stderr).toMatch(/<esiClusterSetup> using the client of tls:.* none was started/);
+  expect(stderr).toMatch(/<esiClusterSetup> using the existing client of tls:/);
   expect(stderr).toMatch(/acme: the client of tls:\S+ is closed\n.*nothing was cleaned up/);
   expect(await queued(farm)).toEqual([]);
 });

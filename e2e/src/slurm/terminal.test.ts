@@ -45,7 +45,7 @@ it("waits on when told to, and stops when told to", async () => {
     [question, "a\n"],
   ] as const;
   const { text, exitCode } = await inTerminal(waits.replace("Wait: 3", "Wait: 60"), 120, [
-    ...keys.map(([, key]) => [/by itself\] /, key] as const),
+    ...keys.map(([, key]) => [/chosen in \d+ s\] /, key] as const),
   ]);
   expect(text.match(/No worker yet/g)?.length).toBeGreaterThanOrEqual(3);
   expect(text).toContain("timeout at 00:04");
@@ -54,7 +54,7 @@ it("waits on when told to, and stops when told to", async () => {
 });
 
 it("ends at Ctrl-C, also while it asks", async () => {
-  const { exitCode } = await inTerminal(waits, 120, [[/by itself\] /, "\u0003"]]);
+  const { exitCode } = await inTerminal(waits, 120, [[/chosen in \d+ s\] /, "\u0003"]]);
   expect(exitCode).not.toBe(7);
   await expect.poll(() => queued(farm), { timeout: 10_000 }).toEqual([]);
 });
@@ -71,7 +71,7 @@ it("goes on with those that came", async () => {
     /\d of 12 workers\. \[k\]eep waiting for 12 s, \[a\]bort, or \[c\]ontinue with \d/,
   );
   expect(text).toMatch(/workers: [1-9]/);
-  expect(text).toMatch(/ready: \d of 12 workers at tls:\S+; the others join when they come/);
+  expect(text).toMatch(/ready: \d of 12 workers at tls:\S+; the others join/);
   expect(exitCode).toBe(0);
   expect(await queued(farm)).toEqual([]);
 });

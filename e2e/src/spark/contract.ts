@@ -115,7 +115,7 @@ export const tellsOfLostDriver: Use = async (cluster, client) => {
   const outcome = client.gather(futures).then(String, (error: Error) => error.message);
   await futures[0]?.result();
   kill(`--parent ${process.pid}`, /SparkSubmit/);
-  expect(await outcome).toMatch(/the Spark driver ended: what it has said is in .*spark\.log/);
+  expect(await outcome).toMatch(/the Spark driver ended: .*spark\.log/);
   await expectNothingLeft(cluster.applicationId);
 };
 

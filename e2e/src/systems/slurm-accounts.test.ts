@@ -53,7 +53,7 @@ it("sees jobs in hidden partitions, and limits of the account, as any user", asy
   });
   const tooLong = await SLURMCluster.start({ ...small, queue, nWorkers: 1, walltime: "00:30:00" });
   await expect(tooLong.waitForWorkers()).rejects.toThrow(
-    "AssocMaxWallDurationPerJobLimit: your account lets no job run for so long",
+    "AssocMaxWallDurationPerJobLimit: your account does not allow jobs this long",
   );
   await tooLong.close();
 });

@@ -50,7 +50,7 @@ it("tells everybody who waits why no job will ever run", async () => {
   const map = new ParallelMap((x: number) => x, [1]);
   const running = map.compute({ client, output: "memory", signal: stop.signal }).catch(() => {});
   const why = expect.stringContaining(
-    "PartitionTimeLimit: the partition lets no job run for so long",
+    "PartitionTimeLimit: the job exceeds the partition's time limit",
   );
   const refusal = { code: "WORKERS_NOT_STARTED", message: why };
   await expect(cluster.waitForWorkers(1)).rejects.toMatchObject(refusal);

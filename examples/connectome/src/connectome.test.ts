@@ -61,7 +61,7 @@ test("results that are there are taken again, and those of other inputs are not 
   await run("2");
   expect(existsSync(join(folder, "mine", "computeConnectome.h5"))).toBe(true);
   const again = await run("2");
-  expect(again.stderr).toContain("all 51 results are there already");
+  expect(again.stderr).toContain("all 51 results already exist");
   expect(again.stdout).toContain("51 of 51 windows were there already");
   await expect(run("3")).rejects.toMatchObject({
     stderr: expect.stringContaining("INPUTS_CHANGED"),

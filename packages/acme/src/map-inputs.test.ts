@@ -112,7 +112,7 @@ it("reads the rows of tables, as text for programs", () => {
     /cannot be read: .*; if the name itself is .*\["scan.csv"\]/,
   );
   expect(() => list(fileWith("x.csv", "a,b\n1\n"))).toThrow("x.csv, line 2: 1 value, where line 1");
-  expect(() => list(fileWith("x.csv", "a,b\n"))).toThrow("names columns, but has no row");
+  expect(() => list(fileWith("x.csv", "a,b\n"))).toThrow("no rows");
 });
 
 it("reads files", () => {
@@ -121,8 +121,8 @@ it("reads files", () => {
   expect(value(fileWith("one.json", '{"a":[1]}'))).toEqual({ a: [1] });
   expect(value(`@${fileWith("note.txt", "as it is\n")}`)).toBe("as it is\n");
   expect(() => list("@/not/there")).toThrow("/not/there cannot be read");
-  expect(() => list(fileWith("bad.json", "{"))).toThrow("is no JSON");
-  expect(() => list(fileWith("one.json", "{}"))).toThrow("one value for all calls is a --share");
+  expect(() => list(fileWith("bad.json", "{"))).toThrow("not valid JSON");
+  expect(() => list(fileWith("one.json", "{}"))).toThrow("use --share");
 });
 
 it("reads values for all calls", () => {
@@ -164,7 +164,7 @@ it("says what to type where inputs are not equally many, and makes all combinati
 
 it("refuses what only looks like a range", () => {
   for (const text of ["0:", "0:1:", "0:1:0.25:2", "0:1:1e-1", "1.2.3:4"]) {
-    expect(() => list(text)).toThrow(`${text} looks like a range and is none: give first:end`);
+    expect(() => list(text)).toThrow(`${text} is not a valid range`);
   }
   expect(list('["0:1:1e-1"]')).toEqual(["0:1:1e-1"]);
   expect(list("rest:1,10:30")).toEqual(["rest:1", "10:30"]);
@@ -192,7 +192,7 @@ it("splits a program's line into words, and nothing else", () => {
     "",
   ]);
   expect(splitWords("a;b | c > d $HOME `x`")).toEqual(["a;b", "|", "c", ">", "d", "$HOME", "`x`"]);
-  expect(() => splitWords("echo 'open")).toThrow("a quote does not end");
+  expect(() => splitWords("echo 'open")).toThrow("unterminated quote");
   expect(splitWords("")).toEqual([]);
 });
 
@@ -242,7 +242,7 @@ it("reads true and false as booleans, and asks about other spellings", () => {
   expect(typed(table).told).toContain("--type ok=boolean");
   expect(typed(table, { types: { ok: "boolean" } }).values).toEqual([{ ok: true }, { ok: false }]);
   expect(() => typed("a,b", { types: { 0: "boolean" } })).toThrow('"a" is no boolean');
-  expect(() => typed("a,b", { types: { x: "text" } })).toThrow("no input or column is called so");
+  expect(() => typed("a,b", { types: { x: "text" } })).toThrow("no input or column");
 });
 
 it("keeps the leading zeros of a range for programs, and for functions on request", () => {

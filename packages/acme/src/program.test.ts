@@ -79,7 +79,7 @@ it("tells a status in words", () => {
     functions: [{ name: "f", made: 10, open: 3, failed: 2, states: { erred: 2, processing: 2 } }],
   };
   expect(statusText(numbers)).toBe(
-    "2 workers with 4 threads, 4 at work, 3 MiB of 1,024 MiB of memory used, 1 clients\n" +
+    "2 workers with 4 threads, 4 busy, 3 MiB of 1,024 MiB of memory used, 1 clients\n" +
       "f: 5 of 10 done, 2 running, 2 failed\n",
   );
   const idle = { ...numbers, functions: [], memory: { usedBytes: 0, limitBytes: null } };

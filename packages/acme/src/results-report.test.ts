@@ -29,7 +29,7 @@ test("a run is told with what its calls were given, and tidied on request", asyn
   const { inputs } = JSON.parse(await told({ json: true }));
   expect([inputs.subject[2], inputs.days[2]]).toEqual(["Jürgen", 7]);
   expect(await told({ tidy: true })).toMatch(
-    /^tidied: 3 files are gone, all results are in .*age\.h5/,
+    /^tidied: 3 files removed.*age\.h5/,
   );
   expect(await told({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
 });
@@ -50,10 +50,10 @@ test("a container that refers to files says so, and warns when some are gone", a
   };
   const options = { ...quiet, outputDir: folder, resultShape: [null, 2] };
   await new ParallelMap(wave, [1, 2, 3]).compute(options);
-  expect(await told()).not.toContain("refers to");
+  expect(await told()).not.toContain("links to");
   copyFileSync(`${container}.links`, container);
-  expect(await told()).toContain("have to stay beside it; to have all in one file: npx @acme/acme");
+  expect(await told()).toContain("--consolidate");
   rmSync(join(folder, "wave_payload", "wave_1.h5"));
-  expect(await told()).toContain("refers to files of results that are gone (1)");
+  expect(await told()).toContain("missing (1)");
   expect(JSON.parse(await told({ json: true }))).toMatchObject({ holdsResults: false, lost: 1 });
 });

@@ -23,7 +23,7 @@ it.each([
   ["fit `date`", "`date`"],
   ["~/bin/fit {0}", "~/bin/fit"],
 ])("refuses %s", (line, sign) => {
-  expect(() => checkShellSigns(line, () => {})).toThrow(`so that ${sign} would be a word for`);
+  expect(() => checkShellSigns(line, () => {})).toThrow(`${sign} would be passed`);
   expect(() => checkShellSigns(line, () => {})).toThrow(/With a shell: --command "sh -c '/);
 });
 
@@ -43,7 +43,7 @@ it("gives a line that can be typed", () => {
 
 it.each(["ls *.nii {0}", "fit ~/data/{0}", "echo {0}>out.txt", "fit {0}; echo done"])(
   "tells of %s, which a program might understand",
-  (line) => expect(toldOf(line)).toMatch(/^no shell reads .* the program gets .* as it is/),
+  (line) => expect(toldOf(line)).toMatch(/not run by a shell.* the program gets .* as it is/),
 );
 
 it.each([

@@ -46,7 +46,7 @@ it("tells true numbers, and how many are not listed", () => {
   expect(lines.slice(0, 3)).toEqual([
     "lab, up 11m 40s",
     "300 workers, 8 of 8 threads busy, 1.00 GiB of 4.00 GiB used, 1 client",
-    "tasks: 1,204 done, 1 failed, 11 to go, about 90.00 s left",
+    "tasks: 1,204 done, 1 failed, 11 remaining, about 90.00 s left",
   ]);
   expect(lines).toContain("simulate   [####......]  8/20  8        1       1.50 s");
   expect(lines).toContain("FAILURES (2 of 30)");
@@ -73,7 +73,7 @@ it("names an overdue call and failed calls with the ends of their paths", () => 
   const none = { count: 0, failures: [], callCount: 37 };
   const size = { columns: 80, rows: 40 };
   const text = overviewLines({ name: "lab", status: late, failures: none }, size).join("\n");
-  expect(text).toContain("tasks: 61 done, 37 failed, 1 to go, overdue\n");
+  expect(text).toContain("tasks: 61 done, 37 failed, 1 remaining, overdue\n");
   expect(text).toMatch(/^fit call 19: '\/long.*….*sub-119.nii' +15.00 s +100.00 ms$/m);
   expect(text).toMatch(/^FAILURES\n37 x fit: Error: row …\n {2}call 4: .*sub-119.nii'$/m);
 });

@@ -40,7 +40,7 @@ test("a task is fired before its future is released, and wanted until it has run
   const early = client.submit(double, [1], { key: "early" });
   fireAndForget(early);
   early.release();
-  expect(() => fireAndForget(early)).toThrow(/was released: fire it before that/);
+  expect(() => fireAndForget(early)).toThrow(/was released/);
   const late = client.submit(double, [2], { key: "late" });
   await late.handedOver();
   fireAndForget([late]);

@@ -19,12 +19,12 @@ test("options of tasks in the words of the wire", () => {
 });
 
 test.each([
-  [{ retries: -1.5 }, "retries is -1.5: give a whole number from 0 on"],
+  [{ retries: -1.5 }, "retries is -1.5: give a whole number of at least 0"],
   [{ priority: "high" }, "priority is 'high': give a number"],
-  [{ workers: [5] }, "workers is [ 5 ]: give a text or a list of texts"],
+  [{ workers: [5] }, "workers is [ 5 ]: give a string or a list of strings"],
   [{ allowOtherWorkers: 1 }, "allowOtherWorkers is 1: give true or false"],
   [{ resources: { GPU: "one" } }, "resources is { GPU: 'one' }: give an object of numbers"],
-  [{ slots: 0 }, "slots is 0: give a whole number from 1 on"],
+  [{ slots: 0 }, "slots is 0: give a whole number of at least 1"],
   [{ executor: "gpu" }, 'executor is \'gpu\': give "thread" or "process"'],
   [{ maxDurationMs: "1 h" }, "maxDurationMs is '1 h': give a number"],
   [{ memoryBytes: Number.NaN }, "memoryBytes is NaN: give a number"],

@@ -198,7 +198,7 @@ describe("connecting", () => {
     await listener.close();
     await expect(connect(listener.address)).rejects.toMatchObject({
       code: "CONNECT_FAILED",
-      message: expect.stringContaining("nobody listens there"),
+      message: expect.stringContaining("nothing is listening"),
     });
     await expect(connect(listener.address.replace("tcp", "ws"))).rejects.toMatchObject({
       code: "CONNECT_FAILED",

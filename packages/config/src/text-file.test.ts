@@ -22,7 +22,7 @@ it("reads Windows-1252, and says where it can be seen whether that is right", ()
   const { text, doubt } = read(Buffer.from("sub-01\r\nM\xfcller \x80 \x93x\x94\r\n", "latin1"));
   expect(text).toBe("sub-01\r\nMüller € “x”\r\n");
   expect(doubt).toBe(
-    's.txt is no UTF-8 and was read as Windows-1252, so that line 2 says "Müller € “x”". If that ' +
+    's.txt is not UTF-8 and was read as Windows-1252, so that line 2 says "Müller € “x”". If that ' +
       "is wrong, save the file as UTF-8",
   );
   expect(read(Buffer.from(`${"a".repeat(500)}\xe9${"b".repeat(500)}`, "latin1")).doubt).toContain(
@@ -58,7 +58,7 @@ it("configuration may have doubtful letters in comments, not in settings", () =>
   });
   expect(parse(Buffer.from('\ufeff{"a": "ü"}', "utf16le"))).toEqual({ a: "ü" });
   expect(() => parse(Buffer.from("a: 1\njobqueue:\n  account: M\xfcller\n", "latin1"))).toThrow(
-    "this setting has letters that are no UTF-8: save the file as UTF-8 (s.yaml:3)",
+    "this setting has characters that are not UTF-8: save the file as UTF-8 (s.yaml:3)",
   );
 });
 
@@ -91,7 +91,7 @@ it("reads source of Python in the encoding that it names", () => {
 });
 
 it.each([
-  ["", /^this is no UTF-8, and its first line names no other .* as UTF-8 \(m\.py:2\)$/],
+  ["", /^this is not UTF-8, and its first line names no other .* as UTF-8 \(m\.py:2\)$/],
   ["# coding: ascii", /^this cannot be read as ascii, which it names .* as UTF-8 \(m\.py:2\)$/],
   ["# coding: klingon", /^this cannot be read as klingon, which it names .* as UTF-8 \(m\.py\)$/],
 ])("refuses source of Python in another encoding than it says: %s", (begin, message) => {

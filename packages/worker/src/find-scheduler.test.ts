@@ -111,7 +111,7 @@ it("gives up after the death timeout, or when told to", async () => {
 });
 
 it.each([
-  ["{", /is no JSON/],
+  ["{", /not valid JSON/],
   ["{}", /names no address/],
 ])("refuses a file with %s in it", async (text, why) => {
   const file = join(folder, "odd.json");

@@ -28,5 +28,5 @@ it("reads numbers as R, Octave, FORTRAN, C and Java write them", () => {
   expect(numbers("")).toEqual([]);
   expect(() => numbers("[1] 0.5 2")).toThrow('"[1]" is no number; in R, write with cat()');
   expect(() => numbers("1 two")).toThrow('"two" is no number');
-  expect(() => numbers("0x10")).toThrow("is no number");
+  expect(() => numbers("0x10")).toThrow("not a number");
 });

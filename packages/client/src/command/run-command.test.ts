@@ -46,7 +46,7 @@ it("reads the standard output as asked for", async () => {
   expect(await script(given, { output: "none" })("")).toBeUndefined();
   const error = await failure(script("echo no; echo json", { output: "json" })(""));
   expect(error).toMatchObject({ code: "COMMAND_OUTPUT" });
-  expect(error.message).toMatch(/wrote what is no json: [\s\S]*it wrote "no\\njson\\n"$/);
+  expect(error.message).toMatch(/not valid json: [\s\S]*it wrote "no\\njson\\n"$/);
 });
 
 it("fills environment, folder, standard input and log", async () => {
@@ -152,7 +152,7 @@ it("an exit code that is not accepted is an error that shows the end of standard
   });
   expect(error.args).toEqual(["-c", fails, "script", "in put"]);
   expect(error.message).toContain("ended with exit code 3, where 0 means success");
-  expect(error.message).toMatch(/the end of what it said:\nline 81\n[\s\S]*line 100$/);
+  expect(error.message).toMatch(/last output:\nline 81\n[\s\S]*line 100$/);
   expect(await script("echo fine; exit 3", { exitCodes: [0, 3] })("")).toBe("fine");
 });
 
@@ -187,7 +187,7 @@ it("takes the EPERM of macOS for a group that is gone", async () => {
 it("a signal is told as such", async () => {
   const error = await failure(script("kill -s SEGV $$")(""));
   expect(error).toMatchObject({ code: "COMMAND_FAILED", exitCode: undefined, signal: "SIGSEGV" });
-  expect(error.message).toContain("was ended by SIGSEGV; it wrote no error");
+  expect(error.message).toContain("SIGSEGV; its stderr is empty");
 });
 
 it("a program that is not there is named with host and PATH", async () => {
@@ -195,7 +195,7 @@ it("a program that is not there is named with host and PATH", async () => {
   const missing = await failure(command("recon-all-8", [])());
   expect(missing).toMatchObject({ code: "COMMAND_NOT_STARTED", program: "recon-all-8" });
   expect(missing.message).toContain(`recon-all-8 cannot be started on ${hostname()}`);
-  expect(missing.message).toContain("it is in no folder of PATH there (");
+  expect(missing.message).toContain("not in PATH (");
   const missingIn = (PATH: string) => failure(command("nothing", [], { env: { PATH } })());
   expect((await missingIn("/nowhere")).message).toContain("PATH there (/nowhere): install it, ");
   const PATH = Array.from({ length: 30 }, (_, i) => `/opt/${i}/bin`).join(":");
@@ -203,7 +203,7 @@ it("a program that is not there is named with host and PATH", async () => {
   expect(long.message).toContain("PATH there (30 folders): install it, ");
   expect(long).toMatchObject({ path: PATH });
   const relative = await failure(command("./run.sh", [], { cwd: folder })());
-  expect(relative.message).toContain(`there is no such file, seen from ${folder}`);
+  expect(relative.message).toContain(`no such file relative to ${folder}`);
   writeFileSync(join(folder, "run.sh"), "#!/bin/sh\n");
   const closed = await failure(command("./run.sh", [], { cwd: folder })());
   expect(closed.message).toContain("it is not executable");
@@ -232,7 +232,7 @@ it("what is left of a program does not outlive it, and helpers may finish", asyn
   const text = 'echo $$ > "$1/pid"; (sleep 0.1; touch "$1/helper") & sleep 60 & echo out';
   expect(await script(text, { gracePeriodMs: 1_500 })(folder)).toBe("out");
   expect(warnings.mock.calls.map(([text]) => text)).toEqual([
-    expect.stringMatching(/^sh left sleep behind, still running after 1.5 s and then ended/),
+    expect.stringMatching(/^sh left sleep behind, still running after 1.5 s/),
   ]);
   expect(existsSync(join(folder, "helper"))).toBe(true);
   const pid = Number(readFileSync(join(folder, "pid"), "utf8"));
@@ -260,7 +260,7 @@ it("a daemon that keeps the output open does not keep the call", async () => {
 
 it("refuses what makes no sense where it is written", () => {
   expect(() => command("")).toThrow("a command begins with a program");
-  expect(() => command("x", "a b" as never)).toThrow("list of texts, one per word");
+  expect(() => command("x", "a b" as never)).toThrow("list of strings");
   expect(() => command("awk", ["{print $1}"])).toThrow("doubled");
   expect(() => command("x", [], { output: "xml" as never })).toThrow('output "xml" is unknown');
   expect(() => command("x", [], { exitCodes: [] })).toThrow("exitCodes");

@@ -51,9 +51,9 @@ it.each([
 
 it("refuses braces that stand for nothing, where the command is written", () => {
   for (const word of ["{", "}", "{}", "{print $1}", "{0", "0}", "{a b}", "{-1}"]) {
-    expect(() => readTemplate(word), word).toThrow(/a brace that is meant as such is doubled/);
+    expect(() => readTemplate(word), word).toThrow(/literal brace/);
   }
-  expect(() => readTemplate("x{0...}")).toThrow(/stands alone/);
+  expect(() => readTemplate("x{0...}")).toThrow(/stand alone/);
   expect(() => readTemplate("a\0b")).toThrow(/zero/);
 });
 
@@ -64,9 +64,9 @@ it("refuses inputs that are not there, or have no text", () => {
   expect(() => words("{0.b}", { a: 1 })).toThrow("{0.b}: there is no b in a value of type object");
   expect(() => words("{0...}", "a")).toThrow("but ... needs a list");
   expect(() => words("{name}", { id: 1, age: 2 })).toThrow("of that name; there are id, age");
-  expect(() => words("{0}", undefined)).toThrow("{0} is undefined, which has no text: give one");
-  expect(() => words("{0}", null)).toThrow("{0} is null, which has no text: give one");
-  expect(() => words("{0}", "a\0b")).toThrow("zero character");
+  expect(() => words("{0}", undefined)).toThrow("{0} is undefined, which cannot be converted");
+  expect(() => words("{0}", null)).toThrow("{0} is null, which cannot be converted");
+  expect(() => words("{0}", "a\0b")).toThrow("NUL character");
   expect(() => fillText(readTemplate("{0}"), [() => 1])).toThrow("type function");
 });
 
@@ -74,14 +74,14 @@ it("refuses values of which a text would lose something", () => {
   const circle: unknown[] = [];
   circle.push(circle);
   const wrong: [unknown, string][] = [
-    [new Map([["a", 1]]), "is an object of class Map, which has no text: give Object.fromEntries"],
-    [{ ids: new Set([1]) }, "{0} holds an object of class Set, which has no text: give a list"],
+    [new Map([["a", 1]]), "is an object of class Map, which cannot be converted to text: give Object.fromEntries"],
+    [{ ids: new Set([1]) }, "{0} holds an object of class Set, which cannot be converted to text: give a list"],
     [
       Float64Array.of(1, Infinity),
-      "{0} holds Infinity, which has no text: JSON has no word for it",
+      "{0} holds Infinity, which cannot be converted to text: JSON",
     ],
     [new ArrayBuffer(8), "give a typed array"],
-    [Buffer.of(0xff), "{0} is a Buffer of no text"],
+    [Buffer.of(0xff), "{0} is a binary Buffer"],
     [new Date(Number.NaN), "{0} is an invalid date"],
     [circle, "{0} holds itself"],
   ];

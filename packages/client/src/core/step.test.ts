@@ -88,7 +88,7 @@ describe("futures", () => {
     core.says({ op: "key-in-memory", key: "x" }, { op: "key-in-memory", key: "y", result });
     const unknown = { op: "cancelled-keys" as const, keys: ["x", "y"], reason: "unknown key" };
     const { settled } = core.says(unknown);
-    const message = expect.stringMatching(/started anew: submit or scatter it again$/);
+    const message = expect.stringMatching(/restart: submit or scatter it again$/);
     expect(settled).toMatchObject([{ key: "x", status: "cancelled", message }]);
     expect(core.statusOf("y")).toBe("finished");
   });

@@ -121,7 +121,7 @@ describe("packing calls", () => {
     );
     const remote = { fn: add, ownArgs: [[ref("x"), 1]], shared: [] };
     await expect(packCalls(remote as never, { name: refuseRemote })).rejects.toThrow(
-      /cannot stand here/,
+      /cannot be used here/,
     );
   });
 });

@@ -16,14 +16,14 @@ const counted = (n: number | "auto", ...args: unknown[]) =>
 test("the first argument is a function, or the map is refused", () => {
   for (const wrong of [undefined, null, 3, "f", {}]) {
     expect(() => new ParallelMap(wrong as unknown as () => void, [1])).toThrow(
-      /first argument of ParallelMap is a function, not/,
+      /first argument of ParallelMap must be a function, not/,
     );
   }
 });
 
 test("a number of inputs is a whole number from 1 on, or auto", () => {
   for (const wrong of [0, -1, 1.5, Number.NaN, "four", true, null]) {
-    expect(() => counted(wrong as number, [1, 2])).toThrow(/^nInputs is .*from 1 on, or "auto"/);
+    expect(() => counted(wrong as number, [1, 2])).toThrow(/^nInputs is .*at least 1, or "auto"/);
   }
   expect(counted("auto", [1, 2], 9)).toEqual([
     [1, 9],
@@ -135,8 +135,8 @@ test.each<[string, ComputeMapOptions, string[]]>([
 
 test.each<[keyof ComputeMapOptions, unknown, string]>([
   ["stopClient", "yes", '"auto", true or false'],
-  ["setupTimeout", -1, "seconds from 0 on"],
-  ["setupTimeout", "60s", "seconds from 0 on"],
+  ["setupTimeout", -1, "seconds, 0 or more"],
+  ["setupTimeout", "60s", "seconds, 0 or more"],
   ["seed", 1.5, "below 2^32"],
   ["verbose", 1, "true or false"],
   ["logfile", 3, "a path, true or false"],

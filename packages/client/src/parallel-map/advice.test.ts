@@ -11,7 +11,7 @@ import { updateText } from "./rerun/plan-text.js";
 const f = () => 1;
 
 test("whoever typed a command is told a command", () => {
-  const goOn = (folder: string) => howToGoOn(folder, "shell").replace("to go on with it: ", "");
+  const goOn = (folder: string) => howToGoOn(folder, "shell").replace("to resume: ", "");
   expect(goOn(join(process.cwd(), "out"))).toBe("npx @acme/acme resume out");
   expect(goOn(process.cwd())).toBe("npx @acme/acme resume .");
   expect(goOn("/data/of all")).toBe("npx @acme/acme resume '/data/of all'");

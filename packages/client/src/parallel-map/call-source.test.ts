@@ -84,7 +84,7 @@ test("lists say how many calls there are; what has no end gives as many", async 
 test("what ends before the others is named", async () => {
   const short = zipInputs(add, [range(9), each(three())]).open();
   await take(short, 3);
-  await expect(take(short, 1)).rejects.toThrow("y ended after 3 calls, but there are to be more");
+  await expect(take(short, 1)).rejects.toThrow("y ended after 3 calls");
 });
 
 test("a generator is read once, a function that makes one again and again", async () => {

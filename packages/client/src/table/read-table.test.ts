@@ -98,7 +98,7 @@ it.each([
   ["My study\n\nid;age\n1;2\n", "t.csv, line 3: 2 values, where line 1 names 1 column: My study."],
   ["My study,\nid,age\n1,2\n", "t.csv, line 1: column 2 has values and no name"],
   ["a,b,a\n1,2,3\n", "t.csv, line 1: columns 1 and 3 are both named a"],
-  ["sub-01\nsub-02\n", 't.csv, line 1: the first line is to name the columns, but "sub-01" looks'],
+  ["sub-01\nsub-02\n", 't.csv, line 1: the first line must name the columns, but "sub-01" looks'],
   ['a,b\n1,"x"\n2,"y\n3,z\n', 't.csv, line 3: a quotation mark " opens here and never ends'],
   ['a,b\n1,"x"y\n', "t.csv, line 2: Invalid Closing Quote"],
 ])("refuses %j with its line", (content, message) => {
@@ -134,7 +134,7 @@ it("keeps a column as text if two of its values would become one number", () => 
 it("reads infinity, and booleans where their type is stated", () => {
   const table = "id,limit,ok\n007,inf,TRUE\n008,-Inf,FALSE\n009,2,NA\n";
   expect(read(table).warnings).toEqual([
-    "t.csv: ok stays text, and JavaScript takes the text FALSE for true; " +
+    "t.csv: ok stays text, and the text FALSE is truthy in JavaScript; " +
       'for boolean values give types: { "ok": "boolean" }',
   ]);
   expect(rows(table, { types: { id: "number", ok: "boolean" } })).toEqual([

@@ -76,11 +76,13 @@ const shownAtOnce = 100;
 const share = (part: number | null, whole: number | null): number =>
   part === null || !whole ? 0 : part / whole;
 
+const headings: Record<string, string> = { "at work": "busy", processor: "CPU", trouble: "activity" };
+
 /** What the columns are sorted by, most first. */
 const orders = {
   worker: null,
-  busy: (worker) => share(busyThreads(worker), worker.threads),
-  CPU: ({ cpuPercent }) => cpuPercent ?? 0,
+  "at work": (worker) => share(busyThreads(worker), worker.threads),
+  processor: ({ cpuPercent }) => cpuPercent ?? 0,
   memory: ({ memoryBytes, memoryLimitBytes }) => share(memoryBytes, memoryLimitBytes),
   results: ({ heldBytes }) => heldBytes,
   trouble: (worker, atMs) => (troubleOf(worker, atMs) === null ? 0 : 1),
@@ -110,7 +112,7 @@ function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & 
                 aria-sort={name === order ? "descending" : undefined}
               >
                 <button type="button" class="plain" onClick={() => setOrder(name)}>
-                  {name === "trouble" ? "activity" : name}
+                  {headings[name] ?? name}
                 </button>
               </th>
             ))}

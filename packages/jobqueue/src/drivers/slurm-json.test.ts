@@ -155,8 +155,8 @@ describe("the words of any release", () => {
   });
 
   it.each([
-    ["AssocMaxWallDurationPerJobLimit", "your account lets no job run for so long"],
-    ["QOSMaxWallDurationPerJobLimit", "the quality of service lets no job run for so long"],
+    ["AssocMaxWallDurationPerJobLimit", "your account does not allow jobs this long"],
+    ["QOSMaxWallDurationPerJobLimit", "the quality of service does not allow jobs this long"],
     ["QOSMaxGRESPerJob", "no job so many GPUs or other devices"],
     ["AssocMaxGRESPerNode", "no node so many GPUs or other devices"],
     ["AssocMaxCpuPerJobLimit", "no job so many cores"],
@@ -165,7 +165,7 @@ describe("the words of any release", () => {
     ["AssocMaxCpuMinutesPerJobLimit", "no job so many cores for so long"],
     ["QOSMinCpuNotSatisfied", "takes no job that asks for so little"],
     ["QOSMinGRES", "takes no job that asks for so little"],
-    ["MaxMemPerLimit", "no job may have so much memory"],
+    ["MaxMemPerLimit", "exceeds the memory limit"],
   ])("%s: no job like it will ever run", (reason, advice) => {
     const status = read(["PENDING"], reason);
     expect(status).toMatchObject({ isHopeless: true, reason: expect.stringContaining(advice) });

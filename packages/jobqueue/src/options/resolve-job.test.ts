@@ -14,7 +14,7 @@ const resolve = (options: object) =>
 it.each([
   [{ partition: "short" }, "partition: here it is called queue"],
   [{ memory: 4 }, 'memory: 4 bytes are too few for a worker; write a unit, as in "4 GB"'],
-  [{ env: { "A B": "1" } }, 'env: "A B" is no name of a variable'],
+  [{ env: { "A B": "1" } }, 'env: "A B" is not a valid variable name'],
   [{ env: { A: true } }, "env.A: true is not a text"],
 ])("refuses %j", (options, message) => {
   expect(() => resolve(options)).toThrow(message);

@@ -78,7 +78,7 @@ it("loses its calls with a member that dies or says nothing", () => {
   next(0, asked(1, 2));
   expect(next(6_999, heartbeat(0)).broken).toBeNull();
   const out = next(7_000);
-  expect(out.broken).toBe("member 1 has said nothing for 7 s");
+  expect(out.broken).toBe("member 1 has not responded for 7 s");
   expect(out.settled).toEqual([{ call: 1, how: { type: "lost", reason: out.broken } }]);
   const other = team(2);
   expect(other.next(1, { type: "lost", member: 1, how: "was killed" }).broken).toBe(

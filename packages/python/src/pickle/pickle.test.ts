@@ -157,7 +157,7 @@ describe("bytes that are no pickle", () => {
     ["a memo that was not filled", "800568002e"],
     ["a mark that is missing", "8005742e"],
     ["text that is too short", "80058c0561622e"],
-    ["text that is no UTF-8", "80058c02c3282e"],
+    ["text that is not UTF-8", "80058c02c3282e"],
     ["half a surrogate", "80058c02eda02e"],
     ["a length of 2^63", "80058e00000000000000802e"],
     ["a state for a list", "80055d4e622e"],

@@ -217,7 +217,7 @@ it("reads addresses as people write them", () => {
   expect(parseHttpAddress("[::1]:0")).toEqual({ host: "::1", port: 0 });
   expect(parseHttpAddress("http://node1:80")).toEqual({ host: "node1", port: 80 });
   for (const text of ["", "node1", "node1:", "a:b", "h:70000"]) {
-    expect(() => parseHttpAddress(text)).toThrow(/no address for the HTTP server/);
+    expect(() => parseHttpAddress(text)).toThrow(/not an address for the HTTP server/);
   }
 });
 
@@ -267,7 +267,7 @@ it("answers what has to be put together first, and says what is wrong with a que
     });
     expect(await get("/timeline.json?part=x")).toEqual([
       400,
-      'part must be a number from 0 on, and is "x"\n',
+      'part must be a number of at least 0, and is "x"\n',
     ]);
     expect(await get("/worker.json?address=nobody")).toEqual([400, "there is no worker nobody\n"]);
     expect((await get("/task.json"))[0]).toBe(400);

@@ -177,7 +177,7 @@ it("tells of a process that is ended for its memory, as whoever ends it says", a
   process.kill(pid, "SIGKILL");
   const failure = await room.failure(executionId);
   expect([failure.type, failure.death]).toEqual(["died", "memory"]);
-  expect(failure.exceptionText).toContain("took more memory than its worker may have");
+  expect(failure.exceptionText).toContain("worker's memory limit");
 });
 
 it("tells that a child process ran out of heap memory", async () => {

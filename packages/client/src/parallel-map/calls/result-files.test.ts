@@ -200,8 +200,8 @@ result = [d.asstr()[()].tolist(), [list(x.keys()) for x in d.dims], d.attrs["uni
 
 test.each<[ComputeMapOptions, string]>([
   [{ resultShape: [null, 2], resultDims: ["call"] }, "a name for each dimension"],
-  [{ resultShape: [null, 2], resultDims: ["x", "x"] }, "a name of its own"],
-  [{ resultShape: [null], resultDims: ["completed"] }, '"completed" cannot name one'],
+  [{ resultShape: [null, 2], resultDims: ["x", "x"] }, "must be unique"],
+  [{ resultShape: [null], resultDims: ["completed"] }, '"completed" is not a valid dimension name'],
   [{ resultDims: ["x"] }, "a name for each dimension"],
 ])("names that cannot be are refused: %j", (options, why) => {
   expect(() => storageRules(options)).toThrow(why);
@@ -437,6 +437,6 @@ test("what options contradict is told, and what there is not is refused", () => 
   );
   for (const client of ["tcp://127.0.0.1:8786", Promise.resolve()]) {
     const options = { client } as unknown as ComputeMapOptions;
-    expect(() => storageRules(options)).toThrow("the option client is no Client");
+    expect(() => storageRules(options)).toThrow("the option client is not a Client");
   }
 });

@@ -15,9 +15,9 @@ test.each<[ResultShape, RegExp]>([
   [[2, 3], /exactly one dimension must be null/],
   [[null, null], /exactly one dimension must be null/],
   [[null, Infinity, Infinity], /only one dimension may be Infinity/],
-  [[null, -1], /whole numbers/],
-  [[null, 1.5], /whole numbers/],
-  [[null, Number.NaN], /whole numbers/],
+  [[null, -1], /non-negative integers/],
+  [[null, 1.5], /non-negative integers/],
+  [[null, Number.NaN], /non-negative integers/],
 ])("%j is refused", (shape, reason) => {
   expect(() => resultLayout(shape, "float64")).toThrow(reason);
 });

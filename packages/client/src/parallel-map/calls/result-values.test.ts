@@ -109,7 +109,7 @@ test("an array that contradicts itself is an error, not kept as something else",
 test("a number that resultDtype cannot hold is told in terms of maps", () => {
   const rules = { index: 3, layout: null, dtype: "int16" };
   expect(() => resultArrays([1, 2.5], rules)).toThrow(
-    /call 3 .* element 1 \(2.5\) does not survive from float64 to int16; give another resultDtype/,
+    /call 3 .* element 1 \(2.5\) .* from float64 to int16; .*resultDtype/,
   );
   expect(() => resultArrays("high", rules)).toThrow(
     /call 3 cannot be stored: it is text, which does not convert to int16; .* without resultShape/,

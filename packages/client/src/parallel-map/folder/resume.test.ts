@@ -66,7 +66,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
   };
   expect(await session("float64", 0)).toEqual(["float64"]);
   expect(await session(undefined, 1)).toEqual(["float64", "float64"]);
-  await expect(session("float32", 1)).rejects.toThrow("resultDtype is not what it was");
+  await expect(session("float32", 1)).rejects.toThrow("resultDtype has changed");
 });
 
 test("files count, not the journal", async () => {
@@ -118,7 +118,7 @@ test("other inputs are refused, and the first that differs is named", async () =
   });
   await expect(other([[0, 1], { a: 1 }])).rejects.toThrow("5 calls then, 2 now");
   await expect(other([[0, 1, 2, 3, 4], { a: 2 }])).rejects.toThrow(
-    "what all calls get has changed",
+    "the shared arguments have changed",
   );
   await (await other([[0, 1, 2, 3, 4], { a: 1 }])).end();
 });

@@ -89,5 +89,5 @@ test("only old folders of ours that nobody computes are removed", async () => {
   expect((await cleanup({ olderThanDays: 0, folder })).removed.toSorted()).toEqual(
     [busy, young].sort(),
   );
-  await expect(cleanup({ olderThanDays: -1 })).rejects.toThrow("from 0 on");
+  await expect(cleanup({ olderThanDays: -1 })).rejects.toThrow("olderThanDays is -1");
 });
