@@ -135,7 +135,7 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   await nodes.first().focus();
   await page.keyboard.press("ArrowRight");
   await page.keyboard.press("Enter");
-  await page.getByText("What sum needs and what needs it").waitFor();
+  await page.getByText("dependents of sum").waitFor();
   await show(page, "events");
   await page.getByPlaceholder("Search this log").fill("WORKER");
   expect(await page.locator(".log > li").allInnerTexts()).toEqual([

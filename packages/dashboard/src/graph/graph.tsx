@@ -66,7 +66,7 @@ function Shown({ graph, chosen }: { graph: Graph; chosen: string | null }) {
           </Canvas>
           {chosen === null ? null : (
             <p class="soft">
-              What {chosen} needs and what needs it. Its{" "}
+              Dependencies and dependents of {chosen}. Its{" "}
               <a href={linkTo("failures", { function: chosen })}>failures</a>, its{" "}
               <a href={linkTo("profile", { function: chosen })}>profile</a>
             </p>
