@@ -117,7 +117,9 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   await page.locator(`.node[title^="${sums[0]!.key}"]`).click();
   const drawer = page.locator(".drawer");
   await drawer.getByText("waiting for dependencies").waitFor();
-  expect(await textOf(page, ".drawer")).toMatch(/It waits for 2 input\(s\).* Dependencies 2 tasks load/);
+  expect(await textOf(page, ".drawer")).toMatch(
+    /It waits for 2 input\(s\).* Dependencies 2 tasks load/,
+  );
   await drawer.getByRole("link", { name: loaded[1]!.key }).click();
   await drawer.getByText("Dependents 1 task").waitFor();
   cluster.startWorkers(1);
@@ -226,7 +228,9 @@ it("tells the same in a report, without a scheduler", async (context) => {
   await page.locator(".drawer").getByText("It failed: Error: </script><b>two</b>").waitFor();
   await show(page, "graph");
   await page.locator('.node[title="last: done"]').click();
-  await expect.poll(() => textOf(page, ".drawer")).toMatch(/last done .* Dependencies 2 tasks check-/);
+  await expect
+    .poll(() => textOf(page, ".drawer"))
+    .toMatch(/last done .* Dependencies 2 tasks check-/);
   await show(page, "events");
   await page.locator(".log").getByRole("link").first().click();
   await page.locator(".drawer").getByText("Idle.").waitFor();

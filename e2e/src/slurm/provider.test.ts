@@ -21,9 +21,7 @@ it("runs on jobs of SLURM where it is, and leaves none", async () => {
   const options = 'nWorkers: 2, partition: "16GBS", memPerWorker: "500 MB"';
   const { stdout, stderr, exitCode } = await runUserProgram(farm, "ParallelMap", map(options));
   expect([exitCode, stdout]).toEqual([0, expect.stringMatching(/^\["\d+"\]$/)]);
-  expect(stderr).toContain(
-    "<acme> asking for 2 workers in 16GBS: 1 core, 477 MiB each",
-  );
+  expect(stderr).toContain("<acme> asking for 2 workers in 16GBS: 1 core, 477 MiB each");
   expect(stderr).toContain("calls of where on a new cluster, SLURM jobs (tls://");
   expect(await queued(farm)).toEqual([]);
   const clusters = readdirSync(join(farm.env.ACME_HOME as string, "clusters"));

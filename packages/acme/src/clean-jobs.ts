@@ -26,7 +26,8 @@ export async function cleanJobs({ cluster, isSure, tell }: CleanOptions): Promis
   );
   if (chosen.length === 0) {
     if (cluster !== undefined) throw new UsageError(noJobs(cluster, all));
-    const others = all.length > 0 ? ` ${countText(all)} of clusters that may still be running were kept.` : "";
+    const others =
+      all.length > 0 ? ` ${countText(all)} of clusters that may still be running were kept.` : "";
     tell(`No orphaned jobs.${others}\n`);
     return true;
   }

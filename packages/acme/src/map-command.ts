@@ -140,9 +140,7 @@ function programOf(line: string, flags: MapFlags): AnyFunction {
   });
   const texts = [program, ...args, ...Object.values(env), cwd, stdin];
   if (inputs.length > 0 && !texts.some((text) => /\{[^{}]/.test(text ?? ""))) {
-    warn(
-      `${line} has no placeholder for the inputs, as in ${line} {0}: all calls are the same`,
-    );
+    warn(`${line} has no placeholder for the inputs, as in ${line} {0}: all calls are the same`);
   }
   return fn;
 }

@@ -82,7 +82,9 @@ function refuseUnknownTypes(stated: readonly string[], known: ReadonlySet<string
   const unknown = stated.find((name) => !known.has(name));
   if (unknown === undefined) return;
   const names = [...known].join(", ") || "none";
-  throw new MapUsageError(`--type ${unknown}: no input or column has that name; available: ${names}`);
+  throw new MapUsageError(
+    `--type ${unknown}: no input or column has that name; available: ${names}`,
+  );
 }
 
 /** For each list its values, one per call. @throws MapUsageError */
@@ -239,7 +241,9 @@ function padded(numbers: readonly number[], model: string | undefined, rules: Va
 
 function listIn(list: unknown, where: string, rules: ValueRules): List {
   if (Array.isArray(list)) return jsonValues(list, rules);
-  throw new MapUsageError(`--input ${where} is not a list: use --share to pass one value to all calls`);
+  throw new MapUsageError(
+    `--input ${where} is not a list: use --share to pass one value to all calls`,
+  );
 }
 
 /** A value that all calls get: JSON, a text, or what is in a file. */

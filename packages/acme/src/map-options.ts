@@ -152,7 +152,10 @@ function addMap(acme: Command, actions: MapActions): void {
   const map = acme
     .command("map")
     .description("run a function or program once per input, locally or on a cluster")
-    .argument("[function]", "function to run, as a.ts#compute, a.py#compute or a.ts (default export)")
+    .argument(
+      "[function]",
+      "function to run, as a.ts#compute, a.py#compute or a.ts (default export)",
+    )
     .optionsGroup("Inputs:")
     .option("-i, --input <values>", "values to map over, one per call; repeatable", input)
     .option("--files <patterns...>", "file names to map over, one per call; repeatable", noteFiles)

@@ -28,9 +28,7 @@ test("a run is told with what its calls were given, and tidied on request", asyn
   expect(await told()).toMatch(/inputs +subject: s01, s02, Jürgen\n +days: 7\ndone +3 \(100 %\)/);
   const { inputs } = JSON.parse(await told({ json: true }));
   expect([inputs.subject[2], inputs.days[2]]).toEqual(["Jürgen", 7]);
-  expect(await told({ tidy: true })).toMatch(
-    /^tidied: 3 files removed.*age\.h5/,
-  );
+  expect(await told({ tidy: true })).toMatch(/^tidied: 3 files removed.*age\.h5/);
   expect(await told({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
 });
 

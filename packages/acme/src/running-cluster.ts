@@ -41,7 +41,10 @@ export const isEncrypted = (address: string): boolean => /^(tls|wss):/.test(addr
 
 /** For people, of one that does not answer. */
 export function nobodyAnswers({ directory: { name }, contact }: RunningCluster): NoSchedulerError {
-  return new NoSchedulerError(name, `The scheduler of cluster ${name} does not answer at ${contact.address}`);
+  return new NoSchedulerError(
+    name,
+    `The scheduler of cluster ${name} does not answer at ${contact.address}`,
+  );
 }
 
 /** Whether its scheduler can be reached, and has the cluster's certificates if it encrypts. */

@@ -102,7 +102,11 @@ export class Backend {
     const { parallelism = this.#parts.parallelism } = options;
     if (parallelism !== undefined && !(Number.isSafeInteger(parallelism) && parallelism > 0)) {
       const how = "backend.parallelize(items, { parallelism: 4 })";
-      throw wrongArgument("the option parallelism", parallelism, `a count of at least 1, as in ${how}`);
+      throw wrongArgument(
+        "the option parallelism",
+        parallelism,
+        `a count of at least 1, as in ${how}`,
+      );
     }
     return new ParallelData([...items], parallelism);
   }

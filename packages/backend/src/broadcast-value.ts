@@ -36,7 +36,10 @@ export class BroadcastValue<T> {
   value(): T {
     const held = given.get(this) ?? received.get(this.name);
     if (held !== undefined) return held.value as T;
-    throw new BroadcastLostError(this.name, "it was deleted, or this is not a call of backend.map()");
+    throw new BroadcastLostError(
+      this.name,
+      "it was deleted, or this is not a call of backend.map()",
+    );
   }
 
   /** @internal A map keeps this very object, and with it the value, when the program has replaced it. */

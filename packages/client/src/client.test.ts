@@ -150,10 +150,14 @@ describe("calls", () => {
     const submit = client.submit as (...args: unknown[]) => unknown;
     const call = (...args: unknown[]) => submit.apply(client, args);
     expect(() => call(add, 1, 2)).toThrow(/one array, as in submit\(f, \[1, 2\]\)/);
-    expect(() => call(5, [])).toThrow(/the first argument of submit\(\) must be a function, not number/);
+    expect(() => call(5, [])).toThrow(
+      /the first argument of submit\(\) must be a function, not number/,
+    );
     const map = client.map as (...args: unknown[]) => unknown;
     expect(() => map.call(client, add, [1, 2], [3, 4])).toThrow(/one array, a list per argument/);
-    expect(() => client.map([1] as never, [[1]])).toThrow(/of map\(\) must be a function, not object/);
+    expect(() => client.map([1] as never, [[1]])).toThrow(
+      /of map\(\) must be a function, not object/,
+    );
     const nameless = client.submit(
       (
         () => (x: number) =>

@@ -86,7 +86,9 @@ export class WaitTimeoutError extends AcmeError {
   readonly timeoutMs: number;
 
   constructor(what: string, timeoutMs: number) {
-    super(`${what} did not happen within ${timeoutMs} ms; raise timeoutMs, or check what delays it`);
+    super(
+      `${what} did not happen within ${timeoutMs} ms; raise timeoutMs, or check what delays it`,
+    );
     this.timeoutMs = timeoutMs;
   }
 }

@@ -228,7 +228,10 @@ export class Future<T = unknown> extends RemoteValue {
   /** @internal See `fireAndForget`. */
   fire(): void {
     const { session, submission, index, released } = this.#hold;
-    if (released) throw new FutureUseError(`${this.describe()} was released: call fireAndForget() before release()`);
+    if (released)
+      throw new FutureUseError(
+        `${this.describe()} was released: call fireAndForget() before release()`,
+      );
     session.fired.add(submission, index);
   }
 

@@ -186,7 +186,10 @@ function pythonError(key: string, exception: RemoteBytes, traceback: RemoteBytes
     return readPythonException(exception, traceback);
   } catch (cause) {
     if (!isAcmeError(cause)) throw cause;
-    return new TaskError(key, `Python raised an exception that cannot be decoded: ${cause.message}`);
+    return new TaskError(
+      key,
+      `Python raised an exception that cannot be decoded: ${cause.message}`,
+    );
   }
 }
 

@@ -125,7 +125,9 @@ describe("connect", () => {
     // Long enough for the first try, which loads what it needs.
     const options = { retry: true, timeoutMs: 1_500, signal: stop.signal };
     for (const scheme of ["tcp", "ws"]) {
-      await expect(connect(`${scheme}://127.0.0.1:1`, options)).rejects.toThrow("nothing is listening");
+      await expect(connect(`${scheme}://127.0.0.1:1`, options)).rejects.toThrow(
+        "nothing is listening",
+      );
     }
     const gone = new Set(removed.mock.calls.map(([, listener]) => listener));
     expect(added.mock.calls.length).toBeGreaterThan(10);

@@ -207,7 +207,8 @@ function isRefusal(error: unknown): boolean {
 
 function explain(error: unknown): string {
   const { code, message } = error as { code?: unknown; message?: string };
-  if (code === "ECONNREFUSED") return "nothing is listening there; is it running, is the port right?";
+  if (code === "ECONNREFUSED")
+    return "nothing is listening there; is it running, is the port right?";
   if (typeof code === "string" && code.startsWith("HPE_")) {
     return "no websocket answers there; if it expects tls, write wss://";
   }

@@ -378,7 +378,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     for (const failure of prologueFailures(job.prologue, notes)) {
       if (this.#failedLines.has(failure)) continue;
       this.#failedLines.add(failure);
-      const advice = "The job continues without it. Correct the line, or add || true if it may fail";
+      const advice =
+        "The job continues without it. Correct the line, or add || true if it may fail";
       this.#log({ level: "warn", text: `${failure}\n${advice}${logs}` });
     }
   }

@@ -43,7 +43,9 @@ export function checkClusterOptions(options: MPIClusterOptions): void {
   const { teams = 1, ranks = 2, launcherArgs = [] } = options;
   checkTeams(teams);
   if (!Number.isSafeInteger(ranks) || ranks < 1) {
-    throw new ArgumentError(`ranks is ${ranks}: give the number of processes of a team, at least 1`);
+    throw new ArgumentError(
+      `ranks is ${ranks}: give the number of processes of a team, at least 1`,
+    );
   }
   if (!Array.isArray(launcherArgs) || launcherArgs.some((arg) => typeof arg !== "string")) {
     throw new ArgumentError('launcherArgs is a list of texts, such as ["--mpi=pmi2"]');

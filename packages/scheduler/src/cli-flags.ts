@@ -67,7 +67,9 @@ export function command(): Command {
       ).conflicts("name"),
     )
     .addOption(
-      new Option("--log-level <level>", "minimum level of log messages").choices(["debug", "info", "warn", "error"]).default("info"),
+      new Option("--log-level <level>", "minimum level of log messages")
+        .choices(["debug", "info", "warn", "error"])
+        .default("info"),
     );
   return withDasksOwn(program).exitOverride();
 }

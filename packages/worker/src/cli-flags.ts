@@ -50,7 +50,7 @@ export function command(): Command {
     .option("--nthreads <n>", "number of tasks that each worker runs at once", positive)
     .option("--nworkers <n>", "number of worker processes, auto, or -1 for one per core", "1")
     .option("--name <name>", "worker name, unique in the cluster")
-    .option("--memory-limit <size>", 'memory per worker: 4GiB, 0.5, auto, or 0 (no limit)', "auto")
+    .option("--memory-limit <size>", "memory per worker: 4GiB, 0.5, auto, or 0 (no limit)", "auto")
     .option("--nanny", "supervise workers and restart them if they crash", true)
     .option("--no-nanny", "run a single worker in this process, without restarts")
     .option("--pid-file <file>", "file to write the process id to")
@@ -64,7 +64,9 @@ export function command(): Command {
     .option("--lifetime <time>", "retire gracefully after this long, handing over results")
     .option("--lifetime-stagger <time>", "vary --lifetime randomly by up to this much", "0 s")
     .addOption(
-      new Option("--log-level <level>", "minimum level of log messages").choices(["debug", "info", "warn", "error"]).default("info"),
+      new Option("--log-level <level>", "minimum level of log messages")
+        .choices(["debug", "info", "warn", "error"])
+        .default("info"),
     );
   return withDasksOwn(program).exitOverride();
 }

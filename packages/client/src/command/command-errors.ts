@@ -51,8 +51,7 @@ export class CommandFailedError extends AcmeError {
       signal === undefined
         ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
         : `was killed by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
-    const tail =
-      errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
+    const tail = errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
     const whole = log === undefined ? "" : `\nfull log: ${log}`;
     super((spell) => `${placeText(place)} ${how(spell)}${tail}${whole}`);
     this.program = place.program;

@@ -141,7 +141,9 @@ export function commandNotes(fn: object, count: number): string[] {
   const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
   if (file === undefined) return [];
   const better = file.replace(/(\.\w+)?$/, "_{taskId}$1");
-  return [`every call writes ${file}, overwriting the others: for one file per call, use ${better}`];
+  return [
+    `every call writes ${file}, overwriting the others: for one file per call, use ${better}`,
+  ];
 }
 
 function check(program: string, args: readonly string[], options: CommandOptions): void {

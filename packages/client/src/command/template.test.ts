@@ -74,12 +74,15 @@ it("refuses values of which a text would lose something", () => {
   const circle: unknown[] = [];
   circle.push(circle);
   const wrong: [unknown, string][] = [
-    [new Map([["a", 1]]), "is an object of class Map, which cannot be converted to text: give Object.fromEntries"],
-    [{ ids: new Set([1]) }, "{0} holds an object of class Set, which cannot be converted to text: give a list"],
     [
-      Float64Array.of(1, Infinity),
-      "{0} holds Infinity, which cannot be converted to text: JSON",
+      new Map([["a", 1]]),
+      "is an object of class Map, which cannot be converted to text: give Object.fromEntries",
     ],
+    [
+      { ids: new Set([1]) },
+      "{0} holds an object of class Set, which cannot be converted to text: give a list",
+    ],
+    [Float64Array.of(1, Infinity), "{0} holds Infinity, which cannot be converted to text: JSON"],
     [new ArrayBuffer(8), "give a typed array"],
     [Buffer.of(0xff), "{0} is a binary Buffer"],
     [new Date(Number.NaN), "{0} is an invalid date"],

@@ -30,7 +30,8 @@ const placePattern =
  * @throws ArgumentError for a brace that belongs to no place and is not doubled
  */
 export function readTemplate(word: string): Template {
-  if (word.includes("\0")) throw new ArgumentError(`a command argument must not contain a NUL character: ${word}`);
+  if (word.includes("\0"))
+    throw new ArgumentError(`a command argument must not contain a NUL character: ${word}`);
   const parts: (string | Place)[] = [];
   let text = "";
   for (let at = 0; at < word.length; at++) {
@@ -51,7 +52,9 @@ export function readTemplate(word: string): Template {
   }
   if (text !== "") parts.push(text);
   if (parts.length > 1 && parts.some((part) => typeof part !== "string" && part.isSpread)) {
-    throw new ArgumentError(`${word}: a placeholder with ... expands to several arguments, so it must stand alone`);
+    throw new ArgumentError(
+      `${word}: a placeholder with ... expands to several arguments, so it must stand alone`,
+    );
   }
   return parts;
 }

@@ -75,7 +75,8 @@ function advice(value: unknown): string {
   if (value instanceof Map) return "give Object.fromEntries(map)";
   if (value instanceof Set) return "give a list, as [...set]";
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";
-  if (typeof value === "number") return "JSON cannot represent it. {name...} expands a list into arguments";
+  if (typeof value === "number")
+    return "JSON cannot represent it. {name...} expands a list into arguments";
   return 'give one, which may be empty: ""';
 }
 

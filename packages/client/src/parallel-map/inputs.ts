@@ -247,7 +247,9 @@ function refuseSurplus(
 function refuseTooFew(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
-  throw new ArgumentError(`${fn.name} has placeholders for ${needed} inputs, but ${given} were given`);
+  throw new ArgumentError(
+    `${fn.name} has placeholders for ${needed} inputs, but ${given} were given`,
+  );
 }
 
 const listed = (columns: readonly Column[]): string =>
@@ -301,5 +303,7 @@ export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
 
 function listOf({ name, values }: Column): NonNullable<Column["values"]> {
   if (values !== undefined) return values;
-  throw new ArgumentError(`${name} is read only while the map runs: its values are not known in advance`);
+  throw new ArgumentError(
+    `${name} is read only while the map runs: its values are not known in advance`,
+  );
 }

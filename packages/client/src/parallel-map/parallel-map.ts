@@ -94,7 +94,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   constructor(fn: (...args: CallArguments<A>) => R, ...args: A) {
     if (typeof fn !== "function") {
-      throw new ArgumentError(`the first argument of ParallelMap must be a function, not ${typeof fn}`);
+      throw new ArgumentError(
+        `the first argument of ParallelMap must be a function, not ${typeof fn}`,
+      );
     }
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;

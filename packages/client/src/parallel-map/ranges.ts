@@ -50,10 +50,14 @@ function numbers(who: string, length: number, numberAt: (i: number) => number): 
  */
 export function linspace(start: number, stop: number, count: number): number[] {
   if (!Number.isSafeInteger(count) || count < 0) {
-    throw new ArgumentError(`linspace cannot make ${count} numbers: give a whole number of at least 0`);
+    throw new ArgumentError(
+      `linspace cannot make ${count} numbers: give a whole number of at least 0`,
+    );
   }
   if (![start, stop].every(Number.isFinite)) {
-    throw new ArgumentError(`linspace(${start}, ${stop}, ${count}) is invalid: give two finite numbers`);
+    throw new ArgumentError(
+      `linspace(${start}, ${stop}, ${count}) is invalid: give two finite numbers`,
+    );
   }
   // The last is `stop` itself, not what rounding makes of it.
   return numbers("linspace", count, (i) =>

@@ -420,7 +420,10 @@ export class Session {
       }
     }
     if (!this.isOpen) return;
-    await this.#end("warn", `${this.address} has been unreachable for ${limitMs / 1000} s: ${reason}`);
+    await this.#end(
+      "warn",
+      `${this.address} has been unreachable for ${limitMs / 1000} s: ${reason}`,
+    );
   }
 
   /** Nobody asked for it, so that the program may want to know. */

@@ -31,9 +31,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
       <h1>{worker.name}</h1>
       <p class="soft">{worker.address}</p>
       <p class="why">
-        <b>
-          {worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}
-        </b>{" "}
+        <b>{worker.status === "running" ? (idle === null ? "Busy." : "Idle.") : worker.status}</b>{" "}
         {idle}
       </p>
       <Facts
@@ -41,9 +39,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           ["Threads", number(worker.threads)],
           ["Running", count(worker.executing, "task")],
           ["Assigned", count(worker.processing, "task")],
-          ...(worker.cpuPercent === null
-            ? []
-            : [["CPU", percents(worker.cpuPercent)] as const]),
+          ...(worker.cpuPercent === null ? [] : [["CPU", percents(worker.cpuPercent)] as const]),
           ["Memory", `${bytes(worker.memoryBytes)} of ${bytes(worker.memoryLimitBytes)}`],
           ["Managed memory", bytes(worker.heldBytes)],
           ["Spilled to disk", bytes(worker.spilledBytes)],

@@ -47,8 +47,7 @@ function* noWorkers({ status }: Known): Generator<Advice> {
   if (workerCount > 0 || waiting === 0) return;
   const pending = jobs.filter(({ workers }) => workers === 0);
   const starts = pending.flatMap(({ expectedStartMs }) => expectedStartMs ?? []);
-  const first =
-    starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
+  const first = starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
   yield {
     tone: "failed",
     what: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,

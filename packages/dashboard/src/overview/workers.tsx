@@ -76,7 +76,11 @@ const shownAtOnce = 100;
 const share = (part: number | null, whole: number | null): number =>
   part === null || !whole ? 0 : part / whole;
 
-const headings: Record<string, string> = { "at work": "busy", processor: "CPU", trouble: "activity" };
+const headings: Record<string, string> = {
+  "at work": "busy",
+  processor: "CPU",
+  trouble: "activity",
+};
 
 /** What the columns are sorted by, most first. */
 const orders = {

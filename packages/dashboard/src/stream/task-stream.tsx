@@ -125,7 +125,9 @@ function explain(
   const { workersPerRow } = rows;
   const group = workersPerRow === 1 ? "one worker" : count(workersPerRow, "worker");
   const parts = [
-    workersPerRow > 0 ? `Each row is ${group}, filled by its share of busy threads: click to expand.` : "",
+    workersPerRow > 0
+      ? `Each row is ${group}, filled by its share of busy threads: click to expand.`
+      : "",
     joined > 0
       ? `${count(joined, "bar")} shorter than a pixel (${duration(msPerPixel)}) ` +
         `${joined === 1 ? "is" : "are"} merged with others.`

@@ -12,7 +12,8 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   const { state, nowMs } = turn;
   state.pollUnderWay = false;
   // As loud as the message that it did not.
-  if (state.pollFailures > 0) turn.out.log.push({ level: "warn", text: "the batch system answers again" });
+  if (state.pollFailures > 0)
+    turn.out.log.push({ level: "warn", text: "the batch system answers again" });
   state.pollFailures = 0;
   const byName = new Map<string, JobStatus>();
   for (const status of statuses) byName.set(slotName(status.ref), status);

@@ -36,7 +36,10 @@ function overdue(turn: Turn, slot: Slot): void {
       return;
     case "silent":
       // Not a failure of the job: its node, or the network, is gone.
-      turn.out.log.push({ level: "warn", text: `job ${name} stopped responding and is being replaced` });
+      turn.out.log.push({
+        level: "warn",
+        text: `job ${name} stopped responding and is being replaced`,
+      });
       // Those of its workers that are still there hand over first.
       drain(turn, slot, "failed");
       return;

@@ -83,7 +83,9 @@ async function whenLate(
     );
   }
   if (ask === null) {
-    line.say(`only ${ready} of ${wanted} workers so far: continuing, the others join as they start`);
+    line.say(
+      `only ${ready} of ${wanted} workers so far: continuing, the others join as they start`,
+    );
     return "continue";
   }
   const keep = `[k]eep waiting for ${Math.round(timeoutMs / 1000)} s`;

@@ -107,7 +107,8 @@ export function moduleWarnings(located: LocatedFunction, isImported: boolean): F
   search.reach({ program, url, scopes, isImported }, root);
   return search.changed().map((name) => {
     const what = `uses '${name}', which this program has changed since its module was loaded`;
-    const then = "workers import the module afresh and see its initial value; pass it as an argument";
+    const then =
+      "workers import the module afresh and see its initial value; pass it as an argument";
     return remark("CHANGED_MODULE", located, `${what}: ${then}`);
   });
 }

@@ -125,8 +125,7 @@ export class ProcessExecutor extends Executor {
       const advice = "a native module of the task crashed: run it alone with the same input";
       return { what, advice, death: "crashed" };
     }
-    const advice =
-      "the machine was probably out of memory: see dmesg, ask for more memory";
+    const advice = "the machine was probably out of memory: see dmesg, ask for more memory";
     return { what, advice, death: "killed" };
   }
 }

@@ -415,7 +415,9 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
     .filter(isTemporaryName)
     .map((file) => problem("left-over", join(payload, file), temporary));
   for (const file of output === "serialized" ? [] : others) {
-    problems.push(problem("left-over", join(payload, file), "this file is not a result of the run"));
+    problems.push(
+      problem("left-over", join(payload, file), "this file is not a result of the run"),
+    );
   }
   await forEachFile(files, async ([index, file]) => {
     const found = await checkFile(payload, file, written.get(index));

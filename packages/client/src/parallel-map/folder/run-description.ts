@@ -118,7 +118,10 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
   }
   // Paths are made of it, which must not lead out of the folder.
   if (fileNameOf({ name: String(run.name) }) === run.name) return run;
-  throw new NoRunError(path, `has files named ${JSON.stringify(run.name)}, which is not a valid name`);
+  throw new NoRunError(
+    path,
+    `has files named ${JSON.stringify(run.name)}, which is not a valid name`,
+  );
 }
 
 /**

@@ -75,7 +75,9 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
 
   const gone = done.size === 0 ? [] : files.vanished.map((path) => shownPath(path, map.cwd));
   const notes =
-    gone.length === 0 ? [] : [`input files deleted since their results were computed: ${firstOf(gone, ", ")}`];
+    gone.length === 0
+      ? []
+      : [`input files deleted since their results were computed: ${firstOf(gone, ", ")}`];
   const { products } = dependencies;
   const refusal = refusalOf(given, { calls, changes: code.changes, byFiles: judged.byFiles });
   return {
