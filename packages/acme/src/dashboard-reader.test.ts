@@ -42,7 +42,7 @@ it("sends nothing to the port of a page that only another machine sees", async (
   const { asked, ...far } = await cluster();
   await expect(DashboardReader.open(far)).rejects.toMatchObject({
     code: "STATUS_FAILED",
-    message: expect.stringMatching(/seen on another-machine alone.* ssh -L (\d+):127\.0\.0\.1:\1 /),
+    message: expect.stringMatching(/on another-machine.* ssh -L (\d+):127\.0\.0\.1:\1 /),
   });
   expect(asked).toEqual([]);
 });

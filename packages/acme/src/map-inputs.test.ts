@@ -85,7 +85,7 @@ it("reads files as editors, Excel and Windows save them", () => {
     expect.stringContaining('read as Windows-1252, so that line 1 says "José"'),
   ]);
   expect(() => list(`@${fileWith("empty.txt", "\ufeff\r\n")}`)).toThrow("empty.txt is empty");
-  expect(() => list(fileWith("bad.json", '[1,\n2\n"x"]'))).toThrow(/bad\.json, line 3, is no JSON/);
+  expect(() => list(fileWith("bad.json", '[1,\n2\n"x"]'))).toThrow(/bad\.json, line 3, is not valid JSON/);
 });
 
 it("tells of a file that is given by its name alone", () => {
@@ -173,7 +173,7 @@ it("refuses what only looks like a range", () => {
 it("reads shapes", () => {
   expect(readShape("28,28,_")).toEqual([28, 28, null]);
   expect(readShape("null, inf")).toEqual([null, Infinity]);
-  expect(() => readShape("28,x")).toThrow('"x" is no size');
+  expect(() => readShape("28,x")).toThrow('"x" is not a size');
 });
 
 it("splits a program's line into words, and nothing else", () => {
@@ -241,7 +241,7 @@ it("reads true and false as booleans, and asks about other spellings", () => {
   const table = fileWith("t.csv", "ok\nTRUE\nFALSE\n");
   expect(typed(table).told).toContain("--type ok=boolean");
   expect(typed(table, { types: { ok: "boolean" } }).values).toEqual([{ ok: true }, { ok: false }]);
-  expect(() => typed("a,b", { types: { 0: "boolean" } })).toThrow('"a" is no boolean');
+  expect(() => typed("a,b", { types: { 0: "boolean" } })).toThrow('"a" is not a valid boolean');
   expect(() => typed("a,b", { types: { x: "text" } })).toThrow("no input or column");
 });
 

@@ -26,7 +26,7 @@ it("reads numbers as R, Octave, FORTRAN, C and Java write them", () => {
     NaN,
   ]);
   expect(numbers("")).toEqual([]);
-  expect(() => numbers("[1] 0.5 2")).toThrow('"[1]" is no number; in R, write with cat()');
-  expect(() => numbers("1 two")).toThrow('"two" is no number');
+  expect(() => numbers("[1] 0.5 2")).toThrow('"[1]" is not a number; in R, write with cat()');
+  expect(() => numbers("1 two")).toThrow('"two" is not a number');
   expect(() => numbers("0x10")).toThrow("not a number");
 });

@@ -54,7 +54,7 @@ it("refuses braces that stand for nothing, where the command is written", () => 
     expect(() => readTemplate(word), word).toThrow(/literal brace/);
   }
   expect(() => readTemplate("x{0...}")).toThrow(/stand alone/);
-  expect(() => readTemplate("a\0b")).toThrow(/zero/);
+  expect(() => readTemplate("a\0b")).toThrow(/NUL/);
 });
 
 it("refuses inputs that are not there, or have no text", () => {
@@ -86,7 +86,7 @@ it("refuses values of which a text would lose something", () => {
     [new ArrayBuffer(8), "give a typed array"],
     [Buffer.of(0xff), "{0} is a binary Buffer"],
     [new Date(Number.NaN), "{0} is an invalid date"],
-    [circle, "{0} holds itself"],
+    [circle, "{0} is circular"],
   ];
   for (const [value, why] of wrong) expect(() => words("{0}", value)).toThrow(why);
 });

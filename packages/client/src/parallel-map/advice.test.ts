@@ -34,7 +34,7 @@ test("an error from a worker names flags for the command, and leaves the user's 
   const place = { program: "sim", args: ["timeLimitMs"], host: "n1", folder: "/data" };
   const arrived = () => decodeError(encodeError(new CommandTimeoutError(place, 5, "")).frames);
   expect(adviseReader(arrived(), "shell").message).toMatch(
-    /sim timeLimitMs .* higher --time-limit,/,
+    /sim timeLimitMs .* raise --time-limit,/,
   );
   expect(adviseReader(arrived(), "program").message).toContain("higher timeLimitMs,");
   expect(adviseReader(arrived(), "shell").stack).not.toContain("higher timeLimitMs");

@@ -142,7 +142,7 @@ it("reads infinity, and booleans where their type is stated", () => {
     { id: 8, limit: -Infinity, ok: false },
     { id: 9, limit: 2, ok: null },
   ]);
-  expect(() => read(table, { types: { ok: "number" } })).toThrow("line 2: ok is to be a number");
+  expect(() => read(table, { types: { ok: "number" } })).toThrow("line 2: ok must be a number");
   expect(() => read(table, { types: { OK: "text" } })).toThrow("the columns are id, limit, ok");
 });
 
