@@ -242,7 +242,7 @@ describe("waiting and giving up", () => {
     expect([info.nWorkers, info.totalThreads]).toEqual([2, 2]);
     const versions = await client.getVersions();
     expect(Object.keys(versions).toSorted()).toEqual(["client", "scheduler", "workers"]);
-    await expect(client.waitForWorkers(9, { timeoutMs: 150 })).rejects.toThrow(/2 are there/);
+    await expect(client.waitForWorkers(9, { timeoutMs: 150 })).rejects.toThrow(/2 connected/);
   });
 
   test("values of a worker that is killed are computed again", async () => {

@@ -95,7 +95,7 @@ async function mapInTerminal(
   return { ...seen, jobs };
 }
 
-const late = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, in \d+ s by itself\] /;
+const late = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, chosen in \d+ s\] /;
 
 it("asks a person at a terminal what to do when setupTimeout is over", async (context) => {
   await needTerminal(context);

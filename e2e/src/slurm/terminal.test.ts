@@ -26,7 +26,7 @@ const waits = `
     process.exitCode = 7;
   });
 `;
-const question = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, in 3 s by itself\]/;
+const question = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, chosen in 3 s\]/;
 
 it("takes an unanswered question as answered, after the time it says", async () => {
   const { text, exitCode, elapsedMs } = await inTerminal(waits, 120);

@@ -85,7 +85,9 @@ it("reads files as editors, Excel and Windows save them", () => {
     expect.stringContaining('read as Windows-1252, so that line 1 says "José"'),
   ]);
   expect(() => list(`@${fileWith("empty.txt", "\ufeff\r\n")}`)).toThrow("empty.txt is empty");
-  expect(() => list(fileWith("bad.json", '[1,\n2\n"x"]'))).toThrow(/bad\.json, line 3, is not valid JSON/);
+  expect(() => list(fileWith("bad.json", '[1,\n2\n"x"]'))).toThrow(
+    /bad\.json, line 3, is not valid JSON/,
+  );
 });
 
 it("tells of a file that is given by its name alone", () => {

@@ -32,7 +32,7 @@ it("gives a line that can be typed", () => {
     try {
       checkShellSigns(line, () => {});
     } catch (error) {
-      return /--command (.*)/.exec((error as Error).message)?.[1];
+      return /: --command (.*)/.exec((error as Error).message)?.[1];
     }
     return undefined;
   };
