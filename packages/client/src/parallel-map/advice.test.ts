@@ -36,7 +36,7 @@ test("an error from a worker names flags for the command, and leaves the user's 
   expect(adviseReader(arrived(), "shell").message).toMatch(
     /sim timeLimitMs .* raise --time-limit,/,
   );
-  expect(adviseReader(arrived(), "program").message).toContain("higher timeLimitMs,");
+  expect(adviseReader(arrived(), "program").message).toContain("raise timeLimitMs,");
   expect(adviseReader(arrived(), "shell").stack).not.toContain("higher timeLimitMs");
   expect(Object.keys(arrived())).not.toContain("shellMessage");
 });
