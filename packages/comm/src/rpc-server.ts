@@ -234,6 +234,7 @@ function handlerLookup(handlers: RpcHandlers): (op: string) => RpcHandler | unde
   return (op) => table.get(op);
 }
 
+/** The server has no handler for the requested operation. */
 class UnknownOpError extends AcmeError {
   readonly code = "UNKNOWN_OP";
 

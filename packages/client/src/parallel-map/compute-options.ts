@@ -353,7 +353,9 @@ export type CallResult<R, O extends Output> = CallDone<R, O> | CallFailed;
 
 /** A successful call, with its value or the path of its result file. */
 export type CallDone<R, O extends Output> = {
+  /** The position of the call in the inputs. */
   readonly index: number;
+  /** Distinguishes it from a failed call. */
   readonly status: "done";
   /** Attempts of this run; 0 if the result is that of an earlier one. */
   readonly attempts: number;

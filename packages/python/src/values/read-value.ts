@@ -1,4 +1,4 @@
-// From payloads and pickles of Python to values, by the table in docs/guide/dask.md. What has no form
+// From payloads and pickles of Python to values, by the table in docs/reference/python-values.md. What has no form
 // here stays a handle on the part of the whole that it is, and keeps the bytes it came as. Payloads
 // of acme's own codec are not its business.
 import type { InspectOptions } from "node:util";

@@ -1,4 +1,4 @@
-// From values to what any Python peer reads, by the table in docs/guide/dask.md: arrays and bytes as
+// From values to what any Python peer reads, by the table in docs/reference/python-values.md: arrays and bytes as
 // memory that nobody copies, everything else as a pickle with large memory beside it. What has no
 // form in Python is refused by name; futures are for those who write run specs.
 import { encodeBytes, encodeNumpy, type NumpyData, Pickled, Serialized } from "@acme/protocol";
@@ -21,7 +21,7 @@ export const valueWriting: PickleOptions = {
 /**
  * Serializes a value for Python peers.
  *
- * @param value - what the table in docs/guide/dask.md has a form for; typed arrays are not copied
+ * @param value - what the table in docs/reference/python-values.md has a form for; typed arrays are not copied
  * @throws PythonValueError if it has no form in Python; LimitError if it is nested too deep
  * @example
  * ```ts

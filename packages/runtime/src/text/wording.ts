@@ -36,6 +36,7 @@ const flags: Readonly<Record<string, string>> = {
   memPerWorker: "--mem",
   nWorkers: "--workers",
   outputDir: "--output-dir",
+  partition: "--partition",
   prologue: "--prologue",
   python: "--python",
   resultDims: "--result-dims",

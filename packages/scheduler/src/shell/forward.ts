@@ -78,6 +78,7 @@ class ForwardError extends AcmeError {
   }
 }
 
+/** A request names a worker that the scheduler does not know. */
 class UnknownWorkerError extends AcmeError {
   readonly code = "UNKNOWN_WORKER";
   /** Dask's scheduler tries to connect, and fails. */

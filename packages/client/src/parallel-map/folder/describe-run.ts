@@ -48,7 +48,12 @@ import {
 import { restoreFunction } from "./stored-code.js";
 
 /** A run, given as its folder or as the map that computed it. */
-export type RunTarget = string | { readonly resultsContainer: string | undefined };
+export type RunTarget =
+  | string
+  | {
+      /** The path of the map's container. */
+      readonly resultsContainer: string | undefined;
+    };
 
 /** The folder of a run. */
 export function folderOf(target: RunTarget): string {
