@@ -31,6 +31,8 @@ function datasets(path: string): Record<string, unknown> {
     const found: Record<string, unknown> = {};
     const visit = (group: h5wasm.Group, at: string) => {
       for (const name of group.keys()) {
+        // Times differ from run to run.
+        if (name === "usage") continue;
         const entity = group.get(name);
         if (entity instanceof h5wasm.Group) visit(entity, `${at}${name}/`);
         else if (entity instanceof h5wasm.Dataset) {

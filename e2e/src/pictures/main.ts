@@ -37,7 +37,7 @@ async function dashboard(): Promise<void> {
   await execa("python3", ["make_data.py", "99"], { cwd, env });
   const analysis = join(cwd, "analysis.py");
   writeFileSync(analysis, readFileSync(analysis, "utf8").replace(' if ms != "n/a"', ""));
-  const inputs = ["--input", "participants.csv", "--share", "resamples=8000"];
+  const inputs = ["--input", "participants.csv", "--share", "resamples=4000"];
   await acme.run("map", "analysis.py#fit", ...inputs, "-o", "many", "--local", "--detach");
   const executablePath = (await execa("sh", ["-c", "command -v chromium"])).stdout;
   const browser = await chromium.launch({ executablePath, args: ["--no-sandbox"] });
@@ -46,7 +46,7 @@ async function dashboard(): Promise<void> {
     for (; run.done < 30 && run.detached?.state === "running"; await sleep(1_000)) {
       run = await acme.describe("many");
     }
-    const page = await browser.newPage({ viewport: { width: 1200, height: 760 } });
+    const page = await browser.newPage({ viewport: { width: 1200, height: 604 } });
     await page.goto(run.detached?.dashboard?.link ?? "");
     await page.locator(".plot canvas").first().waitFor();
     await sleep(2_000);
