@@ -26,7 +26,13 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   const names = [...new Set(jobs.map(({ cluster }) => cluster))];
   const looks = names.filter((name) => known.has(name)).map(lookAtCluster);
   const owners = new Map((await Promise.all(looks)).map((each) => [each.name, each]));
-  return jobs.map((job) => ({ ...job, ...ownerOf(owners.get(job.cluster)) }));
+  // Such a run has no scheduler while its coordinator waits in the queue.
+  const detached = new Set(jobs.filter((job) => job.isCoordinator).map((job) => job.cluster));
+  return jobs.map((job): ListedJobs => {
+    if (!detached.has(job.cluster)) return { ...job, ...ownerOf(owners.get(job.cluster)) };
+    const role = job.isCoordinator ? "coordinator" : "workers";
+    return { ...job, owner: "alive", note: `${role} of a detached run` };
+  });
 }
 
 function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" | "note"> {

@@ -10,6 +10,7 @@ const queue = [
   "7_[3-5,9%2]|PENDING|N/A|N/A||acme:one|Resources",
   "8_0|COMPLETED|1700000000|1700000100|node1|acme:one|None",
   "9|PENDING|1700001000|N/A||acme:two|Priority",
+  "12|PENDING|N/A|N/A||acme-coordinator:two|Dependency",
   "10_0|RUNNING|1700000000|N/A|node1|something else|None",
   "11|RUNNING|1700000000|N/A|node1|(null)|None",
 ].join("\n");
@@ -30,6 +31,8 @@ it("puts in one line what is alike, and leaves out what is over or not ours", ()
     ["7_2", "one", "RUNNING", "", "node2", 1_700_000_000_000],
     ["7_[3-5,9]", "one", "PENDING", "Resources", "", null],
     ["9", "two", "PENDING", "Priority", "", 1_700_001_000_000],
+    ["12", "two", "PENDING", "Dependency", "", null],
   ]);
+  expect(jobs.filter((job) => job.isCoordinator).map((job) => job.name)).toEqual(["12"]);
   expect(jobs[2]?.refs.map(({ index }) => index)).toEqual([3, 4, 5, 9]);
 });

@@ -15,6 +15,8 @@ export interface QueuedJobs {
   readonly system: BatchSystem;
   /** Name of the cluster, as shown by `acme list`. */
   readonly cluster: string;
+  /** Whether this is the coordinator of a detached run, and not a job with workers. */
+  readonly isCoordinator: boolean;
   /** Job ids in the batch system's notation, such as `12_[0-3]`. */
   readonly name: string;
   /** The ids of the individual jobs. */
@@ -32,7 +34,7 @@ export interface QueuedJobs {
 /** Systems that keep a comment with a job, which is how jobs are told from those of others. */
 const marked = ["slurm", "htcondor", "oar"] as const satisfies readonly BatchSystem[];
 
-const tagPattern = /^acme:(.+)$/;
+const tagPattern = /^acme(-coordinator)?:(.+)$/;
 
 /**
  * Lists the pending and running jobs of your clusters.
@@ -91,8 +93,9 @@ export function groupJobs(system: BatchSystem, statuses: readonly JobStatus[]): 
 function groupOf(system: BatchSystem, group: readonly JobStatus[]): QueuedJobs {
   const { comment, word: state, reason, nodes, startMs } = group[0] as JobStatus;
   const refs = group.map(({ ref }) => ref);
-  const cluster = tagPattern.exec(comment)?.[1] as string;
-  return { system, cluster, name: nameOf(refs), refs, state, reason, nodes, startMs };
+  const [, role, cluster = ""] = tagPattern.exec(comment) ?? [];
+  const isCoordinator = role !== undefined;
+  return { system, cluster, isCoordinator, name: nameOf(refs), refs, state, reason, nodes, startMs };
 }
 
 function nameOf(refs: readonly JobRef[]): string {

@@ -19,7 +19,7 @@ export class BatchRunJobs implements RunJobs {
   readonly hasSuccessors: boolean;
   readonly #system: BatchSystem;
   readonly #run: KeptCluster;
-  /** Not a cluster's, so that `acme jobs clean` leaves a coordinator alone that waits. */
+  /** Differs from the workers' tag, so that a coordinator is not taken for a stray worker job. */
   readonly #tag: string;
   readonly #commands = new Commands();
   /** Remembered, since the records go when the run ends, and its last job a moment later. */

@@ -211,7 +211,20 @@ function pythonOf({ name, value }: Found): ResolvedJob["python"] {
   };
 }
 
-function lookUp(name: keyof JobOptions, options: JobOptions, context: ResolveContext): Found {
+/** The lists in the configuration that a map's `--prologue` and `--job-option` add to. */
+export function configuredLists(system: BatchSystem, config: Config) {
+  const find = (name: keyof JobOptions): Found => lookUp(name, {}, { system, config });
+  return {
+    prologue: readLines(find("jobScriptPrologue")),
+    directives: readDirectives(find("jobExtraDirectives")),
+  };
+}
+
+function lookUp(
+  name: keyof JobOptions,
+  options: JobOptions,
+  context: Pick<ResolveContext, "system" | "config">,
+): Found {
   const given = options[name];
   if (given !== undefined) return { name, value: given };
   for (const key of jobSettings[name]) {

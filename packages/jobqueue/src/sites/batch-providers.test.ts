@@ -1,6 +1,11 @@
-// What the jobs of a map ask other batch systems than SLURM for.
-import { expect, it } from "vitest";
+// What the jobs of a map request from the batch system.
+import { afterEach, expect, it, vi } from "vitest";
 import { batchOptionsFor } from "./batch-providers.js";
+import { readSetup } from "./setup-options.js";
+import { plainSite } from "./site.js";
+import { setupFor } from "./slurm-provider.js";
+
+afterEach(() => vi.unstubAllEnvs());
 
 const needs = { cpus: 4, memoryBytes: 2 * 1024 ** 3, gpus: 1 };
 
@@ -26,4 +31,30 @@ it("asks Grid Engine by the usual names, unless the site's are given", () => {
   expect(directives()).toEqual(["-pe smp 4", "-l mem_free=2048M"]);
   const own = ["-pe openmp 4", "-l m_mem_free=1G"];
   expect(directives(own)).toEqual(own);
+});
+
+it("adds a map's prologue and job options to the configured ones", () => {
+  for (const system of ["SLURM", "SGE"]) {
+    vi.stubEnv(`DASK_JOBQUEUE__${system}__JOB_SCRIPT_PROLOGUE`, '["module load nodejs"]');
+  }
+  vi.stubEnv("DASK_JOBQUEUE__SLURM__JOB_EXTRA_DIRECTIVES", '["--qos=lab"]');
+  vi.stubEnv("DASK_JOBQUEUE__SGE__JOB_EXTRA_DIRECTIVES", '["-pe openmp 4"]');
+  const onSlurm = (wish: object) => readSetup(setupFor(wish), plainSite).cluster;
+  const prologue = "module load fsl";
+  const jobScriptPrologue = ["module load nodejs", prologue];
+  expect(onSlurm({}).jobExtraDirectives).toEqual(["--qos=lab"]);
+  expect(onSlurm({ prologue, jobOptions: "--constraint=avx512" })).toMatchObject({
+    jobScriptPrologue,
+    jobExtraDirectives: ["--qos=lab", "--constraint=avx512"],
+  });
+  expect(batchOptionsFor("sge", { needs, prologue, jobOptions: "-l arch=lx" })).toMatchObject({
+    jobScriptPrologue,
+    jobExtraDirectives: ["-l mem_free=2048M", "-pe openmp 4", "-l arch=lx"],
+  });
+});
+
+it("keeps the directives of a site", () => {
+  const site = { ...plainSite, options: { jobExtraDirectives: ["--qos=site"] } };
+  const { cluster } = readSetup({ jobExtra: ["--nice"] }, site);
+  expect(cluster.jobExtraDirectives).toEqual(["--qos=site", "--nice"]);
 });

@@ -6,6 +6,7 @@ import { counted, formatBytes } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
+import type { BatchSystem } from "../drivers/driver.js";
 import { awaitFirstWorker, jobOptionsFor, workersFor } from "./map-jobs.js";
 import { parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
@@ -39,13 +40,14 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
 }));
 
 /** One call runs in each job. What the map does not say comes from the configuration. */
-export function batchOptionsFor(system: string, wish: ProvideOptions) {
+export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { cpus = 1, memoryBytes = wish.memPerWorker } = wish.needs ?? {};
   const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
-  const given = [wish.jobOptions ?? []].flat();
+  const job = jobOptionsFor(system, wish);
+  const given = [job.directives, wish.jobOptions ?? []].flat();
   const directives = system === "sge" ? forGridEngine(given, cpus, memoryMib) : given;
   return {
-    ...jobOptionsFor(wish),
+    ...job.options,
     ...definedOnly({
       queue: wish.partition,
       memory: memoryMib === null ? undefined : memoryMib * 1024 ** 2,

@@ -1,8 +1,11 @@
 // What all clusters have in common that a map starts by itself: how many jobs there are, what they ask
 // for besides cores and memory, and the wait for the first one.
 import type { ProvideOptions } from "@acme/client";
+import { loadConfig } from "@acme/config";
 import { definedOnly } from "@acme/runtime/values";
+import type { BatchSystem } from "../drivers/driver.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
+import { configuredLists } from "../options/resolve-job.js";
 import { awaitWorkers } from "./await-workers.js";
 import type { StatusLine } from "./status-line.js";
 
@@ -15,11 +18,17 @@ const waitMs = 60_000;
 export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
   workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
 
-/** Only those that are given, so that the site's own hold otherwise. */
-export function jobOptionsFor({ walltime, account, prologue, needs, kept }: ProvideOptions) {
-  const jobScriptPrologue = prologue === undefined ? undefined : [prologue].flat();
+/**
+ * Only the options that are given, so that the site's own apply otherwise. The prologue follows the
+ * configured one, and `directives` are the configured ones, which come before the map's.
+ */
+export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
+  const { walltime, account, prologue, needs, kept } = wish;
+  const configured = configuredLists(system, loadConfig());
+  const jobScriptPrologue = prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
-  return definedOnly({ walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler });
+  const options = { walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
+  return { options: definedOnly(options), directives: configured.directives };
 }
 
 /** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */

@@ -81,6 +81,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
     ...cluster
   } = options;
   const output = takeOutput("jobExtra", directives(jobExtra));
+  const { jobExtraDirectives = site.options?.jobExtraDirectives ?? [] } = cluster;
   return {
     nWorkers: count("nWorkers", nWorkers, 1),
     partition: partition ?? null,
@@ -97,7 +98,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
       ...site.options,
       ...cluster,
       ...logFolder(output.folder),
-      jobExtraDirectives: [...(cluster.jobExtraDirectives ?? []), ...output.rest],
+      jobExtraDirectives: [...jobExtraDirectives, ...output.rest],
     },
   };
 }

@@ -77,8 +77,10 @@ export const slurmProvider: ClusterProvider = {
 /** As if the map had called the site's own setup function. */
 export function setupFor(wish: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
+  const { options, directives } = jobOptionsFor("slurm", wish);
   return {
-    ...{ nWorkers: workersFor(wish), partition, timeout, interactive, ...jobOptionsFor(wish) },
+    ...{ nWorkers: workersFor(wish), partition, timeout, interactive, ...options },
+    ...(directives.length > 0 && { jobExtraDirectives: directives }),
     ...(wish.isTrial && { nWorkersStartup: 0 }),
     memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,
     ...(needs && { coresPerWorker: needs.cpus ?? 1 }),

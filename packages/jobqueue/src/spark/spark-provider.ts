@@ -17,7 +17,10 @@ export const sparkProvider: ClusterProvider = {
   async start(wish: ProvideOptions) {
     const { workers: nWorkers, needs, memPerWorker, host, isQuiet } = wish;
     const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
-    const { walltime, account, ...ofJob } = jobOptionsFor(wish);
+    const { walltime, account, ...ofJob } = jobOptionsFor("spark", wish).options;
+    if ((walltime ?? account ?? wish.jobOptions) !== undefined) {
+      line.say("warning: walltime, account and job options have no effect on Spark");
+    }
     const size = { nWorkers, cores: needs?.cpus, memory: needs?.memoryBytes ?? memPerWorker };
     const cluster = await SparkCluster.start({
       ...size,
