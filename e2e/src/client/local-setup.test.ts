@@ -78,7 +78,7 @@ test("what scheduler and workers log comes to the program as objects", async () 
     .toContainEqual({
       level: "warn",
       name: "local-0",
-      message: "An executor ended and is replaced",
+      message: "An executor exited and is being replaced",
       slot: expect.any(Number),
       who: "the thread",
       what: "ended with exit code 3",

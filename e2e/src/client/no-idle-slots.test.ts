@@ -66,10 +66,10 @@ test("a worker whose task waits for a peer that is stopped runs other tasks mean
   const pass = (x: number) => x;
   const waiting = client.submit(pass, [input], { workers: reader });
   try {
-    await expect.poll(() => client.explain(waiting)).toMatch(/It was sent to/);
+    await expect.poll(() => client.explain(waiting)).toMatch(/Sent to/);
     const other = client.submit((x: number) => 2 * x, [4], { workers: reader });
     expect(await other.result({ timeoutMs: 5_000 })).toBe(8);
-    expect(await client.explain(waiting)).toMatch(/an input took far too long/);
+    expect(await client.explain(waiting)).toMatch(/fetching an input stalled/);
   } finally {
     process.kill(pid, "SIGCONT");
   }

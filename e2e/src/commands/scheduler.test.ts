@@ -62,7 +62,7 @@ it("ends when idle", async () => {
   const { scheduler } = await started(folder, "--idle-timeout", "500ms");
   const { exitCode, stderr } = await scheduler;
   expect(exitCode).toBe(0);
-  expect(stderr).toMatch(/nothing happened for 0\.5 s/);
+  expect(stderr).toMatch(/idle for 0\.5 s/);
 });
 
 it("says why it cannot start, and ends", async () => {

@@ -118,13 +118,13 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   const drawer = page.locator(".drawer");
   await drawer.getByText("waiting for dependencies").waitFor();
   expect(await textOf(page, ".drawer")).toMatch(
-    /It waits for 2 input\(s\).* Dependencies 2 tasks load/,
+    /Waiting for 2 input\(s\).* Dependencies 2 tasks load/,
   );
   await drawer.getByRole("link", { name: loaded[1]!.key }).click();
   await drawer.getByText("Dependents 1 task").waitFor();
   cluster.startWorkers(1);
   expect(await Promise.all(sums.map((future) => future.result()))).toEqual([1, 7]);
-  await drawer.getByText("It is done").waitFor();
+  await drawer.getByText("Finished; the result").waitFor();
   await page.keyboard.press("Escape");
   await page.getByLabel("Function").selectOption("sum");
   await expect.poll(() => nodes.count()).toBe(5);

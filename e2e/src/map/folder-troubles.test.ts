@@ -21,7 +21,7 @@ test("a full disk fails what does not fit, and the run goes on when there is roo
   const pmap = new ParallelMap(large, range(40));
   await expect(pmap.compute({ ...here(), outputDir })).rejects.toMatchObject({
     code: "MAP_FAILED",
-    message: expect.stringContaining("no room for the"),
+    message: expect.stringContaining("not enough disk space"),
   });
   const there = readdirSync(join(outputDir, "large_payload"));
   expect(there.length).toBeGreaterThan(5);

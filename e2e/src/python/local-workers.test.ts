@@ -102,6 +102,6 @@ it("a map fails with the reason once its Python workers are given up", async (co
   await using client = await Client.connect(cluster, { closesCluster: true });
   const map = new ParallelMap(python("math:sqrt"), [4]);
   await expect(map.compute({ client, output: "memory", progress: false })).rejects.toThrow(
-    /given up.*a_dependency_that_is_missing/s,
+    /not restarted again.*a_dependency_that_is_missing/s,
   );
 });

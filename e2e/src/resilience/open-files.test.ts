@@ -75,7 +75,7 @@ it("waits while a task holds all descriptors, and keeps its values", async (cont
   const holding = client.submit(holdAll, [3_000]);
   await sleep(1_000);
   const other = client.submit(() => closeSync(openSync("/dev/null", "r")), []);
-  await expect.poll(() => client.explain(other)).toContain("too many open files");
+  await expect.poll(() => client.explain(other)).toContain("Too many open files");
   expect(given.equals(await scattered.result())).toBe(true);
   await client.gather([holding, other]);
   expect(await pidOfWorker(client)).toBe(pid);

@@ -213,6 +213,6 @@ it.each([
   const { stdout, stderr, exitCode } = await execa(process.execPath, args, { reject: false });
   expect(exitCode, stderr).toBe(0);
   expect(JSON.parse(stdout)).toEqual({ two: 2, same: true, page: 200, workers: true });
-  expect(stderr).toMatch(/The scheduler at \S+ died and is started again/);
+  expect(stderr).toMatch(/The scheduler at \S+ crashed and is being restarted/);
   expect(stderr).toMatch(why);
 });

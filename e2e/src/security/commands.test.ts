@@ -145,10 +145,10 @@ describe("credentials that do not fit", () => {
     const worker = await command("worker", [address, "--cluster", "theirs", "--nthreads", "1"]);
     expect([worker.exitCode, worker.stderr]).toEqual([
       78,
-      expect.stringMatching(/is of another cluster/),
+      expect.stringMatching(/belongs to another cluster/),
     ]);
     expect(other.schedulerPid).toBeDefined();
-    await expect.poll(() => site.said).toMatch(/hung up, as a peer does .* another cluster/);
+    await expect.poll(() => site.said).toMatch(/closed the connection, .* another cluster/);
   });
 
   it("nobody comes in plaintext, and everybody is told within a second", async () => {

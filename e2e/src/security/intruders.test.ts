@@ -52,6 +52,6 @@ it("has lost nobody and taken nobody in, and says who was refused and why", asyn
   expect(site.said.match(/it speaks no TLS; it must connect with tls:\/\//g)).toHaveLength(3);
   expect(site.said.match(/it speaks no TLS; it must connect with wss:\/\//g)).toHaveLength(3);
   expect(site.said.match(/it has no certificate/g)).toHaveLength(6);
-  expect(site.said.match(/its certificate is of another cluster/g)).toHaveLength(6);
+  expect(site.said.match(/its certificate belongs to another cluster/g)).toHaveLength(6);
   expect(site.said.match(/its certificate has expired/g)).toHaveLength(6);
 });

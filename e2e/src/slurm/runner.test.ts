@@ -89,7 +89,7 @@ it("ends when the client's process is killed", async () => {
   const beginMs = performance.now();
   const { stderr, exitCode } = await srun("-n3", process.execPath, program(body));
   expect(exitCode).not.toBe(0);
-  expect(stderr).toContain("the process of the client is gone: ending all");
+  expect(stderr).toContain("the client process has exited: shutting down");
   expect(performance.now() - beginMs).toBeLessThan(45_000);
 });
 

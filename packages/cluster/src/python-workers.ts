@@ -150,7 +150,7 @@ export class PythonWorkers {
     if (this.#restarts > clusterLimits.pythonRestarts) {
       const said = this.#tail.trim();
       this.#giveUp(
-        `The Python workers ended ${this.#restarts} times (${how}) and are given up. ${said}`,
+        `The Python workers ended ${this.#restarts} times (${how}) and are not restarted again. ${said}`,
       );
       return;
     }
@@ -177,7 +177,7 @@ function lackIn(line: string, executable: string): string | undefined {
   try {
     have = JSON.parse(line);
   } catch {
-    const said = line === "" ? "it said nothing" : `it said: ${line}`;
+    const said = line === "" ? "no output" : `output: ${line}`;
     return `${executable} is not a Python that can run workers (${said}): name one as python.executable`;
   }
   const mend =

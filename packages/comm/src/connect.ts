@@ -92,10 +92,10 @@ class Attempt {
     if (this.#callerSignal?.aborted) {
       const reason: unknown = this.#callerSignal.reason;
       if (isAcmeError(reason)) return reason;
-      return new ConnectError(this.#address, "the caller's signal ended it", { cause: reason });
+      return new ConnectError(this.#address, "the caller's signal aborted it", { cause: reason });
     }
     if (this.#late.signal.aborted) {
-      const why = `no success within ${this.#timeoutMs} ms (${this.#explain(cause)})`;
+      const why = `timed out after ${this.#timeoutMs} ms (${this.#explain(cause)})`;
       return new ConnectError(this.#address, why, { cause });
     }
     if (isAcmeError(cause)) return cause;
@@ -129,7 +129,7 @@ const tlsHint = "if it expects tls, write tls:// or wss://";
 /** A listener hangs up on a handshake that takes too long, which looks like a refused certificate. */
 class SlowHandshake extends Error {
   constructor(cause?: unknown) {
-    super("the handshake took too long; is this machine or the other one overloaded?", { cause });
+    super("the handshake timed out; is this machine or the other one overloaded?", { cause });
   }
 }
 
@@ -158,7 +158,7 @@ async function tryOnce(
     });
     if (performance.now() - openMs < timeoutMs) return connection;
     // The listener's hello has come, but it may have given up waiting for ours.
-    connection.abort("the handshake took too long");
+    connection.abort("the handshake timed out");
     throw new SlowHandshake();
   } catch (error) {
     const hungUp = error instanceof HandshakeError && !error.speaksOther;

@@ -24,7 +24,7 @@ export function garbageCollector(): GarbageCollector {
   // If it is there, the flag is the user's, however it was given, and stays.
   collector ??= (globalThis.gc as GarbageCollector | undefined) ?? exposedCollector();
   for (let tries = 0; collector === undefined; tries++) {
-    if (tries === triesMax) throw new Error("this engine gives its collector of garbage to nobody");
+    if (tries === triesMax) throw new Error("this engine does not expose its garbage collector");
     setFlagsFromString("--expose-gc");
     collector = exposedCollector();
     // Threads start in half the time under V8's usual settings, for which alone node keeps its own

@@ -5,7 +5,7 @@ import { ConnectionClosedError, HandshakeError, TlsRequiredError } from "./error
 import type { Connection } from "./types.js";
 
 const foreign =
-  "what answers there does not speak dask's protocol; is it the port of another program, or one " +
+  "the peer does not speak dask's protocol; is it the port of another program, or one " +
   "for http such as a dashboard's?";
 
 /** dask's fields, and which of ours we are; dask's peers read past that. */

@@ -30,7 +30,7 @@ export function connectInproc(name: string): Transport {
   const address = `inproc://${name}`;
   const accept = listeners.get(name);
   if (accept === undefined) {
-    throw new ConnectError(address, "nobody in this process listens under that name");
+    throw new ConnectError(address, "nothing in this process listens under that name");
   }
   lastName += 1;
   const near = new InprocTransport(`inproc://${process.pid}-${lastName}`, address);

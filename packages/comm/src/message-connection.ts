@@ -199,7 +199,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
 
   onBadBytes(error: unknown): void {
     if (!isAcmeError(error)) throw error;
-    this.#fail(error, "bad-message", "sent something that is no message");
+    this.#fail(error, "bad-message", "sent an invalid message");
   }
 
   onEnding(): void {

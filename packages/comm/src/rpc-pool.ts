@@ -309,7 +309,7 @@ class PoolSlots {
         kept.ref();
         return kept;
       }
-      kept.abort("the peer sent something that nobody asked for");
+      kept.abort("the peer sent an unexpected message");
     }
     return undefined;
   }

@@ -43,7 +43,7 @@ it("connects again after a listener has given up", async () => {
 it("blames the load if that goes on", async () => {
   const address = await listenerThatGivesUp(Number.POSITIVE_INFINITY);
   await expect(connect(address, { security, limits, timeoutMs: 2_500 })).rejects.toThrow(
-    "no success within 2500 ms (the handshake took too long; is this machine or the other one overloaded?)",
+    "timed out after 2500 ms (the handshake timed out; is this machine or the other one overloaded?)",
   );
 });
 

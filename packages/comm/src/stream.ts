@@ -196,7 +196,7 @@ export class Stream implements Flushable {
 
   #endOdd(): void {
     const { peerAddress } = this.connection;
-    const reason = "the stream carried something that is no map with an op";
+    const reason = "the stream carried something other than a map with an op";
     this.#ended = true;
     this.connection.abort(reason);
     const message = `closed the stream with ${peerAddress}: ${reason}`;

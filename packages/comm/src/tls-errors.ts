@@ -5,8 +5,8 @@ import { TlsError } from "./errors.js";
 import type { Security } from "./types.js";
 
 const otherCluster =
-  "is of another cluster: both sides need the credentials of one and the same cluster";
-const clocks = "Is the clock right, here and there?";
+  "belongs to another cluster: both sides need the same cluster's credentials";
+const clocks = "Are the clocks of both machines correct?";
 
 /** By the code with which one side refuses the certificate of the other. */
 const verdicts: Readonly<Record<string, string>> = {
@@ -35,7 +35,7 @@ function explainRefusal(cause: unknown): string | undefined {
   }
   if (verdicts[code] !== undefined) return `its certificate ${verdicts[code]}`;
   // The peer's verdict about ours, which it sends as an alert.
-  if (/^ERR_SSL_.*ALERT_CERTIFICATE_REQUIRED$/.test(code)) return "it wants a certificate";
+  if (/^ERR_SSL_.*ALERT_CERTIFICATE_REQUIRED$/.test(code)) return "it requires a certificate";
   if (/^ERR_SSL_.*ALERT_UNKNOWN_CA$/.test(code)) return `it says that ours ${otherCluster}`;
   if (/^ERR_SSL_.*ALERT_.*CERTIFICATE/.test(code)) return `it refuses ours. ${clocks}`;
   return undefined;
@@ -46,7 +46,7 @@ export function explainHangUp(security: Security | undefined): string {
   const own = ownValidity(security);
   if (own !== undefined) return `it refuses our certificate, which ${own}`;
   return (
-    "it hung up, as it does to a certificate of another cluster or when its clock is wrong; its " +
+    "it closed the connection, as happens with another cluster's certificate or a wrong clock; its " +
     "log says why"
   );
 }
@@ -84,9 +84,9 @@ export function explainRefused(
   }
   if (code !== "ECONNRESET") return `${error.message.trim()}; is it a peer of this cluster?`;
   const own = ownValidity(security);
-  if (own !== undefined) return `it hung up on our certificate, which ${own}`;
+  if (own !== undefined) return `it rejected our certificate, which ${own}`;
   return (
-    "it hung up, as a peer does that has the credentials of another cluster, or whose clock is " +
+    "it closed the connection, as happens if it has the credentials of another cluster, or its clock is " +
     "wrong"
   );
 }

@@ -47,7 +47,7 @@ export class Config {
     const node = findPath(this.#tree, path);
     if (node !== undefined) return plainValue(node) as T;
     if (fallback.length > 0) return fallback[0] as T;
-    throw new ConfigError(`the setting "${path}" is set nowhere and has no default`, {
+    throw new ConfigError(`the setting "${path}" is not set and has no default`, {
       code: "CONFIG_MISSING",
       path,
     });

@@ -38,7 +38,7 @@ export const inFolder = (folder: string): CertificateOrigin => ({
 export const givenFor = (folder: string): CertificateOrigin => ({
   folder,
   where: "given with --tls-cert and --tls-ca-file",
-  remedy: "Give others, or none: then the scheduler makes them itself",
+  remedy: "Give other certificates, or none so that the scheduler generates them",
 });
 
 /**

@@ -115,7 +115,7 @@ async function assertGone(contact: Contact, directory: ClusterDirectory): Promis
   );
   const holds = `The cluster ${name} has a scheduler already, at ${contact.address} (${who})`;
   if (answers.includes("yes")) {
-    throw new ClusterNameError(`${holds}: end that one, or ${other}`);
+    throw new ClusterNameError(`${holds}: stop that one, or ${other}`);
   }
   if (answers.includes("silence")) {
     throw new ClusterNameError(

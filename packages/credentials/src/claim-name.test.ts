@@ -156,7 +156,7 @@ it("lets only one of two schedulers announce itself", async () => {
   useOwnHome();
   const directory = await claimClusterDirectory("one");
   await announce(directory);
-  await expect(announce(directory)).rejects.toThrow(/another scheduler was faster/);
+  await expect(announce(directory)).rejects.toThrow(/another scheduler wrote it first/);
 });
 
 it("takes certificates that are given instead of its own, if they are good", async () => {

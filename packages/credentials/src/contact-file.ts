@@ -80,7 +80,7 @@ export function writeContactFile(
     else renameSync(temporary, path);
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
-    const why = code === "EEXIST" ? "another scheduler was faster" : message;
+    const why = code === "EEXIST" ? "another scheduler wrote it first" : message;
     throw new ContactFileError(
       path,
       `Cannot write the contact file ${path}: ${why}. Does its folder exist?`,

@@ -35,7 +35,7 @@ async function meet(scheme: string, server: Certificates, client: Certificates) 
 
 describe.each(["tls", "wss"])("over %s", (scheme) => {
   it.each([
-    ["another cluster", good, makeCertificates("good"), /is of another cluster/],
+    ["another cluster", good, makeCertificates("good"), /belongs to another cluster/],
     ["expired", expired, expired, /has expired: start the scheduler again.*clock/],
     ["not valid for two hours", early, early, /is not valid yet.*clock/],
   ])("certificate of the scheduler: %s", async (_, server, client, said) => {
@@ -43,11 +43,11 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     expect(isAcmeError(met.error, "TLS_FAILED")).toBe(true);
     expect(met.error.message).toMatch(said);
     expect(met.tookMs).toBeLessThan(1000);
-    expect(met.said).toMatch(/hung up/);
+    expect(met.said).toMatch(/closed the connection|rejected our/);
   });
 
   it.each([
-    ["another cluster", { ...makeCertificates("x"), ca: good.ca }, /is of another cluster/, /log/],
+    ["another cluster", { ...makeCertificates("x"), ca: good.ca }, /belongs to another cluster/, /log/],
     ["expired", { ...expired, ca: good.ca }, /has expired/, /expired at/],
     ["not valid for two hours", { ...early, ca: good.ca }, /not valid yet/, /valid from/],
   ])("certificate of the peer: %s", async (_, client, serverSays, clientSays) => {

@@ -129,7 +129,7 @@ function loose(path: string, { mode }: Stats, wanted: string): LooseCredentialsE
   const found = (mode & 0o777).toString(8).padStart(3, "0");
   return new LooseCredentialsError(
     path,
-    `Others may use ${path} (mode ${found}), so it is not trusted. If nobody did: ` +
+    `Other users can access ${path} (mode ${found}), so it is not trusted. If it was not compromised: ` +
       `chmod ${wanted} ${shellQuote(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
       "folder on another one",
   );

@@ -202,7 +202,7 @@ class Conversion {
   #loss(value: number | bigint | string, index: number): Hdf5Error {
     return new Hdf5Error(
       "lossy-conversion",
-      `element ${index} (${value}) does not survive from ${this.#from} to ${this.#to}; ` +
+      `element ${index} (${value}) changes when converted from ${this.#from} to ${this.#to}; ` +
         "choose a wider dtype or allow it with { lossy: true }",
       { from: this.#from, to: this.#to, index, value },
     );

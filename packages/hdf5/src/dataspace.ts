@@ -17,7 +17,7 @@ export function encodeDataspace(
   if (shape.length > RANK_MAX) {
     throw new Hdf5Error(
       "invalid-option",
-      `an array of ${shape.length} dimensions cannot be stored; HDF5 stops at ${RANK_MAX}`,
+      `an array of ${shape.length} dimensions cannot be stored; HDF5 allows at most ${RANK_MAX}`,
       { rank: shape.length },
     );
   }

@@ -154,7 +154,7 @@ export function parseDtype(name: string): Dtype {
   if (alias !== undefined) return alias;
   throw new Hdf5Error(
     "unknown-dtype",
-    `"${name}" is not an element type we can store; use a numpy name such as "float64", ` +
+    `"${name}" is not a supported element type; use a numpy name such as "float64", ` +
       `"int32", "complex128", "bool", "str" or "S16" (little-endian)`,
     { dtype: name },
   );

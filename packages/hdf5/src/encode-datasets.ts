@@ -34,7 +34,7 @@ export function encodeDataset(node: DatasetNode, context: FileContext): number {
     if (context.places !== undefined) {
       throw new Hdf5Error(
         "invalid-option",
-        "a pattern holds no compressed dataset; leave out gzip",
+        "a pattern cannot contain a compressed dataset; leave out gzip",
       );
     }
     header.addConstant(MessageType.fillValue, encodeFill(fill, Allocate.incremental));

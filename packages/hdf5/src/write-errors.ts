@@ -10,7 +10,7 @@ export function writeError(path: string, bytes: number, error: unknown): Hdf5Err
   const system = systemCode(error);
   const fields = { path, bytes, systemCode: system };
   if (DISK_FULL.has(system)) {
-    const message = `no room for the ${bytes} bytes of ${path} (${system}); free space or quota`;
+    const message = `not enough disk space for the ${bytes} bytes of ${path} (${system}); free space or quota`;
     return new Hdf5Error("disk-full", `${message} and run the task again`, fields, error);
   }
   const reason = error instanceof Error ? error.message : String(error);

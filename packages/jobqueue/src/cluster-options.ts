@@ -152,7 +152,7 @@ export function jobsFor(target: number | ScaleTarget, job: ResolvedJob): number 
   refuseUnknown(wish, ["workers", "jobs", "cores", "memory"]);
   const shares = sharesOf(wish, job);
   if (shares.length > 0) return Math.ceil(Math.max(...shares));
-  throw new JobClusterError("say how many workers, jobs or cores, or how much memory");
+  throw new JobClusterError("specify a number of workers, jobs or cores, or an amount of memory");
 }
 
 /** Each wish in jobs, not rounded. @throws JobClusterError */

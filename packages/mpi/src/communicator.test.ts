@@ -30,7 +30,7 @@ test.each([
   ["a sum of texts", () => comm.allreduce("x"), /"sum" is for numbers and typed arrays/],
   ["an unknown reduction", () => comm.reduce(1, "mean" as "sum"), /no reduction "mean"/],
   ["a colour below 0", () => comm.split(-1), /colour is a whole number/],
-  ["a message to oneself", () => comm.send(1, 0), /one member, and nobody to send to/],
+  ["a message to oneself", () => comm.send(1, 0), /one member, so it cannot send/],
 ])("%s", (_what, use, message) => {
   expect(use).toThrow(message);
 });

@@ -127,7 +127,7 @@ const solo: Communicator = Object.freeze<Communicator>({
 function refuseOneself(other: number): never {
   checkMember(other, 1);
   throw new CommunicatorError(
-    "this team has one member, and nobody to send to or to receive from: ask for comm.size first, or " +
+    "this team has one member, so it cannot send or receive: check comm.size first, or ask " +
       "for more members with the option ranks",
   );
 }

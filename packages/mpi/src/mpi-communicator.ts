@@ -175,7 +175,7 @@ export class MpiCommunicator implements Communicator {
     if (tag !== undefined) checkTag(tag);
     if (from === this.rank || this.size === 1) {
       throw new CommunicatorError(
-        `member ${this.rank} waits for a value of its own: nobody sends it`,
+        `member ${this.rank} receives from itself, and would wait forever`,
       );
     }
     const { anySource } = this.#process.mpi.abi;
@@ -389,7 +389,7 @@ function checkTag(tag: number): void {
 const kindOf = (array: NumericArray): number => {
   const kind = arrayKinds.findIndex(([type]) => array instanceof type);
   if (kind >= 0) return kind;
-  throw new CommunicatorError(`${array.constructor.name} is of no type that MPI knows`);
+  throw new CommunicatorError(`${array.constructor.name} has no corresponding MPI datatype`);
 };
 
 function pack(value: unknown): Parcel {

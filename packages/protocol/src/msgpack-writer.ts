@@ -145,7 +145,7 @@ class Writer {
       const instead = this.#standIn?.(value);
       if (instead === undefined) {
         const name = value.constructor?.name ?? "a class";
-        throw new Unfit(`instances of ${name} have no wire form`, value);
+        throw new Unfit(`instances of ${name} cannot be serialized`, value);
       }
       this.#fields(instead, depth + 1);
     }

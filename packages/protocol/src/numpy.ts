@@ -131,7 +131,7 @@ function readDtype(wire: unknown): { dtype: string; kind: Kind; swap: boolean } 
   const kind = typeof name === "string" ? name.slice(1) : "";
   if (typeof name !== "string" || !Object.hasOwn(typedArrays, kind)) {
     throw new WireFormatError(
-      `arrays of dtype ${String(name ?? "record or object")} have no form here`,
+      `arrays of dtype ${String(name ?? "record or object")} are not supported`,
     );
   }
   const swap = name.startsWith(">");

@@ -54,7 +54,7 @@ function document(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
 }
 
 function malformed(why: string, cause?: unknown): PythonError {
-  return new PythonError("PYTHON_FAILED", `Python's layout of a shuffle is of no use: ${why}`, {
+  return new PythonError("PYTHON_FAILED", `Python returned an invalid shuffle plan: ${why}`, {
     cause,
   });
 }

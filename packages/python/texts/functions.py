@@ -127,7 +127,7 @@ async def handle(scheduler, op, fields):
     handler = scheduler.handlers.get(op)
     if handler is None:
         raise NotImplementedError(
-            f"nobody answers {op} any more: the process that had its handler has ended"
+            f"{op} is no longer available: the process that had its handler has ended"
         )
     from distributed.core import _expects_comm
 

@@ -17,7 +17,7 @@ export function leaveLostFolder(name: string): void {
   } catch {
     process.chdir("/");
     standardError.write(
-      `${name}: WARNING: its working folder is gone; relative paths begin at /\n`,
+      `${name}: WARNING: its working directory was deleted; relative paths are resolved from /\n`,
     );
   }
 }

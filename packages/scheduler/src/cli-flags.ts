@@ -77,7 +77,7 @@ export function command(): Command {
 /** Flags that only Python's scheduler can follow; asking for what they leave out is fine. */
 function withDasksOwn(program: Command): Command {
   const refuse = (name: string) => () => {
-    throw new UsageError(`${name} belongs to Python's scheduler and cannot apply here`);
+    throw new UsageError(`${name} is an option of dask scheduler and is not supported`);
   };
   for (const name of ["--preload", "--dashboard-prefix"]) {
     program.addOption(new Option(`${name} <value>`).hideHelp().argParser(refuse(name)));

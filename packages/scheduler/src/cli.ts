@@ -64,7 +64,7 @@ function supervise(): void {
   const startAgain = (why: string) => {
     const waitMs = restarts.next(performance.now());
     if (waitMs !== null) {
-      say(`WARNING: the scheduler died and is started again: ${why}`);
+      say(`WARNING: the scheduler crashed and is being restarted: ${why}`);
       setTimeout(startOrWait, waitMs);
       return;
     }

@@ -24,30 +24,30 @@ const applied = new Set([
   "locks.lease-timeout",
 ]);
 
-const byMeasure = "how much work a worker has ahead follows from how long its tasks take";
+const byMeasure = "prefetching is sized from measured task durations";
 const noPython = "this scheduler runs no Python";
-const ownPage = "the status page is this scheduler's own";
+const ownPage = "this scheduler has its own dashboard";
 
 /** What else dask has, with its default, and why it has no effect. */
 const without = new Map<string, readonly [usual: unknown, why: string]>([
   ["contact-address", [null, "set --host to the address that others are to use"]],
-  ["default-data-size", ["1kiB", "workers tell how large results are"]],
+  ["default-data-size", ["1kiB", "workers report the size of each result"]],
   ["reuse-broadcast-comm", [true, "connections are always kept"]],
-  ["events-cleanup-delay", ["1h", "the oldest events are forgotten when there are many"]],
-  ["work-stealing-interval", ["1s", "a worker gets work of others as soon as it is idle"]],
+  ["events-cleanup-delay", ["1h", "the oldest events are dropped when the log is full"]],
+  ["work-stealing-interval", ["1s", "a worker steals work as soon as it is idle"]],
   ["worker-saturation", [1.1, byMeasure]],
   ["rootish-taskgroup", [5, byMeasure]],
   ["rootish-taskgroup-dependencies", [5, byMeasure]],
   ["preload", [[], noPython]],
   ["preload-argv", [[], noPython]],
   ["allowed-imports", [["dask", "distributed"], noPython]],
-  ["active-memory-manager.interval", ["2s", "it looks every 2 s"]],
-  ["active-memory-manager.measure", ["optimistic", "it goes by what processes take"]],
+  ["active-memory-manager.interval", ["2s", "it runs every 2 s"]],
+  ["active-memory-manager.measure", ["optimistic", "it uses process memory"]],
   [
     "active-memory-manager.policies",
     [[{ class: "distributed.active_memory_manager.ReduceReplicas" }], noPython],
   ],
-  ["locks.lease-validation-interval", ["10s", "leases are looked at every second"]],
+  ["locks.lease-validation-interval", ["10s", "leases are checked every second"]],
   ["dashboard.status.task-stream-length", [1000, ownPage]],
   ["dashboard.tasks.task-stream-length", [100_000, ownPage]],
   ["dashboard.tls.ca-file", [null, ownPage]],

@@ -188,7 +188,7 @@ async function relieve({ address }: Contact, security: Security): Promise<void> 
     if (!isAcmeError(error)) throw error;
     // It is gone already, or cannot be reached from here, and may have peers.
     warn(
-      `the scheduler at ${address}, whose place this one takes, did not answer: ${error.message}`,
+      `the scheduler at ${address}, which this one replaces, did not answer: ${error.message}`,
     );
   } finally {
     await pool.close();

@@ -83,7 +83,7 @@ const withValue = [
 /** Flags that only Python's worker can follow; asking for what they leave out is fine. */
 function withDasksOwn(program: Command): Command {
   const refuse = (name: string) => () => {
-    throw new UsageError(`${name} belongs to Python's worker and cannot apply here`);
+    throw new UsageError(`${name} is an option of dask worker and is not supported`);
   };
   for (const name of withValue) {
     program.addOption(new Option(`${name} <value>`).hideHelp().argParser(refuse(name)));

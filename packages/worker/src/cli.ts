@@ -66,7 +66,7 @@ async function ownHost(scheduler: string): Promise<string> {
     return await addressTowards(parseAddress(scheduler).host);
   } catch (cause) {
     const why = (cause as Error).message;
-    throw new UsageError(`--host auto: no way to ${scheduler}: ${why}`, { cause });
+    throw new UsageError(`--host auto: no route to ${scheduler}: ${why}`, { cause });
   }
 }
 

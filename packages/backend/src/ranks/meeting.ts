@@ -68,7 +68,7 @@ async function lookAt(path: string, run: string): Promise<FoundScheduler | strin
     const { security } = accessByFile(path);
     const address = await firstAlive(contact, security);
     return address === undefined
-      ? `nobody answers at ${contact.addresses.join(", ")}, which ${path} names`
+      ? `no scheduler responds at ${contact.addresses.join(", ")}, which ${path} names`
       : { address, security };
   } catch (error) {
     if (!isAcmeError(error)) throw error;

@@ -83,7 +83,7 @@ async function awaitEverybody(
   } catch (error) {
     if (!isAcmeError(error, "TIMEOUT")) throw error;
     const { nWorkers } = await client.schedulerInfo(0);
-    const came = `${nWorkers} of ${workers} ranks came within ${timeoutMs / 1000} s`;
+    const came = `${nWorkers} of ${workers} ranks connected within ${timeoutMs / 1000} s`;
     throw new RanksApartError(`${came}: do the machines of all ranks see ${path}?`);
   }
 }
@@ -130,7 +130,7 @@ class DeathWatch {
 
   #end({ workerName, tasks }: LogRecord): never {
     const [call] = Array.isArray(tasks) ? tasks : [];
-    const what = call === undefined ? "" : `, which was making ${callNamed(String(call))}`;
+    const what = call === undefined ? "" : `, which was running ${callNamed(String(call))}`;
     standardError.write(`acme: rank ${workerName} is gone${what}: this ends all ranks\n`);
     // At once: the program is not to go on without it. The others end when nobody answers any more.
     process.exit(1);

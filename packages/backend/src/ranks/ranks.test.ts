@@ -95,7 +95,7 @@ it("says how many ranks came in time, and keeps its file from another run", asyn
   const cluster = await startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" });
   await using client = await Client.connect(cluster, { closesCluster: true });
   await expect(cluster.everybody(client, 2)).rejects.toThrow(
-    `0 of 2 ranks came within 0.05 s: do the machines of all ranks see ${meeting.path}?`,
+    `0 of 2 ranks connected within 0.05 s: do the machines of all ranks see ${meeting.path}?`,
   );
   await expect(startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" })).rejects.toThrow(
     `another run uses ${meeting.path}`,

@@ -13,7 +13,7 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
   state.pollUnderWay = false;
   // As loud as the message that it did not.
   if (state.pollFailures > 0)
-    turn.out.log.push({ level: "warn", text: "the batch system answers again" });
+    turn.out.log.push({ level: "warn", text: "the batch system is responding again" });
   state.pollFailures = 0;
   const byName = new Map<string, JobStatus>();
   for (const status of statuses) byName.set(slotName(status.ref), status);

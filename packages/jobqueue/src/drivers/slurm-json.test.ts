@@ -163,8 +163,8 @@ describe("the words of any release", () => {
     ["QOSMaxMemoryPerJob", "no job so much memory"],
     ["QOSMaxNodePerJobLimit", "no job so many nodes"],
     ["AssocMaxCpuMinutesPerJobLimit", "no job so many cores for so long"],
-    ["QOSMinCpuNotSatisfied", "takes no job that asks for so little"],
-    ["QOSMinGRES", "takes no job that asks for so little"],
+    ["QOSMinCpuNotSatisfied", "does not accept jobs this small"],
+    ["QOSMinGRES", "does not accept jobs this small"],
     ["MaxMemPerLimit", "exceeds the memory limit"],
   ])("%s: no job like it will ever run", (reason, advice) => {
     const status = read(["PENDING"], reason);

@@ -240,14 +240,14 @@ function adviceFor(reason: string): string | undefined {
     ) ?? [];
   if (who === undefined) return undefined;
   const giver = who === "Assoc" ? "your account" : "the quality of service";
-  if (limit === "Min") return `${giver} takes no job that asks for so little (${what})`;
+  if (limit === "Min") return `${giver} does not accept jobs this small (${what})`;
   // Limits of a user or an account leave room again when other jobs end.
   if (each === undefined) return undefined;
   if (what === "WallDuration")
     return `${giver} does not allow jobs this long; give a shorter walltime`;
   const much = amounts[what] ?? `much of this (${what})`;
   const time = minutes === undefined ? "" : " for so long";
-  return `${giver} gives no ${each.toLowerCase()} so ${much}${time}; ask for less`;
+  return `${giver} does not allow one ${each.toLowerCase()} this ${much}${time}; ask for less`;
 }
 
 const amounts: Readonly<Record<string, string>> = {

@@ -99,7 +99,7 @@ export function resolveJob(options: JobOptions, context: ResolveContext): Resolv
   const find = (name: keyof JobOptions): Found => lookUp(name, options, context);
   const cores = wholeNumber(find("cores"), 1);
   if (cores === null) {
-    throw new JobOptionError("cores", "say how many cores a job has, here or in the configuration");
+    throw new JobOptionError("cores", "specify the number of cores per job, here or in the configuration");
   }
   const processes = wholeNumber(find("processes"), 1) ?? 1;
   if (processes > cores) {
@@ -203,7 +203,7 @@ function pythonOf({ name, value }: Found): ResolvedJob["python"] {
     value: given ?? null,
   });
   const count = wholeNumber(part("workers", workers), 1);
-  if (count === null) throw new JobOptionError(`${name}.workers`, "say how many there are");
+  if (count === null) throw new JobOptionError(`${name}.workers`, "specify the number of workers");
   return {
     workers: count,
     executable: optionalText(part("executable", executable)) ?? "python3",

@@ -85,7 +85,7 @@ async function untilOver(
     if (end === "asked") return hasClient ? 143 : 0;
     if (end === "over") return 0;
     if (end !== "client gone") return end.error === undefined ? 0 : 1;
-    say("the process of the client is gone: ending all");
+    say("the client process has exited: shutting down");
     return 1;
   } finally {
     watch.stop();

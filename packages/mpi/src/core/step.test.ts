@@ -93,5 +93,5 @@ it("drops what nobody wants, and is not held up by it for long", () => {
   expect(next(2, { type: "unwanted", call: 1 }).abort).toEqual([{ call: 1, members: [0] }]);
   const out = next(3_002, heartbeat(0));
   expect(out.settled).toMatchObject([{ call: 1, how: { type: "lost" } }]);
-  expect(out.broken).toContain("nobody wants the call any more");
+  expect(out.broken).toContain("the call was cancelled");
 });

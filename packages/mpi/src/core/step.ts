@@ -128,7 +128,7 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
     call.isWanted = false;
     if (call.members.length === 0) {
       state.calls.delete(event.call);
-      out.settled.push({ call: event.call, how: { type: "lost", reason: "nobody wants it" } });
+      out.settled.push({ call: event.call, how: { type: "lost", reason: "the call was cancelled" } });
     } else hurry(state, event.call, call, nowMs, out);
     return;
   }
@@ -174,7 +174,7 @@ function judge(state: TeamState, id: CallId, call: Call, nowMs: number, out: Tea
         : { type: "threw", member: failed },
     );
   } else if (nowMs >= call.dueMs) {
-    const who = failed === null ? "nobody wants the call any more" : `member ${failed} has failed`;
+    const who = failed === null ? "the call was cancelled" : `member ${failed} has failed`;
     settle(failed === null ? { type: "lost", reason: who } : { type: "threw", member: failed });
     breakOff(state, `${who}, and member ${open[0]} does not end`);
   } else if (nowMs >= stuckAt(state, open)) {

@@ -50,7 +50,7 @@ export class LaunchedTeam {
       launcher.once("close", (code, signal) => {
         clearTimeout(this.#killTimer);
         const how =
-          signal === null ? `its launcher ended with exit code ${code}` : `it got ${signal}`;
+          signal === null ? `its launcher ended with exit code ${code}` : `it received ${signal}`;
         if (this.isReady) this.#end.resolve(how);
         // Members that are still starting kill themselves to leave, which launchers tell as a crash.
         else if (!this.#isWanted) this.#end.resolve("it was no longer wanted before it was ready");

@@ -196,7 +196,7 @@ function failureOf(from: Document): UnfoldFailure {
 }
 
 function malformed(why: string, cause?: unknown): PythonError {
-  return new PythonError("PYTHON_FAILED", `Python's answer about a graph is of no use: ${why}`, {
+  return new PythonError("PYTHON_FAILED", `Python returned an invalid graph: ${why}`, {
     cause,
   });
 }

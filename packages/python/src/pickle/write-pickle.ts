@@ -264,7 +264,7 @@ export class PickleWriter {
   #converted(value: unknown): void {
     const { convert } = this.#options;
     if (convert === undefined) {
-      throw new PythonValueError(`a ${typeof value} has no form in a pickle`);
+      throw new PythonValueError(`a ${typeof value} cannot be pickled`);
     }
     const node = this.#conversions.get(value) ?? convert(value);
     // Once per object, so that what is shared stays shared and a circle comes to an end.

@@ -171,7 +171,7 @@ it.each([
   ["an instance of a class", new (class Point {})()],
   ["an invalid date", new Date(Number.NaN)],
   ["an array with gaps", { data: new Float64Array(4), shape: [2, 2], strides: [3, 7] }],
-])("%s has no form in Python", (_, value) => {
+])("%s cannot be converted to Python", (_, value) => {
   expect(() => writePython(value)).toThrow(PythonValueError);
   expect(() => writePython([value])).toThrow(PythonValueError);
 });

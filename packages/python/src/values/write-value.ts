@@ -96,7 +96,7 @@ function orderOf(value: object, shape: readonly number[]): "C" | "F" {
   const order = (["C", "F"] as const).find((one) => isContiguous({ shape, strides: steps }, one));
   if ((offset ?? 0) === 0 && order !== undefined) return order;
   throw new PythonValueError(
-    `an array with strides [${steps}] cannot be sent to Python: copy it into one without gaps`,
+    `an array with strides [${steps}] cannot be sent to Python: copy it into a contiguous array`,
   );
 }
 
@@ -200,7 +200,7 @@ function headerNode(value: unknown): PickleNode {
 function refused(value: unknown): PythonValueError {
   const what = typeof value === "object" ? `a ${value?.constructor?.name}` : `a ${typeof value}`;
   return new PythonValueError(
-    `${what} has no form in Python: send numbers, text, bytes, typed arrays, dates, arrays, ` +
+    `${what} cannot be converted to Python: send numbers, text, bytes, typed arrays, dates, arrays, ` +
       "plain objects, Map and Set, or a handle that came from there",
   );
 }

@@ -61,7 +61,7 @@ function barKey(state: SchedulerState, query: URLSearchParams) {
     query,
     ...(["epoch", "part", "bar", "growing", "running"] as const),
   );
-  if (epoch === undefined) throw new QueryError("say which task: ?key=… or ?epoch=…&part=…&bar=…");
+  if (epoch === undefined) throw new QueryError("specify a task: ?key=… or ?epoch=…&part=…&bar=…");
   const key =
     growing !== undefined
       ? view.keyOfBar(state, { epoch, growing })

@@ -129,7 +129,7 @@ function metricsText({ state, counters }: ShellContext): string {
   metric(
     "nodejs_heap_size_used_bytes",
     "gauge",
-    "Heap in use, with what is not collected",
+    "Heap in use, including uncollected garbage",
   )(heapUsed);
   metric("nodejs_external_memory_bytes", "gauge", "Buffers outside of the heap")(external);
   return `${lines.join("\n")}\n`;

@@ -63,7 +63,7 @@ interface Site {
 function respond(request: IncomingMessage, answer: Answer, { access, pages }: Site): void {
   const { path, search } = targetOf(request.url ?? "/");
   if (!access.isHost(request.headers.host)) {
-    answer.text(421, "This server does not go by that name: use its IP address or localhost.\n");
+    answer.text(421, "Unknown host name: use its IP address or localhost.\n");
   } else if (request.method !== "GET" && request.method !== "HEAD") {
     // What it sends along is not read.
     answer.text(405, "only GET and HEAD\n", { allow: "GET, HEAD", connection: "close" });

@@ -32,7 +32,7 @@ it("looks soon enough, also when the time is longer than a timer can wait", () =
 it("ends an idle scheduler with a reason", async () => {
   const scheduler = await startScheduler({ idleTimeoutMs: 50, logLevel: "silent" });
   expect(await scheduler.ended).toEqual({
-    reason: "nothing happened for 0.05 s",
+    reason: "idle for 0.05 s",
     locksAreHeld: false,
   });
 });

@@ -20,7 +20,7 @@ it("follows dask's settings, as every scheduler does that a program starts", asy
   vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__PRELOAD", "setup.py");
   const lines: object[] = [];
   const scheduler = await hostScheduler({ logLevel: "warn" }, (line) => lines.push(line));
-  expect((await scheduler.ended).reason).toBe("nothing happened for 0.05 s");
+  expect((await scheduler.ended).reason).toBe("idle for 0.05 s");
   expect(lines).toMatchObject([
     { level: "warn", message: expect.stringContaining("distributed.scheduler.preload") },
   ]);

@@ -172,7 +172,7 @@ class Life {
       const waitMs = this.#restarts.next(performance.now());
       if (waitMs === null) return { ...end, reason: `${end.reason}; ${tooOften}` };
       process.emitWarning(
-        `The scheduler at ${listening.address} died and is started again: ${end.reason}`,
+        `The scheduler at ${listening.address} crashed and is being restarted: ${end.reason}`,
         "AcmeWarning",
       );
       await sleep(waitMs, undefined, { ref: this.#keepsAlive });

@@ -390,7 +390,7 @@ class RunningScheduler implements SchedulerServer {
       idleTimeoutMs,
       activity: () => this.#state.counters.transitions,
       hasWork: () => view.hasWork(this.#state),
-      onIdle: () => void this.close(`nothing happened for ${idleTimeoutMs / 1000} s`),
+      onIdle: () => void this.close(`idle for ${idleTimeoutMs / 1000} s`),
     });
   }
 

@@ -55,7 +55,7 @@ export class WorkerWatch {
 
   subscribe(connection: Connection): RpcReply {
     if (this.#watchers.size >= shellLimits.workerWatchers) {
-      throw new PythonNamedError("RuntimeError", "too many watch the workers already");
+      throw new PythonNamedError("RuntimeError", "too many clients are watching the workers");
     }
     // Whoever watches already hears first what the newcomer is told at once.
     this.tell();

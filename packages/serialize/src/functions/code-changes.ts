@@ -97,12 +97,12 @@ export function codeChanges(
   const [was, is] = [taskOf(old), taskOf(young)];
   if (was?.[1] !== tag.source || is?.[1] !== tag.source) return files;
   const [{ text }, { text: newText }] = [was[2] as SourceRecord, is[2] as SourceRecord];
-  if (text !== newText) return ["its text was edited", ...files];
+  if (text !== newText) return ["its source was edited", ...files];
   const values = new Map(capturedBy(was));
   const isOther = ([name, node]: readonly [string, unknown]) =>
     !values.has(name) || plainText(old, values.get(name)) !== plainText(young, node);
   const others = capturedBy(is).filter(isOther);
-  return [...others.map(([name]) => `the captured variable '${name}' has another value`), ...files];
+  return [...others.map(([name]) => `the captured variable '${name}' has a different value`), ...files];
 }
 
 /** The function itself, behind what was bound to it. */

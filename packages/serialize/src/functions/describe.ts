@@ -32,7 +32,7 @@ export function describeFunction(
 ): MaybePromise<Description> {
   if (types.isProxy(target)) {
     throw new FunctionShipError("PROXY", {
-      what: "the function is a Proxy, whose handler exists in this process alone",
+      what: "the function is a Proxy, whose handler exists only in this process",
       hint: "pass the function behind it",
       path,
     });
@@ -143,7 +143,7 @@ function describeSource(target: object, { located, path }: Reached): Description
   const { location } = located;
   if (taskChoice(target) === "reference") {
     throw new FunctionShipError("NOT_IMPORTABLE", {
-      what: `the function at ${location} was to go by reference, but no module exports it`,
+      what: `the function at ${location} should be sent by reference, but no module exports it`,
       hint: "export it from a module other than the main one, or leave out { by: 'reference' }",
       path,
       location,

@@ -40,7 +40,7 @@ export function sourceCode(reached: Reached, name: string, fn?: object): SourceC
   const { located } = reached;
   const parsed = parseFunctionText(located.text);
   if (parsed === undefined) {
-    throw cannotBeSent(reached, "SYNTAX", "its text cannot be parsed", "write it differently");
+    throw cannotBeSent(reached, "SYNTAX", "its source cannot be parsed", "write it differently");
   }
   const { node } = parsed;
   const isOfClass = isClass(node);

@@ -293,7 +293,7 @@ function resolveRemote(decoder: GraphDecoder, key: string): unknown {
   const { resolveRef } = decoder.options;
   if (resolveRef === undefined) {
     throw badDocument(
-      `it refers to the remote value ${JSON.stringify(key)}, which nobody resolves`,
+      `it refers to the remote value ${JSON.stringify(key)}, which cannot be resolved here`,
     );
   }
   return resolveRef(key);

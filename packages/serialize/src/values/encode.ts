@@ -187,7 +187,7 @@ export class GraphEncoder implements ValueWalk {
     this.#path.length = Math.min(this.#path.length, shownSteps);
     return this.refuse(
       "CAPTURE_SIZE",
-      `more than ${serializeLimits.capturedFunctions} functions would go along: a whole library`,
+      `more than ${serializeLimits.capturedFunctions} functions would be sent with it, probably a whole library`,
       "import it inside of the function, or make it once per worker: perWorker(() => create(...))",
     );
   }
@@ -202,7 +202,7 @@ export class GraphEncoder implements ValueWalk {
     }
     throw this.refuse(
       "UNIQUE_SYMBOL",
-      `value is the unique symbol Symbol(${name}), which exists in this process alone`,
+      `value is the unique symbol Symbol(${name}), which exists only in this process`,
       `use a registered symbol, Symbol.for(${JSON.stringify(name)})`,
     );
   }
@@ -264,7 +264,7 @@ export class GraphEncoder implements ValueWalk {
 
   #container(parent: Container, key: string | number, value: object, depth: number): void {
     if (types.isProxy(value)) {
-      throw this.refuse("PROXY", "value is a Proxy, whose handler exists in this process alone", {
+      throw this.refuse("PROXY", "value is a Proxy, whose handler exists only in this process", {
         given: "pass the plain data behind it",
         returned: "return the plain data behind it",
       });

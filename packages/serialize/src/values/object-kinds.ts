@@ -108,7 +108,7 @@ export interface LiveKind {
 }
 
 const awaitIt: LiveKind = {
-  what: "a Promise, which settles in this process alone",
+  what: "a Promise, which can only settle in this process",
   hint: {
     given: "await it first and pass the result",
     returned: "await it first: return await Promise.all(promises)",

@@ -16,7 +16,7 @@ export function connected(core: Core, event: Extract<WorkerEvent, { type: "conne
   if (state.link !== null) giveUpUnstarted(core);
   const again = state.lastLink >= 0;
   if (state.untoldLoss !== null) {
-    log(core, "warn", "The scheduler was gone for a moment", { reason: state.untoldLoss });
+    log(core, "warn", "Reconnected after losing the scheduler", { reason: state.untoldLoss });
     state.untoldLoss = null;
   }
   // Nobody heard of errors without a connection, and they are not among what is offered.
@@ -147,8 +147,8 @@ export function reportStatus(core: Core): void {
 /** For people who wonder why nothing runs. */
 function pauseReason({ state }: Core): string | null {
   if (state.pausedFor.has("disk")) return state.spillProblem;
-  if (state.pausedFor.has("files")) return "It has too many open files.";
-  return state.pausedFor.has("memory") ? "Its memory is nearly full." : null;
+  if (state.pausedFor.has("files")) return "Too many open files.";
+  return state.pausedFor.has("memory") ? "Memory is nearly full." : null;
 }
 
 /** Tasks hold all descriptors. Others would fail of that, so they wait; what stays open needs a new process. */
@@ -221,11 +221,11 @@ export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
   if (state.executions.size === 0 && (state.link === null || state.mayGo || !hasValues(core))) {
-    leaveNow(core, "Left: everything is handed over");
+    leaveNow(core, "Retired: all results were handed over");
     return;
   }
   if (core.nowMs < state.leaveAtMs) return;
-  leaveNow(core, `Left: time was up with ${state.executions.size} executions running`);
+  leaveNow(core, `Retired: timed out with ${state.executions.size} executions running`);
 }
 
 function hasValues(core: Core): boolean {

@@ -186,7 +186,7 @@ function pauseForDisk(core: Core): void {
   if (state.pausedFor.has("disk")) return;
   if (state.pausedFor.size === 0) releaseReadAhead(core);
   state.pausedFor.add("disk");
-  log(core, "warn", "Paused: memory holds all it may, and the spill disk takes nothing", {
+  log(core, "warn", "Paused: the memory limit is reached, and spilling to disk fails", {
     problem: state.spillProblem,
     memoryBytes: state.memoryBytes,
     diskBytes: state.diskBytes,

@@ -144,7 +144,7 @@ const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
   },
   terminate: (core, { reason = "no reason given" }, requestId) => {
     reply(core, requestId, { status: "OK" });
-    connection.leaveNow(core, `Asked to end: ${reason}`);
+    connection.leaveNow(core, `Asked to shut down: ${reason}`);
   },
 };
 

@@ -104,7 +104,7 @@ export function libraryFinding(version: string | undefined): Finding {
   }
   const [major = 0, minor = 0] = version.split(".").map(Number);
   if (major > 2 || minor >= doctorLimits.glibcMinor) return ok("glibc", version);
-  const advice = `node's own builds need 2.${doctorLimits.glibcMinor}: take an unofficial build`;
+  const advice = `node's own builds need 2.${doctorLimits.glibcMinor}: use an unofficial build`;
   return fail("glibc", version, advice);
 }
 
@@ -116,7 +116,7 @@ export function openFilesFinding(limit: number | string | undefined): Finding {
   if (Number.isNaN(count) || count >= doctorLimits.openFiles) return ok(about, `up to ${limit}`);
   const advice = "raise the hard limit (`ulimit -Hn`, or LimitNOFILE of the batch system's daemon)";
   const verdict = count < doctorLimits.openFilesLeast ? fail : warn;
-  return verdict(about, `at most ${count}: each other worker and each client takes one`, advice);
+  return verdict(about, `at most ${count}: each connection to a worker or client uses one`, advice);
 }
 
 function machineFinding(): Finding {
@@ -135,7 +135,7 @@ async function spaceFinding(folder: string): Promise<Finding> {
     const text = `${gib.toFixed(1)} GiB free in ${folder} (${kindOf(type)})`;
     if (gib < doctorLimits.spaceGib) return warn(about, text, `${advice}, or make room`);
     if (shared.has(type)) return warn(about, text, `${advice}: workers are slow on a shared one`);
-    if (type === tmpfs) return warn(about, text, `${advice}: this one is memory itself`);
+    if (type === tmpfs) return warn(about, text, `${advice}: this one is in RAM (tmpfs)`);
     return ok(about, text);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
@@ -193,7 +193,7 @@ export async function checkWay({ address, security }: FoundScheduler): Promise<F
 
 /** Whether a name can be looked up, and to what. */
 async function nameFinding(about: string, host: string): Promise<Finding> {
-  if (isIP(host) !== 0) return ok(about, `${host}, an address that needs no name service`);
+  if (isIP(host) !== 0) return ok(about, `${host}, an IP address, so no DNS is needed`);
   try {
     return ok(about, `${host} is ${(await lookup(host)).address}`);
   } catch (error) {
@@ -207,7 +207,7 @@ async function ownNameFinding(): Promise<Finding> {
   try {
     return ok("own name", `${name} is ${(await lookup(name)).address}`);
   } catch {
-    return warn("own name", `${name} is not known here`, "workers use addresses, so this may do");
+    return warn("own name", `${name} does not resolve`, "workers use IP addresses, so this may be harmless");
   }
 }
 
@@ -216,10 +216,10 @@ async function addressFinding(host: string): Promise<Finding> {
   const about = "own address";
   try {
     const address = await addressTowards(host);
-    const text = `${address} (${interfaceOf(address)}), on the way to the scheduler`;
+    const text = `${address} (${interfaceOf(address)}), which routes to the scheduler`;
     return ok(about, `${text}; all: ${allAddresses()}`);
   } catch (error) {
-    const why = `no way to ${host}: ${(error as Error).message}; there are ${allAddresses()}`;
+    const why = `no route to ${host}: ${(error as Error).message}; there are ${allAddresses()}`;
     return fail(about, why, "the scheduler must listen on a network that this machine is in");
   }
 }
@@ -281,7 +281,7 @@ function adviceFor(error: Error): string {
     return "no route: choose the scheduler's network with --host or --interface";
   }
   if (/ETIMEDOUT|time|within/i.test(text)) {
-    return "nothing comes back, as with a firewall: open the port, or use --port with one that is";
+    return "no response, probably because of a firewall: open the port, or use --port with an open one";
   }
   return "see what the scheduler's log says";
 }
@@ -295,7 +295,7 @@ async function peerFindings(address: string, security: Security | undefined): Pr
     const versions = (await pool.call(address, { op: "versions" }, options)) as Nested;
     const answeredMs = Date.now();
     const packages = versions.get("packages") as Nested | undefined;
-    const findings = [versionFinding(String(packages?.get("acme") ?? "not of acme"))];
+    const findings = [versionFinding(String(packages?.get("acme") ?? "not acme"))];
     const theirS = versions.get("time");
     if (typeof theirS !== "number") return findings;
     // Theirs is from some moment in between.
@@ -330,7 +330,7 @@ export function clockFinding(skewMs: number): Finding {
 /** Where credentials come from must be one place for all machines. */
 export async function folderFinding(folder: string): Promise<Finding> {
   const { type } = await statfs(folder);
-  const text = `${folder} is seen here (${kindOf(type)})`;
+  const text = `${folder} is visible here (${kindOf(type)})`;
   if (shared.has(type)) return ok("shared folder", text);
   return ok("shared folder", `${text}; other machines see it if it is shared in another way`);
 }

@@ -64,8 +64,8 @@ async function checkScheduler(
   { schedulerFile, cluster = process.env.ACME_CLUSTER }: DoctorFlags,
 ): Promise<Finding[]> {
   if (address === undefined && schedulerFile === undefined && cluster === undefined) {
-    const how = "give --cluster NAME, an address, or --scheduler-file to look at the way to one";
-    return [ok("scheduler", `not looked at: ${how}`)];
+    const how = "give --cluster NAME, an address, or --scheduler-file to check the connection to one";
+    return [ok("scheduler", `not checked: ${how}`)];
   }
   const folders = await sharedFindings(schedulerFile, cluster);
   try {
@@ -96,7 +96,7 @@ async function sharedFindings(
   if (folder === null) return [];
   if (existsSync(folder)) return [await folderFinding(folder)];
   const advice = "use a folder that this machine shares with the scheduler's, see ACME_HOME";
-  return [fail("shared folder", `${folder} is not seen on this machine`, advice)];
+  return [fail("shared folder", `${folder} is not visible on this machine`, advice)];
 }
 
 /** What is wrong with a cluster's directory is told when its scheduler is looked for. */

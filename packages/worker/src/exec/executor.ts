@@ -320,7 +320,7 @@ export abstract class Executor {
       // Its successor gets the run. This one, which is told to be spoilt next, gets no other.
       this.context.logger?.info(
         { slot: execution.instruction.slot, key: execution.instruction.key },
-        "Modules were edited: the executor that has them is replaced",
+        "Modules were edited: replacing the executor that loaded them",
       );
       this.context.end(execution, { type: "returned" });
       return;

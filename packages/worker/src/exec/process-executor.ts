@@ -115,7 +115,7 @@ export class ProcessExecutor extends Executor {
     const full = tail.split("\n").find((line) => heapIsFull.test(line));
     if (full !== undefined) return outOfHeap(` (${full.trim()})`, limit);
     if (signal === null) return endedWith(code ?? "unknown");
-    const said = tail.trim() === "" ? "" : `; its last words: ${tail.trim().slice(-500)}`;
+    const said = tail.trim() === "" ? "" : `; last output: ${tail.trim().slice(-500)}`;
     if (endedForMemory.delete(this.#child.pid as number)) {
       const what = `exceeded its worker's memory limit and was killed${said}`;
       return { what, advice: memoryAdvice(limit), death: "memory" };

@@ -167,7 +167,7 @@ describe("what cannot be", () => {
   it("has no form in Python, is no export, or is no run spec of a known dask", async () => {
     room = await Room.open({ nthreads: 1 });
     expect((await failure(instruction("closure"))).exceptionText).toContain(
-      "a function has no form in Python",
+      "a function cannot be converted to Python",
     );
     expect((await failure(instruction("gone"))).exceptionText).toContain(
       "exports no function 'gone'",

@@ -272,7 +272,7 @@ export class Slot implements ExecutorOwner {
     if (this.#isClosing) return;
     const fields = { slot: this.number, who, what };
     if (gone.hasStarted) {
-      this.#context.logger?.warn(fields, "An executor ended and is replaced");
+      this.#context.logger?.warn(fields, "An executor exited and is being replaced");
       this.#startThread();
       return;
     }

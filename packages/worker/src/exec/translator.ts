@@ -53,7 +53,7 @@ export class Translator {
     );
     const all = new Map(values);
     for (const [index, [key]] of ours.entries()) {
-      const problem = `it could not be put into Python's form: ${(replies as Error).message}`;
+      const problem = `it could not be converted for Python: ${(replies as Error).message}`;
       all.set(key, payloadFor(replies instanceof Error ? { problem } : replies[index]!));
     }
     return all;

@@ -47,7 +47,7 @@ function remedy(action: "write" | "read", cause: unknown): string {
   const isFull = code === "ENOSPC" || code === "EDQUOT";
   return isFull
     ? "Free space there, start the worker with a --local-directory on a larger disk, or add workers."
-    : "Check the rights of the folder, or start the worker with another --local-directory.";
+    : "Check the folder's permissions, or start the worker with another --local-directory.";
 }
 
 /** Where a spilled value lies. */

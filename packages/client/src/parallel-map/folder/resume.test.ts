@@ -135,7 +135,7 @@ test("another function is refused unless it is accepted, and results say who mad
   const fixed = named((x) => x + 0);
   await expect(begin(outputDir, fixed)).rejects.toMatchObject({
     code: "CODE_CHANGED",
-    message: expect.stringMatching(/its text was edited.* acceptNewCode: true/),
+    message: expect.stringMatching(/its source was edited.* acceptNewCode: true/),
   });
   const inputs = zipInputs(fixed as never, [[0, 1, 2, 3, 4]]);
   const options = { outputDir, resume: { acceptNewCode: true } };
@@ -159,7 +159,7 @@ test("the message tells which captured variable makes a function another one", a
   await first.compute(0);
   await first.end();
   const changed = (name: string) =>
-    `of f (the captured variable '${name}' has another value). Give`;
+    `of f (the captured variable '${name}' has a different value). Give`;
   await expect(begun(new Date(2), new Float64Array(500))).rejects.toThrow(changed("started"));
   await expect(begun(new Date(1), new Float64Array(500).fill(1))).rejects.toThrow(
     changed("factor"),

@@ -30,7 +30,7 @@ const bucketRules: readonly (readonly [RegExp, string])[] = [
   [/^(?!xn--|sthree-|amzn-s3-demo-)/, "does not begin with xn--, sthree- or amzn-s3-demo-"],
   [
     /(?<!-s3alias|--ol-s3|\.mrap|--x-s3|--table-s3)$/,
-    "does not end like names that S3 gives itself",
+    "does not end with a suffix that S3 reserves",
   ],
 ];
 
@@ -61,7 +61,7 @@ export function checkEmrFlags(flags: EmrFlags): void {
   }
   if (isArm(masterType) !== isArm(coreType)) {
     throw new ArgumentError(
-      `${masterType} and ${coreType} have processors of two kinds, and the archive has one node: give ` +
+      `${masterType} and ${coreType} have different CPU architectures, and the archive has one Node.js binary: give ` +
         "--master-type and --core-type both with or both without Graviton",
     );
   }

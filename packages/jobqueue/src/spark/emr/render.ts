@@ -38,11 +38,11 @@ export function emrRender(
   mkdirSync(output, { recursive: true });
   const other = readdirSync(output).find((name) => scripts.has(name));
   if (other !== undefined) {
-    throw new ArgumentError(`--output ${output}: ${other} is there already, perhaps of a cluster`);
+    throw new ArgumentError(`--output ${output}: ${other} already exists and may belong to a running cluster`);
   }
   for (const [name, text] of scripts) writeFileSync(join(output, name), text, { mode: 0o755 });
   tell(
-    `${output}/start.sh starts the cluster, run.sh runs all that is in ${folder}, status.sh fetches ` +
-      "results, end.sh ends it. From the start on it costs money.\n",
+    `${output}/start.sh starts the cluster, run.sh runs the program in ${folder}, status.sh fetches ` +
+      "results, end.sh terminates it. AWS charges for the cluster while it runs.\n",
   );
 }

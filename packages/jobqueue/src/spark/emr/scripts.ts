@@ -41,7 +41,7 @@ const head = (...comment: readonly string[]): string[] => [
 /** In the folder of the scripts, which remembers the cluster. */
 const here = [
   'cd "$(dirname "$0")"',
-  "# Nobody is to be shown page after page.",
+  "# Turn off the pager of the AWS CLI.",
   "export AWS_PAGER=",
 ];
 
@@ -74,8 +74,8 @@ function bootstrapScript(plan: EmrPlan): string {
   const program = at(plan, "program");
   return lines(
     ...head(
-      "Runs on each machine of the cluster before Spark is there. Node and all packages come from the",
-      "bucket, so no package manager is asked.",
+      "Runs on each node before Spark is installed. Node and all packages come from the",
+      "bucket, so no package manager is needed.",
     ),
     "umask 022",
     `sudo install -d -o "$(id -un)" ${place}`,
@@ -86,7 +86,7 @@ function bootstrapScript(plan: EmrPlan): string {
     "  exit 1",
     "fi",
     "",
-    "# Workers call it as they start, so each has the program as it is then. They are another user's.",
+    "# Workers call it as they start, to get the current program. They run as another user.",
     "umask 000",
     `mkdir -p ${place}/program/results`,
     `cat >${fetchProgram} <<'END'`,
@@ -102,7 +102,7 @@ function startScript(plan: EmrPlan): string {
   const { bucket, archive } = plan;
   return lines(
     ...head(
-      "Brings Node and the packages to the bucket, and starts a cluster that ends when idle.",
+      "Uploads Node and the packages, and starts a cluster that terminates when idle.",
     ),
     ...here,
     `if ! ${aws(plan, "s3api", "head-bucket", "--bucket", bucket)} >/dev/null 2>&1; then`,
@@ -148,14 +148,14 @@ function runScript(plan: EmrPlan): string {
   const excludes = left.flatMap((pattern) => ["--exclude", pattern]);
   const files = ["--no-follow-symlinks", folder, at(plan, "program"), ...excludes];
   return lines(
-    ...head("Brings the program to the bucket as it is now, and lets the cluster run it."),
+    ...head("Uploads the current program and runs it on the cluster."),
     ...here,
     ...findCluster,
     "# sync alone would skip a file that was replaced by an older one of the same size.",
     aws(plan, "s3", "cp", "--recursive", ...files),
     aws(plan, "s3", "sync", "--delete", ...files),
     aws(plan, "emr", "add-steps", "--cluster-id", clusterId, "--steps", json(steps(plan))),
-    'echo "How far it is, and its results: ./status.sh"',
+    'echo "Progress and results: ./status.sh"',
   );
 }
 
@@ -198,7 +198,7 @@ function statusScript(plan: EmrPlan): string {
   const step = "Steps[].[Name, Status.State]";
   return lines(
     ...head(
-      "Says what the cluster does, and fetches results, and the logs, as far as they are there.",
+      "Shows the cluster's state, and downloads the results and logs so far.",
     ),
     ...here,
     ...findCluster,
@@ -212,12 +212,12 @@ function statusScript(plan: EmrPlan): string {
 
 function endScript(plan: EmrPlan): string {
   return lines(
-    ...head("Ends the cluster. What is in the bucket stays, and costs little."),
+    ...head("Terminates the cluster. The files in the bucket are kept."),
     ...here,
     ...findCluster,
     aws(plan, "emr", "terminate-clusters", "--cluster-ids", clusterId),
     `cat <<'END'`,
-    "The cluster ends. To remove all that is in the bucket, results and logs too:",
+    "The cluster is terminating. To delete its files in the bucket, including results and logs:",
     `  ${aws(plan, "s3", "rm", "--recursive", at(plan, ""))}`,
     "END",
   );

@@ -46,7 +46,7 @@ function checkTarget(archive: string): void {
     throw new PackError(`${archive} would not be unpacked by Spark: call it acme-node.tar.gz`);
   }
   if (existsSync(archive)) {
-    throw new PackError(`${archive} is there already: remove it, or give another name`);
+    throw new PackError(`${archive} already exists: remove it, or give another name`);
   }
   if (!existsSync(dirname(resolve(archive)))) {
     throw new PackError(`${archive}: there is no folder ${dirname(archive)}`);
@@ -134,7 +134,7 @@ function report(
     warning,
     native === undefined
       ? null
-      : `${native.path} was installed for this machine, and not for those`,
+      : `${native.path} was built for this machine, not for the cluster's`,
   ];
   return [
     `${archive}: ${size} MiB, with ${description}, what is in ${modules}, and your modules`,

@@ -69,7 +69,7 @@ async function findNode(wanted: string, folder: string): Promise<string> {
     return downloadNode(wanted.replace("v", ""), folder);
   }
   throw new PackError(
-    `--node ${wanted}: there is no such file, and it is no version. ${otherNode}`,
+    `--node ${wanted}: it is neither a file nor a version. ${otherNode}`,
   );
 }
 
@@ -128,7 +128,7 @@ export function judgeNode(file: string, facts: NodeFacts): PackedNode {
   const isLikeOurs = platform === process.platform && arch === process.arch;
   if (platform !== "linux") {
     throw new PackError(
-      `${file} is for ${platform}, and machines of Spark have Linux. ${otherNode}`,
+      `${file} is for ${platform}, and Spark nodes run Linux. ${otherNode}`,
     );
   }
   const names = libraries.map((path) => path.slice(path.lastIndexOf("/") + 1));

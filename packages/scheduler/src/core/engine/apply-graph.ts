@@ -179,7 +179,7 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
   const state = turn.state;
   const { keys, rows } = plan;
   const rank = plan.ranks ?? staticOrder(keys.length, rows);
-  if (rank === null) throw new BadGraph("its tasks depend on each other in a circle");
+  if (rank === null) throw new BadGraph("its dependencies contain a cycle");
   const base = state.nextOrder;
   // The text around the keys of a large graph is its other keys: copying saves next to nothing.
   const isSmall = keys.length <= coreLimits.keysCopied;

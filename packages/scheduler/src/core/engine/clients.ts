@@ -156,7 +156,7 @@ export function removeLingering(turn: Turn): void {
   if (state.nextLingerMs <= turn.nowMs) {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const client of [...state.clients.values()]) {
-      if (client.lingerUntilMs <= turn.nowMs) removeClient(turn, client, "it did not come back");
+      if (client.lingerUntilMs <= turn.nowMs) removeClient(turn, client, "it did not reconnect");
       else nextMs = Math.min(nextMs, client.lingerUntilMs);
     }
     // Those that follow closely are removed together: no look at all clients for each.

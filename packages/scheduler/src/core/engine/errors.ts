@@ -29,7 +29,7 @@ export function killedWorker(
 ): Serialized {
   const advice = "Look for memory use or a crash in native code; see the worker's log.";
   const message =
-    `Task ${show(task)} was given up: ${deaths} worker processes or threads died while ` +
+    `Task ${show(task)} was abandoned: ${deaths} worker processes or threads died while ` +
     `running it, the last on ${worker}. ${words ? `Last output: ${words}` : advice}`;
   const memory = memoryLimitBytes === null ? {} : { memory_limit: memoryLimitBytes };
   const fields = { key: show(task), wire: task.wire, worker, deaths, death, ...memory };

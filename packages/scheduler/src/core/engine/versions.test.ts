@@ -120,6 +120,6 @@ it("warns a client of workers that will run its functions, in one sentence", () 
   told(state, worker("a", { node: "22.1.0" }), worker("b", { node: "22.1.0" }), worker("c"));
   const { warning } = replyOf(told(state, client()));
   expect(warning).toBe(
-    "this client runs Node 20.19.2, 2 workers 22.1.0 (what only the newer one knows fails on the other)",
+    "this client runs Node 20.19.2, 2 workers 22.1.0 (features of the newer version fail on the older one)",
   );
 });

@@ -88,7 +88,7 @@ function differenceOf(peer: PeerVersions, other: PeerVersions, others: string): 
     parts.push(`runs acme ${peer.acme}, ${others} ${other.acme}`);
   }
   if (majorOf(peer.node) !== majorOf(other.node) && peer.node !== null && other.node !== null) {
-    const what = "what only the newer one knows fails on the other";
+    const what = "features of the newer version fail on the older one";
     parts.push(`runs Node ${peer.node}, ${others} ${other.node} (${what})`);
   }
   return parts.length === 0 ? null : parts.join(" and ");
@@ -100,7 +100,7 @@ const majorOf = (version: string | null): string | null => version?.split(".")[0
 function tooOld(who: "worker" | "client", dask: string | null): string | null {
   if (dask === null || !isOldDask(dask)) return null;
   return (
-    `this ${who} runs dask ${dask}, whose graphs this scheduler cannot take: it speaks the ` +
+    `this ${who} runs dask ${dask}, whose graphs this scheduler cannot read: it supports the ` +
     `protocol of ${oldestDask.join(".")} and later. Install a newer dask and distributed`
   );
 }

@@ -167,7 +167,7 @@ function memoryMeasured(core: NannyCore, treeBytes: number, largest?: Descendant
   const excessBytes = treeBytes - limitBytes * state.limits.terminateFraction;
   if (largest !== undefined && largest.bytes >= excessBytes && endDescendant(core, largest)) return;
   if (state.child === "running") {
-    log(core, "warn", "The worker uses nearly all of its memory limit and is restarted", {
+    log(core, "warn", "The worker is near its memory limit and is being restarted", {
       treeBytes,
       limitBytes,
     });
@@ -184,7 +184,7 @@ function endDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMem
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
   core.out.killDescendants.push(pid, ...pool);
-  log(core, "warn", "A task's process takes too much memory and is killed", {
+  log(core, "warn", "Killing a task's process that uses too much memory", {
     taskPid: pid,
     bytes,
   });
@@ -337,7 +337,7 @@ function killWhenDue(core: NannyCore): void {
     return;
   }
   const level = state.clusterEnds ? "info" : "warn";
-  log(core, level, "The worker did not end in time and is killed", { workerPid: state.pid });
+  log(core, level, "The worker did not exit in time and is being killed", { workerPid: state.pid });
   core.out.signals.push("SIGKILL");
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
 }
@@ -367,7 +367,7 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
     leave(core, code);
     return;
   }
-  if (!asked) log(core, "error", "The worker ended unexpectedly", { code, signal });
+  if (!asked) log(core, "error", "The worker exited unexpectedly", { code, signal });
   startAgain(core);
 }
 

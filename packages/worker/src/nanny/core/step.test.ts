@@ -145,7 +145,7 @@ describe("a nanny and memory", () => {
     const killed = bench.step({ type: "memory", treeBytes: 951 });
     expect(killed.signals).toEqual(["SIGKILL"]);
     expect(killed.log.map(({ message }) => message)).toEqual([
-      "The worker uses nearly all of its memory limit and is restarted",
+      "The worker is near its memory limit and is being restarted",
     ]);
     expect(bench.wait(9_999).signals).toEqual([]);
     expect(bench.wait(1).signals).toEqual(["SIGKILL"]);

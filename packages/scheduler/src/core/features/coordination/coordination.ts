@@ -176,7 +176,7 @@ export function releaseLease(turn: Turn, { requestId, request }: Asked<"semaphor
     giveUp(turn, semaphore, lease_id);
   } else {
     const name = shown(nameOf(request.name));
-    const text = `a lease of ${name} was released that is not known: it may have expired before`;
+    const text = `a lease of ${name} was released but is unknown: it may have expired`;
     log(turn, { level: "warn", event: "unknown-lease", text });
   }
   reply(turn, requestId, null);
@@ -287,7 +287,7 @@ export function acquireLocks(turn: Turn, asked: Asked<"multi_lock_acquire">): vo
 }
 
 function whyNot(isKnown: boolean, needed: number, offered: number): string | null {
-  if (isKnown) return "this MultiLock is held or asked for already";
+  if (isKnown) return "this MultiLock is already held or requested";
   return needed > 0 && needed <= offered ? null : `${needed} locks are wanted of ${offered}`;
 }
 

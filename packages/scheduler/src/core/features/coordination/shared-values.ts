@@ -234,7 +234,7 @@ export function closeQueue(turn: Turn, wire: WireKey): void {
 }
 
 function unknown(turn: Turn, requestId: number, name: Name): void {
-  refuse(turn, requestId, `there is no queue ${shown(name)}, or no more`, "KeyError");
+  refuse(turn, requestId, `there is no queue ${shown(name)}, or it was closed`, "KeyError");
 }
 
 function putItem(turn: Turn, asked: Asked<"queue_put">, key: TaskKey | null): void {

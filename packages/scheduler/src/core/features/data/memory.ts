@@ -114,7 +114,7 @@ export class Samplings {
 export function beginSampling(turn: Turn, requestId: RequestId, request: Start): void {
   const { samplings } = turn.state;
   if (samplings.open.size >= coreLimits.memorySamplings) {
-    const why = "too many samplings of memory go on already";
+    const why = "too many memory samplers are running";
     refuse(turn, requestId, why, "RuntimeError");
     return;
   }

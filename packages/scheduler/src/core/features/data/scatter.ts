@@ -184,7 +184,7 @@ function abandon(turn: Turn, parked: ParkedScatter): void {
       if (worker !== undefined && !isKept) freeKey(turn, worker, key);
     }
   }
-  refuse(turn, parked.requestId, `client ${parked.client} is gone: nobody wants the data`);
+  refuse(turn, parked.requestId, `client ${parked.client} disconnected during the scatter`);
 }
 
 interface Placement {

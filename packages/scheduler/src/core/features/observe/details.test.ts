@@ -38,7 +38,7 @@ it("tells all about a task: why it is as it is, and what it has to do with other
     failure: null,
   });
   expect(load.dependents.tasks.map(({ key }) => key)).toEqual(["fit-1", "fit-2"]);
-  expect(load.why).toContain("It was sent to tcp://w1:1");
+  expect(load.why).toContain("Sent to tcp://w1:1");
   expect(load.story.map(({ text }) => text.split(" (")[0])).toEqual([
     "released → waiting",
     "waiting → processing",
@@ -55,7 +55,7 @@ it("remembers failures of tasks that nobody wants any more, and those alone that
   expect([failure?.error, failure?.arguments, others]).toEqual(["Error: no", null, []]);
   expect(taskDetails(state, taskKey("a-1"))).toMatchObject({ state: "forgotten", failure });
   expect(taskDetails(state, taskKey("a-1")).why).toContain("Error: no");
-  expect(taskDetails(state, taskKey("b-1")).why).toContain("Nobody wants its result any more");
+  expect(taskDetails(state, taskKey("b-1")).why).toContain("result was released");
   expect(taskDetails(state, taskKey("c-1")).why).toContain("never submitted");
 });
 
@@ -85,14 +85,14 @@ it("finds the tuples by which Python's tasks are called", () => {
 });
 
 it.each([
-  ["there is nothing left to do", [], "There is nothing left to do"],
-  ["no program is there", ["lose c1", "time 60000", "worker w3"], "No program is connected"],
+  ["there is nothing left to do", [], "All submitted tasks are finished"],
+  ["no program is there", ["lose c1", "time 60000", "worker w3"], "No client is connected"],
   ["it is paused", ["status w2 paused"], "Its status is paused"],
   ["tasks need another worker", ["graph c1 a b c workers=w1"], "none of them may run on this one"],
   [
     "tasks wait for others",
     ["graph c1 a b(a) c(b)"],
-    "wait for results of tasks that run elsewhere",
+    "waiting for results of tasks that run elsewhere",
   ],
 ])("says that a worker idles because %s", (_, commands, why) => {
   const state = after("worker w1\nworker w2\nclient c1", ...commands);

@@ -60,7 +60,7 @@ export function taskDetails(state: State, key: TaskKey): TaskDetails {
 
 function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
   if (failure !== null) return `It failed, and its result has been released: ${failure.error}`;
-  if (wasKnown) return "Nobody wants its result any more. Who submits it again has it run again.";
+  if (wasKnown) return "The result was released. The task runs again if it is resubmitted.";
   return (
     "The scheduler does not know this key: it was never submitted, or it was released " +
     "long ago."
@@ -118,28 +118,28 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
 function whyIdle(state: EngineState, worker: WorkerState): string | null {
   const busy = worker.processing.size - worker.longRunning;
   if (busy > 0) return whyIdleThough(worker, busy);
-  if (worker.leaving) return "It is leaving: it gets no more tasks.";
+  if (worker.leaving) return "The worker is retiring and gets no more tasks.";
   if (!isRunning(worker)) {
-    const why = worker.pauseReason === null ? "" : ` It says: ${worker.pauseReason}`;
+    const why = worker.pauseReason === null ? "" : ` Reason: ${worker.pauseReason}`;
     return `Its status is ${worker.status}, so it gets no tasks.${why}`;
   }
   if (worker.reservedFor !== null) {
-    return `It is kept free for ${shown(worker.reservedFor.key)}, which must run alone.`;
+    return `Reserved for ${shown(worker.reservedFor.key)}, which must run alone.`;
   }
   const { queued, waiting, "no-worker": homeless } = state.counters.states;
   if (queued + homeless > 0) {
     const forIt = [...state.queued].filter(
       (one) => validWorkers(state, one).has(worker) && hasRoom(worker, one),
     );
-    if (forIt.length > 0) return "It has just become free; the next tasks are on their way.";
+    if (forIt.length > 0) return "The worker has just become idle; its next tasks are being sent.";
     return `${queued + homeless} task(s) wait for a worker, and none of them may run on this one.`;
   }
-  if (worker.processing.size > 0) return "Its tasks wait for tasks of their own.";
+  if (worker.processing.size > 0) return "Its tasks are waiting for tasks that they submitted.";
   if (waiting > 0)
-    return `All ${waiting} open task(s) wait for results of tasks that run elsewhere.`;
+    return `All ${waiting} pending task(s) are waiting for results of tasks that run elsewhere.`;
   return state.clients.size === 0
-    ? "No program is connected that could give it tasks."
-    : "There is nothing left to do: no program has submitted more tasks.";
+    ? "No client is connected."
+    : "All submitted tasks are finished.";
 }
 
 /** It has been given tasks, and runs none of them. */
@@ -147,5 +147,5 @@ function whyIdleThough({ metrics }: WorkerState, tasks: number): string | null {
   const fetches = numberIn(metrics.get("transfer"), "incoming_count") ?? 0;
   const executing = numberIn(metrics.get("task_counts"), "executing");
   if (executing !== 0 || fetches === 0) return null;
-  return `It fetches what its ${tasks} task(s) need from other workers.`;
+  return `Fetching the inputs of ${tasks} task(s) from other workers.`;
 }

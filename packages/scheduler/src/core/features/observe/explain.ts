@@ -32,11 +32,11 @@ export function explain(state: EngineState, key: TaskKey): string {
     case "processing":
       return explainProcessing(state, task);
     case "memory":
-      return `It is done; its result is on ${addressesOf(task).join(", ")}.`;
+      return `Finished; the result is on ${addressesOf(task).join(", ")}.`;
     case "erred":
       return explainErred(task);
     case "forgotten":
-      return "It is forgotten.";
+      return "The scheduler has forgotten this task.";
   }
 }
 
@@ -45,7 +45,7 @@ export const addressesOf = (task: Task): string[] =>
 
 function explainReleased(task: Task): string {
   const dependents = sizeOf(task.dependents);
-  return `Nobody needs its result at the moment; ${dependents} task(s) could ask for it again.`;
+  return `Released: the result is not needed now; ${dependents} dependent task(s) may need it again.`;
 }
 
 function explainWaiting(state: EngineState, task: Task): string {
@@ -58,8 +58,8 @@ function explainWaiting(state: EngineState, task: Task): string {
   }
   const more = task.waitingOn - missing.length;
   const others = more > 0 ? ` and ${more} more` : "";
-  const next = unserved === undefined ? "Ask about those." : explainNoWorker(state, unserved);
-  return `It waits for ${task.waitingOn} input(s): ${missing.join(", ")}${others}. ${next}`;
+  const next = unserved === undefined ? "See their state." : explainNoWorker(state, unserved);
+  return `Waiting for ${task.waitingOn} input(s): ${missing.join(", ")}${others}. ${next}`;
 }
 
 /** There are workers, and none that may run it. */
@@ -72,13 +72,13 @@ function explainQueued(state: EngineState, task: Task): string {
   const valid = validWorkers(state, task.constraint);
   if (isSet(task, flag.alone)) {
     return (
-      "A worker died while it ran, so it gets a worker to itself; it waits for one of " +
-      `${valid.size} to become empty.`
+      "A worker died while running this task, so it runs alone; waiting for one of " +
+      `${valid.size} workers to become idle.`
     );
   }
   const { worker = null, size = 0 } = task.queue ?? {};
   if (worker !== null) {
-    return `It waits for ${worker.address}, where it would start first; ${size} task(s) are queued there.`;
+    return `Queued for ${worker.address}, where it would start soonest; ${size} task(s) are queued there.`;
   }
   if (state.workers.size === 0) return explainNobody(state);
   if (valid.size === 0) return explainNoWorker(state, task);
@@ -86,14 +86,14 @@ function explainQueued(state: EngineState, task: Task): string {
   const taken = needs === "" ? "" : ` or have no ${needs} free`;
   return (
     `All ${valid.size} workers that may run it are busy${taken}; ${size} task(s) ` +
-    "are queued like it."
+    "are in this queue."
   );
 }
 
 function explainNobody(state: EngineState): string {
   const { coming = 0, why = "" } = expectedWorkers(state) ?? {};
-  const others = coming === 0 ? "" : `; ${coming} may still come`;
-  return `No worker is connected${others}.${why === "" ? "" : ` Who starts them says: ${why}`}`;
+  const others = coming === 0 ? "" : `; ${coming} more expected`;
+  return `No worker is connected${others}.${why === "" ? "" : ` The cluster reports: ${why}`}`;
 }
 
 function explainNoWorker(state: EngineState, task: Task): string {
@@ -112,16 +112,16 @@ function explainNoWorker(state: EngineState, task: Task): string {
     } else if (isNamed(spec, worker)) misfit += 1;
   }
   if (stopped > 0) {
-    return `${stopped} worker(s) may run it, but they are paused, starting or leaving.${why}`;
+    return `${stopped} worker(s) may run it, but they are paused, starting or retiring.${why}`;
   }
   const named = spec.workers !== undefined && misfit === 0;
-  if (named) return `None of the workers it is restricted to is here: ${spec.workers?.join(", ")}.`;
+  if (named) return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
   return `None of ${state.workers.size} workers fits: it needs ${wanted(task.constraint)}.`;
 }
 
 function explainProcessing(state: EngineState, task: Task): string {
   const processing = task.processing;
-  if (processing === null) return "It is being placed.";
+  if (processing === null) return "Being assigned to a worker.";
   const seconds = ((state.nowMs - processing.sentAtMs) / 1000).toFixed(1);
   const { worker } = processing;
   let before = 0;
@@ -129,16 +129,16 @@ function explainProcessing(state: EngineState, task: Task): string {
     if (other === task) break;
     if (other.processing?.longRunning !== true) before += 1;
   }
-  const where = `It was sent to ${worker.address} ${seconds} s ago`;
-  if (processing.longRunning) return `${where} and has left its slot (long-running).`;
+  const where = `Sent to ${worker.address} ${seconds} s ago`;
+  if (processing.longRunning) return `${where} and has seceded from its slot (long-running).`;
   if (processing.steal !== null)
     return `${where} and is being moved to ${processing.steal.thief.address}.`;
   if (processing.isolated)
-    return `${where} and runs alone, since a worker died while it ran before.`;
+    return `${where} and runs alone, since a worker died during an earlier attempt.`;
   if (worker.stalled && transferUs(state, task, worker) > 0)
-    return `${where}; an input took far too long, so others went first.`;
+    return `${where}; fetching an input stalled, so other tasks ran first.`;
   if (before < worker.nthreads) return `${where} and should be running.`;
-  return `${where}; ${before} task(s) are before it on ${worker.nthreads} slot(s).`;
+  return `${where}; ${before} task(s) are ahead of it on ${worker.nthreads} slot(s).`;
 }
 
 function explainErred(task: Task): string {

@@ -178,7 +178,7 @@ function refusePythonGraph(
     refuseGraph(turn, client, keys, error);
     return;
   }
-  const text = `a graph could not be unfolded: ${error}`;
+  const text = `a graph could not be materialized: ${error}`;
   log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
   for (const key of keys) toClient(turn, client, { op: "task-erred", key, exception, traceback });
 }

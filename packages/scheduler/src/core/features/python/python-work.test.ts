@@ -126,7 +126,7 @@ it("gives up a large graph that a worker died over", () => {
   world.submit(4 * MiB);
   const out = world.step({ type: "question-failed", questionId: 1, message: "it died" });
   expect(asked(out)).toEqual([]);
-  expect(out.log.at(-1)?.text).toContain("Workers are not put at risk for it again");
+  expect(out.log.at(-1)?.text).toContain("not retried on workers");
 });
 
 it("asks only workers that have the memory, and counts what stays here when it is wanted", () => {

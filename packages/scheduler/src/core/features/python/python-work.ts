@@ -142,7 +142,7 @@ export function questionFailed(turn: Turn, { questionId: id, message }: Failed):
     forgetHelper(turn.state.questions.helper);
   } else question.failed.add(doer);
   const name = doer === helper ? turn.state.questions.helper?.name : doer.address;
-  const what = task.type === "unfold" ? "unfold a graph" : "lay out a shuffle";
+  const what = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
   const text = `${name} could not ${what}: ${message}`;
   const client = task.type === "unfold" ? { client: task.client } : {};
   log(turn, { level: "warn", event: `${task.type}-failed`, text, ...client });
@@ -266,7 +266,7 @@ function waitsUntil(turn: Turn, question: Question): number {
   if (isTooLarge(turn.state.questions, question)) return turn.nowMs;
   if (question.giveUpAtMs === Number.POSITIVE_INFINITY) {
     question.giveUpAtMs = turn.nowMs + coreLimits.questionWaitMs;
-    const text = `a graph of a Python client waits. ${whyNot(turn, question)}`;
+    const text = `a Python client's graph is waiting. ${whyNot(turn, question)}`;
     log(turn, { level: "warn", event: "unfold-waits", text });
   }
   // The process beside the scheduler may be there again before.
@@ -353,14 +353,14 @@ function whyNot({ state }: Turn, question: Question): string {
     return "this scheduler was started without Python, which graphs of Python clients need";
   }
   const hint =
-    "Send large data ahead (`client.scatter`), or start the scheduler with `--python " +
-    "<executable>` of a Python that has the client's dask, which then unfolds graphs";
+    "Scatter large data first (`client.scatter`), or start the scheduler with `--python " +
+    "<executable>` of a Python that has the client's dask, which then materializes graphs";
   if (failures === 0 && state.questions.workers.size > 0) {
     const size = formatBytes(bytesFor(question), "short");
-    return `No Python worker has the memory to unfold this graph of ${size}. ${hint}`;
+    return `No Python worker has enough memory to materialize this graph of ${size}. ${hint}`;
   }
   if (failures > 0) {
-    const risk = isLarge(question) ? `. Workers are not put at risk for it again. ${hint}` : "";
+    const risk = isLarge(question) ? `. It is not retried on workers, since it may crash them. ${hint}` : "";
     return `The graph could not be materialized, tried ${failures} times. Last error: ${lastError}${risk}`;
   }
   const known = state.questions.helper;
@@ -370,7 +370,7 @@ function whyNot({ state }: Turn, question: Question): string {
       : ` (${known.problem ?? `${known.name} has dask ${known.dask}, the client ${task.dask}`})`;
   const wanted = task.dask === null ? "" : ` ${task.dask}`;
   return (
-    "The scheduler needs Python to unfold graphs of Python clients. No Python worker is " +
+    "The scheduler needs Python to materialize the graphs of Python clients. No Python worker is " +
     `connected, and there is no helper${its}. Start a Python worker (\`dask worker\`), or the ` +
     `scheduler with \`--python <executable>\` of a Python that has dask${wanted}`
   );

@@ -207,7 +207,7 @@ export function shufflePlanned(
     plan.barrier = barrier;
     ask(turn, plan);
   } else if ("error" in outcome) {
-    giveUp(turn, plan, `shuffle ${plan.id} could not be laid out: ${outcome.error}`);
+    giveUp(turn, plan, `shuffle ${plan.id} could not be planned: ${outcome.error}`);
   } else activate(turn, plan, outcome);
   askWaiting(turn);
 }
