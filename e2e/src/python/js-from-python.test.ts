@@ -87,7 +87,9 @@ if __name__ == "__main__":
     ...["Buffer Int16Array Object", "20", "12"],
     "RuntimeError RangeError: too far",
     "RangeError too far True",
-    expect.stringMatching(/^RuntimeError PythonValueError: a function cannot be converted to Python/),
+    expect.stringMatching(
+      /^RuntimeError PythonValueError: a function cannot be converted to Python/,
+    ),
     expect.stringMatching(/^RuntimeError FunctionShipError: .*exports no function 'gone'/),
     expect.stringMatching(/^RuntimeError ForeignTaskError: task len-\w+ calls builtins.len/),
     expect.stringMatching(/^RuntimeError .* is an actor of a JavaScript function/),

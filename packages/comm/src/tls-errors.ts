@@ -4,8 +4,7 @@ import { X509Certificate } from "node:crypto";
 import { TlsError } from "./errors.js";
 import type { Security } from "./types.js";
 
-const otherCluster =
-  "belongs to another cluster: both sides need the same cluster's credentials";
+const otherCluster = "belongs to another cluster: both sides need the same cluster's credentials";
 const clocks = "Are the clocks of both machines correct?";
 
 /** By the code with which one side refuses the certificate of the other. */

@@ -47,7 +47,12 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
   });
 
   it.each([
-    ["another cluster", { ...makeCertificates("x"), ca: good.ca }, /belongs to another cluster/, /log/],
+    [
+      "another cluster",
+      { ...makeCertificates("x"), ca: good.ca },
+      /belongs to another cluster/,
+      /log/,
+    ],
     ["expired", { ...expired, ca: good.ca }, /has expired/, /expired at/],
     ["not valid for two hours", { ...early, ca: good.ca }, /not valid yet/, /valid from/],
   ])("certificate of the peer: %s", async (_, client, serverSays, clientSays) => {

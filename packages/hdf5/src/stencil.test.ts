@@ -44,5 +44,7 @@ test("what does not fit is refused", () => {
     "16 bytes were given where the pattern has 24",
   );
   const compressed = file({ members: { x: dataset([1, 2], { gzip: 4 }) } });
-  expect(() => new Stencil(compressed)).toThrow("/x: a pattern cannot contain a compressed dataset");
+  expect(() => new Stencil(compressed)).toThrow(
+    "/x: a pattern cannot contain a compressed dataset",
+  );
 });

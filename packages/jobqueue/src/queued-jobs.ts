@@ -95,7 +95,17 @@ function groupOf(system: BatchSystem, group: readonly JobStatus[]): QueuedJobs {
   const refs = group.map(({ ref }) => ref);
   const [, role, cluster = ""] = tagPattern.exec(comment) ?? [];
   const isCoordinator = role !== undefined;
-  return { system, cluster, isCoordinator, name: nameOf(refs), refs, state, reason, nodes, startMs };
+  return {
+    system,
+    cluster,
+    isCoordinator,
+    name: nameOf(refs),
+    refs,
+    state,
+    reason,
+    nodes,
+    startMs,
+  };
 }
 
 function nameOf(refs: readonly JobRef[]): string {

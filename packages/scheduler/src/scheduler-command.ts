@@ -187,9 +187,7 @@ async function relieve({ address }: Contact, security: Security): Promise<void> 
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     // It is gone already, or cannot be reached from here, and may have peers.
-    warn(
-      `the scheduler at ${address}, which this one replaces, did not answer: ${error.message}`,
-    );
+    warn(`the scheduler at ${address}, which this one replaces, did not answer: ${error.message}`);
   } finally {
     await pool.close();
   }

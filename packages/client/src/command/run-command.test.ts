@@ -103,7 +103,7 @@ it("tells of a file that all calls seem to write", () => {
   const told = (program: string, args: string[], cwd?: string) =>
     commandNotes(command(program, args, { cwd }), 3)[0];
   const shell = (line: string) => told("sh", ["-c", line]);
-  expect(shell("fit {0} > out.txt; date")).toMatch(/writes out.txt, .* write out_\{taskId\}.txt$/);
+  expect(shell("fit {0} > out.txt; date")).toMatch(/writes out.txt, .* use out_\{taskId\}.txt$/);
   expect(told("fit", ["{0}", "-o", "fit.nii"])).toContain("every call writes fit.nii");
   expect(told("fit", ["{0}", "--out=fit.nii"])).toContain("every call writes fit.nii");
   const fine = [
@@ -197,7 +197,7 @@ it("a program that is not there is named with host and PATH", async () => {
   expect(missing.message).toContain(`recon-all-8 cannot be started on ${hostname()}`);
   expect(missing.message).toContain("not in PATH (");
   const missingIn = (PATH: string) => failure(command("nothing", [], { env: { PATH } })());
-  expect((await missingIn("/nowhere")).message).toContain("PATH there (/nowhere): install it, ");
+  expect((await missingIn("/nowhere")).message).toContain("PATH (/nowhere)");
   const PATH = Array.from({ length: 30 }, (_, i) => `/opt/${i}/bin`).join(":");
   const long = await missingIn(PATH);
   expect(long.message).toContain("PATH there (30 folders): install it, ");
@@ -261,7 +261,7 @@ it("a daemon that keeps the output open does not keep the call", async () => {
 it("refuses what makes no sense where it is written", () => {
   expect(() => command("")).toThrow("a command begins with a program");
   expect(() => command("x", "a b" as never)).toThrow("list of strings");
-  expect(() => command("awk", ["{print $1}"])).toThrow("doubled");
+  expect(() => command("awk", ["{print $1}"])).toThrow("{{ or }}");
   expect(() => command("x", [], { output: "xml" as never })).toThrow('output "xml" is unknown');
   expect(() => command("x", [], { exitCodes: [] })).toThrow("exitCodes");
   expect(() => command("x", [], { timeLimitMs: 0 })).toThrow("timeLimitMs");

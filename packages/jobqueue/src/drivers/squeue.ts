@@ -218,7 +218,10 @@ const hopeless: ReadonlyMap<string, string> = new Map([
     "the partition does not allow a job of this size or time limit; ask for less",
   ],
   ["PartitionNodeLimit", "the job exceeds the partition's node limit"],
-  ["PartitionTimeLimit", "the job exceeds the partition's time limit (see sinfo -s); give a shorter walltime"],
+  [
+    "PartitionTimeLimit",
+    "the job exceeds the partition's time limit (see sinfo -s); give a shorter walltime",
+  ],
   ["MaxMemPerLimit", "the job exceeds the memory limit per core or node; ask for less"],
   ["BadConstraints", "no node satisfies the job's constraints"],
   ["AccountNotAllowed", "the account may not use the partition"],

@@ -99,7 +99,10 @@ export function resolveJob(options: JobOptions, context: ResolveContext): Resolv
   const find = (name: keyof JobOptions): Found => lookUp(name, options, context);
   const cores = wholeNumber(find("cores"), 1);
   if (cores === null) {
-    throw new JobOptionError("cores", "specify the number of cores per job, here or in the configuration");
+    throw new JobOptionError(
+      "cores",
+      "specify the number of cores per job, here or in the configuration",
+    );
   }
   const processes = wholeNumber(find("processes"), 1) ?? 1;
   if (processes > cores) {

@@ -41,7 +41,10 @@ export function defineSite(site: Site): ClusterSetup {
     // In ACME the partition comes first.
     if (typeof first !== "number" || typeof partition !== "string") {
       const right = `${site.name}(10, "8GBXS")`;
-      throw new JobOptionError("partition", `specify the number of workers and the partition, as in ${right}`);
+      throw new JobOptionError(
+        "partition",
+        `specify the number of workers and the partition, as in ${right}`,
+      );
     }
     if (options !== undefined) {
       expectKind(

@@ -25,7 +25,8 @@ export const workersFor = ({ workers, calls }: ProvideOptions): number | undefin
 export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { walltime, account, prologue, needs, kept } = wish;
   const configured = configuredLists(system, loadConfig());
-  const jobScriptPrologue = prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
+  const jobScriptPrologue =
+    prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
   const options = { walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
   return { options: definedOnly(options), directives: configured.directives };

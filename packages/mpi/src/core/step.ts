@@ -128,7 +128,10 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
     call.isWanted = false;
     if (call.members.length === 0) {
       state.calls.delete(event.call);
-      out.settled.push({ call: event.call, how: { type: "lost", reason: "the call was cancelled" } });
+      out.settled.push({
+        call: event.call,
+        how: { type: "lost", reason: "the call was cancelled" },
+      });
     } else hurry(state, event.call, call, nowMs, out);
     return;
   }

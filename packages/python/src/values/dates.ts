@@ -34,7 +34,9 @@ export function readDate({ args }: PyObject): Date | undefined {
 export function writeDate(date: Date): PickleNode {
   const year = date.getUTCFullYear();
   if (!(year >= 1 && year <= 9999)) {
-    throw new PythonValueError("this Date cannot be converted to Python: years go from 1 to 9999 there");
+    throw new PythonValueError(
+      "this Date cannot be converted to Python: years go from 1 to 9999 there",
+    );
   }
   const micros = date.getUTCMilliseconds() * 1000;
   const bytes = Buffer.from([

@@ -271,7 +271,11 @@ function textsOf(thrown: unknown): JsErrorTexts {
     const { name, message, stack } = thrown;
     return { name: String(name), message: String(message), stack: String(stack ?? "") };
   } catch {
-    return { name: "", message: "a task threw a value that cannot be converted to a string", stack: "" };
+    return {
+      name: "",
+      message: "a task threw a value that cannot be converted to a string",
+      stack: "",
+    };
   }
 }
 

@@ -102,7 +102,10 @@ export function codeChanges(
   const isOther = ([name, node]: readonly [string, unknown]) =>
     !values.has(name) || plainText(old, values.get(name)) !== plainText(young, node);
   const others = capturedBy(is).filter(isOther);
-  return [...others.map(([name]) => `the captured variable '${name}' has a different value`), ...files];
+  return [
+    ...others.map(([name]) => `the captured variable '${name}' has a different value`),
+    ...files,
+  ];
 }
 
 /** The function itself, behind what was bound to it. */

@@ -207,7 +207,11 @@ async function ownNameFinding(): Promise<Finding> {
   try {
     return ok("own name", `${name} is ${(await lookup(name)).address}`);
   } catch {
-    return warn("own name", `${name} does not resolve`, "workers use IP addresses, so this may be harmless");
+    return warn(
+      "own name",
+      `${name} does not resolve`,
+      "workers use IP addresses, so this may be harmless",
+    );
   }
 }
 

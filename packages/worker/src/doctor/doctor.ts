@@ -64,7 +64,8 @@ async function checkScheduler(
   { schedulerFile, cluster = process.env.ACME_CLUSTER }: DoctorFlags,
 ): Promise<Finding[]> {
   if (address === undefined && schedulerFile === undefined && cluster === undefined) {
-    const how = "give --cluster NAME, an address, or --scheduler-file to check the connection to one";
+    const how =
+      "give --cluster NAME, an address, or --scheduler-file to check the connection to one";
     return [ok("scheduler", `not checked: ${how}`)];
   }
   const folders = await sharedFindings(schedulerFile, cluster);

@@ -178,7 +178,7 @@ test.for([
   expect(read(context, code, files)).toEqual([
     [1, 2, fill, 4],
     [true, true, false, true],
-    ["call", "completed", "inputs", "result_0"],
+    ["call", "completed", "inputs", "result_0", "usage"],
   ]);
 });
 
@@ -284,7 +284,7 @@ test("what HDF5 cannot hold becomes msgpack for that call alone", async (context
   expect(values).toEqual([{ b: 2, list: [1, "x"] }, null, table]);
   const code = `result = [sorted(f.keys()), f["completed"][()].tolist()]`;
   expect(read(context, code, files)).toEqual([
-    ["call", "comp_2", "completed", "inputs", "results", "results_present"],
+    ["call", "comp_2", "completed", "inputs", "results", "results_present", "usage"],
     [true, true, true, true],
   ]);
 });

@@ -38,7 +38,9 @@ export function emrRender(
   mkdirSync(output, { recursive: true });
   const other = readdirSync(output).find((name) => scripts.has(name));
   if (other !== undefined) {
-    throw new ArgumentError(`--output ${output}: ${other} already exists and may belong to a running cluster`);
+    throw new ArgumentError(
+      `--output ${output}: ${other} already exists and may belong to a running cluster`,
+    );
   }
   for (const [name, text] of scripts) writeFileSync(join(output, name), text, { mode: 0o755 });
   tell(

@@ -39,11 +39,7 @@ const head = (...comment: readonly string[]): string[] => [
 ];
 
 /** In the folder of the scripts, which remembers the cluster. */
-const here = [
-  'cd "$(dirname "$0")"',
-  "# Turn off the pager of the AWS CLI.",
-  "export AWS_PAGER=",
-];
+const here = ['cd "$(dirname "$0")"', "# Turn off the pager of the AWS CLI.", "export AWS_PAGER="];
 
 const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 
@@ -101,9 +97,7 @@ function bootstrapScript(plan: EmrPlan): string {
 function startScript(plan: EmrPlan): string {
   const { bucket, archive } = plan;
   return lines(
-    ...head(
-      "Uploads Node and the packages, and starts a cluster that terminates when idle.",
-    ),
+    ...head("Uploads Node and the packages, and starts a cluster that terminates when idle."),
     ...here,
     `if ! ${aws(plan, "s3api", "head-bucket", "--bucket", bucket)} >/dev/null 2>&1; then`,
     `  ${aws(plan, "s3", "mb", `s3://${bucket}`)}`,
@@ -197,9 +191,7 @@ function statusScript(plan: EmrPlan): string {
   const state = "Cluster.Status.[State, StateChangeReason.Message]";
   const step = "Steps[].[Name, Status.State]";
   return lines(
-    ...head(
-      "Shows the cluster's state, and downloads the results and logs so far.",
-    ),
+    ...head("Shows the cluster's state, and downloads the results and logs so far."),
     ...here,
     ...findCluster,
     aws(plan, "emr", "describe-cluster", ...cluster, "--query", state, "--output", "text"),

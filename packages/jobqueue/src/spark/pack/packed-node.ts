@@ -68,9 +68,7 @@ async function findNode(wanted: string, folder: string): Promise<string> {
   if (stats === undefined && /^v?\d+(\.\d+){0,2}$/.test(wanted)) {
     return downloadNode(wanted.replace("v", ""), folder);
   }
-  throw new PackError(
-    `--node ${wanted}: it is neither a file nor a version. ${otherNode}`,
-  );
+  throw new PackError(`--node ${wanted}: it is neither a file nor a version. ${otherNode}`);
 }
 
 /** The packages of which npm's package `node` consists. */
@@ -127,9 +125,7 @@ export function judgeNode(file: string, facts: NodeFacts): PackedNode {
   const name = `node ${version.slice(1)}`;
   const isLikeOurs = platform === process.platform && arch === process.arch;
   if (platform !== "linux") {
-    throw new PackError(
-      `${file} is for ${platform}, and Spark nodes run Linux. ${otherNode}`,
-    );
+    throw new PackError(`${file} is for ${platform}, and Spark nodes run Linux. ${otherNode}`);
   }
   const names = libraries.map((path) => path.slice(path.lastIndexOf("/") + 1));
   const special = names.filter((each) => !everywhere.test(each));

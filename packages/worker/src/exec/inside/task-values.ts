@@ -116,7 +116,10 @@ export function errorTexts(error: unknown): { exceptionText: string; tracebackTe
     const exceptionText = `${error.name}: ${error.message}`;
     return { exceptionText, tracebackText: String(error.stack ?? "") };
   } catch {
-    return { exceptionText: "a task threw a value that cannot be converted to a string", tracebackText: "" };
+    return {
+      exceptionText: "a task threw a value that cannot be converted to a string",
+      tracebackText: "",
+    };
   }
 }
 

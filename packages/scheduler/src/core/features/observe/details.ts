@@ -137,9 +137,7 @@ function whyIdle(state: EngineState, worker: WorkerState): string | null {
   if (worker.processing.size > 0) return "Its tasks are waiting for tasks that they submitted.";
   if (waiting > 0)
     return `All ${waiting} pending task(s) are waiting for results of tasks that run elsewhere.`;
-  return state.clients.size === 0
-    ? "No client is connected."
-    : "All submitted tasks are finished.";
+  return state.clients.size === 0 ? "No client is connected." : "All submitted tasks are finished.";
 }
 
 /** It has been given tasks, and runs none of them. */

@@ -115,7 +115,8 @@ function explainNoWorker(state: EngineState, task: Task): string {
     return `${stopped} worker(s) may run it, but they are paused, starting or retiring.${why}`;
   }
   const named = spec.workers !== undefined && misfit === 0;
-  if (named) return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
+  if (named)
+    return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
   return `None of ${state.workers.size} workers fits: it needs ${wanted(task.constraint)}.`;
 }
 

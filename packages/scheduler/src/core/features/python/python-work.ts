@@ -360,7 +360,9 @@ function whyNot({ state }: Turn, question: Question): string {
     return `No Python worker has enough memory to materialize this graph of ${size}. ${hint}`;
   }
   if (failures > 0) {
-    const risk = isLarge(question) ? `. It is not retried on workers, since it may crash them. ${hint}` : "";
+    const risk = isLarge(question)
+      ? `. It is not retried on workers, since it may crash them. ${hint}`
+      : "";
     return `The graph could not be materialized, tried ${failures} times. Last error: ${lastError}${risk}`;
   }
   const known = state.questions.helper;
