@@ -1,4 +1,4 @@
-// The first commands of the README, on a machine that has nothing but node, npm and git: from the
+// The first commands of the README, after the installation that it links to: from the
 // address of this repository to a first result. What is installed is its last commit.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +11,11 @@ import { skipWithReason } from "../skip-with-reason.js";
 import { repositoryRoot } from "../tidy/repository.js";
 import { isNetworkFailure, mapWhenPacked } from "./tarballs.js";
 
+function firstCommands(page: string): string {
+  const text = readFileSync(join(repositoryRoot, page), "utf8");
+  return /```sh[^\n]*\n(.*?)```/s.exec(text)?.[1] ?? "";
+}
+
 it("the README's first commands install and run", { timeout: 900_000 }, async (context) => {
   const folder = mkdtempSync(join(tmpdir(), "acme-from-url-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
@@ -18,16 +23,15 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   mkdirSync(home);
   // The default of npm 12, which npm 11 can be given too.
   writeFileSync(join(home, ".npmrc"), "allow-git=none\n");
-  const [, shown = ""] =
-    /```sh[^\n]*\n(.*?)```/s.exec(readFileSync(join(repositoryRoot, "README.md"), "utf8")) ?? [];
-  const commands = shown.replace(
-    "git+file:///path/to/acme",
-    `git+${pathToFileURL(repositoryRoot)}`,
-  );
-  expect(commands).not.toBe(shown);
+  const install = firstCommands("docs/guide/installing.md");
+  const url = `git+${pathToFileURL(repositoryRoot)}`;
+  expect(install).toContain("git+file:///path/to/acme");
+  const commands = install.replace("git+file:///path/to/acme", url) + firstCommands("README.md");
+  const project = join(folder, "analysis");
+  mkdirSync(project);
   const env = { ...npmEnvironment(), HOME: home, ACME_HOME: join(home, ".acme") };
-  const run = (script: string, cwd = folder) =>
-    execa("sh", ["-ec", script], { cwd, env, timeout: 800_000 });
+  const run = (script: string) =>
+    execa("sh", ["-ec", script], { cwd: project, env, timeout: 800_000 });
   let result: { stdout: string };
   try {
     result = await run(commands);
@@ -36,11 +40,14 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
     skipWithReason(context, "no package registry can be reached", error);
     return;
   }
-  expect(result.stdout).toMatch(/(?:^|\n)0\n1\n4\n9\n16$/);
+  const [head = [], ...rows] = result.stdout
+    .split("\n")
+    .slice(-6)
+    .map((line) => line.split(","));
+  expect(rows.map((row) => row[head.indexOf("loss")])).toEqual(["4", "1", "0", "1", "4"]);
 
-  const project = join(folder, "analysis");
   for (const command of ["acme", "acme-scheduler", "acme-worker"]) {
-    expect((await run(`npx ${command} --help`, project)).stdout).toContain(`Usage: ${command}`);
+    expect((await run(`npx ${command} --help`)).stdout).toContain(`Usage: ${command}`);
   }
   writeFileSync(
     join(project, "sum.mjs"),
@@ -49,7 +56,7 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
       'console.log(await sums.compute({ output: "memory" }));\n',
   );
   // What is installed later leaves it as it is.
-  await run("npm install --no-audit yaml", project);
-  expect((await run("node sum.mjs", project)).stdout).toBe("[ 6, 8 ]");
+  await run("npm install --no-audit yaml");
+  expect((await run("node sum.mjs")).stdout).toBe("[ 6, 8 ]");
   expect(await mapWhenPacked(project)).toBe("[ 2, 4 ]");
 });

@@ -109,6 +109,8 @@ it("says why it waits, and dies of code that is edited meanwhile", async () => {
   await acme.run(...map(2, 0), "--coordinator-option=--hold");
   const { stderr } = await acme.run("results", "out");
   expect(stderr).toMatch(/state +waiting\ncoordinator +job \d+_0, PENDING \(JobHeld/);
+  expect((await acme.run("jobs", "clean", "--yes")).stderr).toContain("No orphaned jobs");
+  expect((await acme.run("jobs")).stderr).toMatch(/JobHeld.*coordinator of a detached run/);
   put("call.sh", "echo -1");
   const [job = ""] = (await coordinators("PD"))[0]?.split(" ") ?? [];
   await farm.run("scontrol", ["release", job]);

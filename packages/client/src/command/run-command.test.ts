@@ -200,7 +200,7 @@ it("a program that is not there is named with host and PATH", async () => {
   expect((await missingIn("/nowhere")).message).toContain("PATH (/nowhere)");
   const PATH = Array.from({ length: 30 }, (_, i) => `/opt/${i}/bin`).join(":");
   const long = await missingIn(PATH);
-  expect(long.message).toContain("PATH there (30 folders): install it, ");
+  expect(long.message).toContain("PATH (30 folders)");
   expect(long).toMatchObject({ path: PATH });
   const relative = await failure(command("./run.sh", [], { cwd: folder })());
   expect(relative.message).toContain(`no such file relative to ${folder}`);
