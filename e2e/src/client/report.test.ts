@@ -93,6 +93,6 @@ it("says before anything runs that there can be no file", async () => {
   );
   await expect(client.report(folder.path, run)).rejects.toThrow(/there is a folder of that name/);
   await expect(client.report(5 as never, run)).rejects.toThrow(/the file of report\(\)/);
-  await expect(client.report("a.html", "run" as never)).rejects.toThrow(/is a function/);
+  await expect(client.report("a.html", "run" as never)).rejects.toThrow(/must be a function/);
   expect([ran, existsSync(nowhere)]).toEqual([false, false]);
 });

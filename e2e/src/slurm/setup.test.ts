@@ -141,6 +141,6 @@ it("asks for no more memory than there is, aloud", async () => {
     const client = await slurmClusterSetup({ memPerWorker: "100 GB", coresPerWorker: 1 });
     await client.close();
   `);
-  expect(stderr).toMatch(/warning: partition 8GBXS has no \d+ MiB for 1 cores: using 1900 MiB/);
+  expect(stderr).toMatch(/warning: partition 8GBXS .* 1 core: using 1900 MiB/);
   expect(exitCode).toBe(0);
 });

@@ -2,6 +2,7 @@
 // limits, and a good share where nothing is wished. Must not know where the limits come from.
 
 import { parseBytes } from "@acme/config";
+import { counted } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { parseOption } from "../options/settings.js";
 import type { Partition } from "./partitions.js";
@@ -53,7 +54,7 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
     const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
     throw new JobOptionError("partition", `${why}: ask for less, or name another partition`);
   }
-  const warning = `${where} does not allow ${memoryMib} MiB for ${cores} cores: using ${most} MiB`;
+  const warning = `${where} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
   return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
 }
 
