@@ -288,7 +288,7 @@ describe("slow and half-gone peers", () => {
     });
     await expect(connect(address, { timeoutMs: 50 })).rejects.toMatchObject({
       code: "CONNECT_FAILED",
-      message: expect.stringContaining("within 50 ms"),
+      message: expect.stringContaining("after 50 ms"),
     });
   });
 

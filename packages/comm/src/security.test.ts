@@ -103,7 +103,7 @@ describe.each(["tls", "wss"])("%s", (scheme) => {
     const { listener, log, accepted } = await host(scheme);
     await expect(connect(listener.address, { security: foreign })).rejects.toMatchObject({
       code: "TLS_FAILED",
-      message: expect.stringContaining("of another cluster"),
+      message: expect.stringContaining("another cluster"),
     });
     await expect.poll(() => events(log)).toEqual(["tls-failed"]);
     expect(log[0]!.peerAddress).toMatch(new RegExp(`^${scheme}://127\\.0\\.0\\.1:[1-9]\\d+$`));

@@ -29,7 +29,7 @@ it.each([
   ["--dashboard-prefix", "/x"],
   ["--use-xheaders", "true"],
 ])("refuses %s by name", (...args) => {
-  expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} belongs to Python`));
+  expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} .*not supported`));
 });
 
 it("accepts what asks for nothing", () => {

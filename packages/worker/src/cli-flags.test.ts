@@ -39,7 +39,7 @@ it.each([
   ["--dashboard-prefix", "/x"],
   ["--lifetime-restart"],
 ])("refuses %s by name", (...args) => {
-  expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} belongs to Python`));
+  expect(() => parse(...args)).toThrow(new RegExp(`^${args[0]} .*not supported`));
 });
 
 it("accepts what asks for nothing, and the line that dask-jobqueue writes", () => {
