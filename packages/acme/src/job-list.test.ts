@@ -10,6 +10,7 @@ const base = {
   reason: "",
   nodes: "",
   note: "",
+  isCoordinator: false,
 } as const;
 
 it("says of each job where it is, why it waits, and whose it is", () => {
