@@ -183,7 +183,7 @@ console.log(JSON.stringify({ paths, container: pmap.resultsContainer, ended: Dat
   expect(status).toBe(0);
   const { paths, container, ended } = JSON.parse(stdout);
   expect(afterMs - ended).toBeLessThan(2_000);
-  expect(stderr).toContain("acme: x: distributed (4) · y: broadcast");
+  expect(stderr).toContain("acme: x: one per call (4) · y: same for all calls");
   expect(stderr).toContain("4/4");
   expect(container).toMatch(/ACME_\d{8}-\d{6}-\d{6}\/f\.h5$/);
   expect(paths).toHaveLength(4);

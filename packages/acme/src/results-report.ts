@@ -135,7 +135,8 @@ function inputRows({ inputs }: RunDescription): [string, string][] {
 
 function shortText(value: unknown): string {
   const { inputChars } = commandLimits;
-  const text = typeof value === "string" ? value : JSON.stringify(value);
+  // Values are listed with commas between them.
+  const text = typeof value === "string" && !value.includes(",") ? value : JSON.stringify(value);
   return shortenEnd(text, inputChars);
 }
 

@@ -13,7 +13,8 @@ export class CancelledError extends AcmeError {
   readonly reason: string;
 
   constructor(key: string, reason: string, message = "") {
-    super(`${key} was cancelled (${reason || "no reason given"})${message ? `: ${message}` : ""}`);
+    const cause = reason === "cancelled" ? "" : ` (${reason || "no reason given"})`;
+    super(`${key} was cancelled${cause}${message ? `: ${message}` : ""}`);
     this.key = key;
     this.reason = reason;
   }

@@ -178,7 +178,7 @@ function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
     return entry !== undefined && entry.status !== "cancelled";
   });
   if (known.length === 0) return;
-  cancelEach(turn, known, "cancelled", "cancelled by this client");
+  cancelEach(turn, known, "cancelled", "this client called cancel()");
   if (state.link !== null) {
     tellCancelled(turn, known, force);
   } else if (force && !state.closed) {

@@ -61,7 +61,7 @@ test("a generator is read no further than calls are wanted", async () => {
 test("an async iterable tells its end when it comes", async () => {
   const inputs = zipInputs(add, [each(three()), 5]);
   expect(inputs.count).toBe(Number.POSITIVE_INFINITY);
-  expect(inputs.description).toContain("x: distributed (lazily)");
+  expect(inputs.description).toContain("x: one per call (read as needed)");
   const chunks = await chunksOf(inputs.open(), 10);
   expect(chunks.map(({ calls, isLast }) => (isLast ? "end" : calls))).toEqual([
     [[1]],

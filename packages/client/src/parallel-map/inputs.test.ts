@@ -11,7 +11,7 @@ const allCalls = (inputs: ReturnType<typeof zipInputs>) =>
 test("lists are zipped, everything else is broadcast", () => {
   const inputs = zipInputs(f, [[2, 4, 6, 8], 4]);
   expect(inputs.count).toBe(4);
-  expect(inputs.description).toBe("x: distributed (4) · y: broadcast");
+  expect(inputs.description).toBe("x: one per call (4) · y: same for all calls");
   expect(allCalls(inputs)).toEqual([
     [2, 4],
     [4, 4],
@@ -47,7 +47,7 @@ test.each([
     [1, whole],
     [2, whole],
   ]);
-  expect(inputs.description).toBe("a: distributed (2) · b: broadcast");
+  expect(inputs.description).toBe("a: one per call (2) · b: same for all calls");
 });
 
 test("each() spreads what iterates, and fields of the last argument's options", () => {
@@ -59,7 +59,7 @@ test("each() spreads what iterates, and fields of the last argument's options", 
     [2, { order: 5, band: [1, 2], pad: true }],
   ]);
   expect(inputs.description).toBe(
-    "x: distributed (2) · options.order: distributed (2) · options.{band, pad}: broadcast",
+    "x: one per call (2) · options.order: one per call (2) · options.{band, pad}: same for all calls",
   );
 });
 
@@ -132,11 +132,11 @@ test("more arguments than parameters are refused, unless the function takes any"
   expect(() => zipInputs(f, [[1], 2, { output: "none" }])).toThrow(hint);
   expect(() => zipInputs(f, [[1], 2, { x: each([1]) }])).not.toThrow(hint);
   const rest = (...all: number[]) => all.length;
-  expect(zipInputs(rest, [[1], 2, 3]).description).toMatch(/^argument 1: distributed \(1\)/);
+  expect(zipInputs(rest, [[1], 2, 3]).description).toMatch(/^argument 1: one per call \(1\)/);
   const old = new Function("return arguments.length") as () => number;
   expect(zipInputs(old, [[1], 2]).count).toBe(1);
   expect(zipInputs(Math.max, [[1], 2]).description).toBe(
-    "argument 1: distributed (1) · argument 2: broadcast",
+    "argument 1: one per call (1) · argument 2: same for all calls",
   );
 });
 

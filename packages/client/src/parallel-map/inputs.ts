@@ -158,17 +158,17 @@ class InputReader {
       }
     }
     const others = Object.keys(rest);
-    if (others.length > 0) this.#notes.push(`${name}.{${others.join(", ")}}: broadcast`);
+    if (others.length > 0) this.#notes.push(`${name}.{${others.join(", ")}}: same for all calls`);
     return { from: "fields", at: this.#shared.push(rest) - 1, own };
   }
 
   #spread(name: string, { values, lazy }: Omit<Column, "name">): number {
-    this.#notes.push(`${name}: distributed (${values?.length ?? "lazily"})`);
+    this.#notes.push(`${name}: one per call (${values?.length ?? "read as needed"})`);
     return this.columns.push({ name, values, lazy }) - 1;
   }
 
   #broadcast(name: string, value: unknown): ArgumentSource {
-    this.#notes.push(`${name}: broadcast`);
+    this.#notes.push(`${name}: same for all calls`);
     return { from: "shared", at: this.#shared.push(value) - 1 };
   }
 }
@@ -270,7 +270,7 @@ export interface Inputs {
   row(i: number): unknown[];
   /** What all calls get besides. */
   readonly shared: readonly unknown[];
-  /** `x: distributed (4) · y: broadcast` */
+  /** `x: one per call (4) · y: same for all calls` */
   readonly description: string;
   /** One per own value of a call. */
   readonly columns: readonly Column[];

@@ -215,7 +215,7 @@ function meaningOf(words: readonly string[], reason: string): Meaning {
 const hopeless: ReadonlyMap<string, string> = new Map([
   [
     "PartitionConfig",
-    "the partition does not allow a job of this size or time limit; ask for less",
+    "the job exceeds the partition's cores, memory or time limit (see scontrol show partition); ask for less",
   ],
   ["PartitionNodeLimit", "the job exceeds the partition's node limit"],
   [
