@@ -70,6 +70,7 @@ const reads = new Set([
   "adaptive_target",
   "worker_sights",
   "longest_calls",
+  "running_tasks",
   "workers_to_close",
   "get_metadata",
   "broadcast",

@@ -88,6 +88,23 @@ it("fails a call once that is longer than any job, or gives it a longer one", {
   ]);
   expect([grown.exitCode, grown.stderr]).toEqual([
     0,
-    expect.stringMatching(/again in a job with 02:00/),
+    expect.stringMatching(/again in a job with 0:02:00/),
   ]);
+});
+
+it("does the same when detached, although each coordinator ends before its workers' jobs", {
+  timeout: 600_000,
+}, async () => {
+  const words = ["--walltime", "0:01:00", "--mem-per-call", "100MB", "--detach"];
+  const calls = (seconds: number) => ["map", "hold.mjs#hold", "-s", "1", "-i", `1,${seconds}`];
+  await acme.run(...calls(1000), ...words, "-o", "out");
+  await acme.run(...calls(100), ...words, "-o", "longer", "--max-walltime", "0:04:00");
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
+  expect(await acme.table("out")).toMatchObject([
+    { status: "done" },
+    { status: "failed", error: expect.stringMatching(/time limit of its job, 0:01:00/) },
+  ]);
+  expect((await acme.run("results", "longer", "--wait")).exitCode).toBe(0);
+  expect((await acme.table("longer")).map((row) => row.result_0)).toEqual([1, 1]);
+  await expect.poll(() => queued(farm), { timeout: 20_000 }).toEqual([]);
 });

@@ -160,6 +160,12 @@ export const mapLimits = Object.freeze({
   /** A call has had all the time of its job if it began within this time plus this share of the limit. */
   jobStartMs: 10_000,
   jobStartShare: 0.1,
+  /** A job's replacement may have been running for this long when the job is killed. */
+  replacementLeadMs: 150_000,
+  /** A coordinator checks this often which calls are running at the end of their jobs. */
+  jobEndPollMs: 5_000,
+  /** A call may still finish this long after the time limit, since batch systems enforce it late. */
+  jobOverrunMs: 30_000,
   /** What a worker and its nanny take beside the memory of a call. */
   workerBytes: 200 * 1024 ** 2,
   /** Less memory for a call is a size whose unit was forgotten. */

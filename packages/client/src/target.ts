@@ -34,10 +34,11 @@ export interface ClusterHandle {
   close(): Promise<unknown>;
 }
 
+/** @internal When a batch job started, and its time limit. */
+export type JobTime = { readonly startMs: number; readonly walltimeMs: number };
+
 /** @internal Why a batch job was killed. */
-export type JobEnd =
-  | { readonly limit: "memory" }
-  | { readonly limit: "time"; readonly startMs: number; readonly walltimeMs: number };
+export type JobEnd = { readonly limit: "memory" } | ({ readonly limit: "time" } & JobTime);
 
 /** @internal What a map needs of the batch jobs that it has started. */
 export interface BatchJobs {
@@ -47,6 +48,8 @@ export interface BatchJobs {
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
   /** Whether the job of a lost worker was killed at one of its limits. */
   endOf(worker: string): Promise<JobEnd | undefined>;
+  /** Of a connected worker's job; undefined if the queue has not reported it. */
+  timeOf(worker: string): JobTime | undefined;
   /** Reads a time limit as this batch system does. */
   walltimeMs(limit: string | number): number;
 }

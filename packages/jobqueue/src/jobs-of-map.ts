@@ -23,6 +23,7 @@ const whileTasksAreLeft: AdaptOptions = { minimum: 1, targetDurationMs: 1, patie
 interface MapsCluster {
   readonly nWorkers: number;
   adapt(options: AdaptOptions): unknown;
+  jobs(): JobReport[];
   on(name: "event", listener: (event: ClusterEvent) => void): unknown;
 }
 
@@ -30,6 +31,8 @@ export class JobsOfMap implements BatchJobs {
   readonly memoryBytes: number | undefined;
   readonly #cluster: MapsCluster;
   #bounds: AdaptOptions | undefined;
+  /** The queue's default limit. The longest that was seen, since preemption moves a job's end forward. */
+  #defaultMs = 0;
   readonly #parts: Pick<ClusterParts, "driver" | "job">;
   readonly #jobOfWorker = new Map<string, string>();
   readonly #ends = new Map<string, Deferred<JobReport | undefined>>();
@@ -55,6 +58,14 @@ export class JobsOfMap implements BatchJobs {
   walltimeMs(value: string | number): number {
     const { timeForm } = this.#parts.driver;
     return readWalltime({ name: "maxWalltime", value }, timeForm).walltimeMs ?? Infinity;
+  }
+
+  timeOf(worker: string): ReturnType<BatchJobs["timeOf"]> {
+    const name = this.#jobOfWorker.get(worker);
+    const { startMs, endMs } = this.#cluster.jobs().find((job) => job.name === name) ?? {};
+    if (!startMs || !endMs) return undefined;
+    this.#defaultMs = Math.max(this.#defaultMs, endMs - startMs);
+    return { startMs, walltimeMs: this.#parts.job.walltimeMs ?? this.#defaultMs };
   }
 
   #hear(event: ClusterEvent): void {

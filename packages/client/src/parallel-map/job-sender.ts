@@ -1,19 +1,23 @@
 // Sends the calls of a map that has started its own batch jobs. It finds out which calls were killed for
 // memory or time, and starts a further cluster for each larger size of job that they are tried again in.
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
 import { parseBytes } from "@acme/config";
 import { interruptionsTopic, type WireMap } from "@acme/protocol";
 import type { Wording } from "@acme/runtime/text";
-import { formatClock } from "@acme/runtime/text";
+import { formatWalltime } from "@acme/runtime/text";
 import { getOrInsert, groupBy } from "@acme/runtime/values";
 import type { Client } from "../client.js";
 import type { CallInterruptedError } from "../errors.js";
 import { mapLimits } from "../limits.js";
-import type { BatchJobs } from "../target.js";
+import type { BatchJobs, JobTime } from "../target.js";
 import type { OwnArgs } from "./call-source.js";
 import { sizeText } from "./call-usages.js";
 import { clusterWish, taskNeeds } from "./cluster-options.js";
 import { type MapPlan, mapRules } from "./compute-options.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "./core/state.js";
+import { readJson, writeJson } from "./detached/records.js";
 import {
   type CallSender,
   type FailedCall,
@@ -23,6 +27,7 @@ import {
 } from "./map-cluster.js";
 import { CallKilledError, errorCodeOf, isOutOfMemory } from "./map-errors.js";
 import { faultOf, keyOf, TaskSender } from "./task-sender.js";
+import { isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
 
 /** The cluster of one size of job. */
 interface Pool {
@@ -42,6 +47,9 @@ interface Cut {
 const nameOf = (size: JobSize | undefined): string =>
   size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
 
+/** The same for all coordinators of a run. */
+const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
+
 export class JobSender implements CallSender {
   hasGivenUp = false;
   readonly #plan: MapPlan;
@@ -51,12 +59,16 @@ export class JobSender implements CallSender {
   readonly #larger = new Map<string, Promise<Pool>>();
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #over = new AbortController();
+  readonly #cuts: Record<string, TimeLimitCut>;
 
   constructor(client: Client, plan: MapPlan, task: MapTask, listener: SenderListener) {
     this.#plan = plan;
     this.#task = task;
     this.#listener = listener;
+    const path = plan.coordinator && join(plan.coordinator.kept.folder, "time-limits.json");
+    this.#cuts = (path && readJson(path)) || {};
     this.#first = this.#poolOf(client, true);
+    if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
   }
 
   #poolOf(client: Client, isFirst: boolean): Pool {
@@ -118,6 +130,7 @@ export class JobSender implements CallSender {
       return { ...fault, larger: this.#moreMemory(batch, jobs) };
     };
     if (event.type === "task-ended") {
+      delete this.#cuts[cutName(batch)];
       const ends = event.ends.map((end) => (end.ok ? end : { ...end, fault: judge(end.fault) }));
       return { ...event, ends };
     }
@@ -129,9 +142,12 @@ export class JobSender implements CallSender {
     return { ...event, fault: judge(event.fault) };
   }
 
+  #batchOf(key: unknown): CallBatch | undefined {
+    return [...this.#batches.values()].find((one) => keyOf(this.#task, one) === key);
+  }
+
   #interrupted(event: WireMap, jobs: BatchJobs): void {
-    const key = event.get("key");
-    const batch = [...this.#batches.values()].find((one) => keyOf(this.#task, one) === key);
+    const batch = this.#batchOf(event.get("key"));
     if (batch === undefined) return;
     const [worker, death] = [String(event.get("worker")), event.get("death")];
     if (death === "memory" || death === "killed") this.#killed(batch, jobs, worker);
@@ -150,21 +166,55 @@ export class JobSender implements CallSender {
     const end = await jobs.endOf(worker);
     if (end?.limit === "memory" && isAlone) this.#killed(batch, jobs, worker);
     if (end?.limit !== "time") return;
-    // One that began late in its job may well fit into the next one.
-    const { jobStartMs, jobStartShare } = mapLimits;
-    if (beganMs - end.startMs > jobStartMs + jobStartShare * end.walltimeMs) return;
-    this.#killed(batch, jobs, worker, end.walltimeMs);
+    const { isFinal } = this.#noteCut(batch, worker, beganMs, end);
+    if (isFinal) this.#killed(batch, jobs, worker, end.walltimeMs);
+  }
+
+  #noteCut(batch: CallBatch, worker: string, beganMs: number, job: JobTime): TimeLimitCut {
+    const cut = judgeCut(this.#cuts[cutName(batch)], { worker, beganMs }, job);
+    this.#cuts[cutName(batch)] = cut;
+    return cut;
+  }
+
+  /** A coordinator usually has the walltime of its workers, and so ends just before they do. */
+  async #watchJobEnds(path: string): Promise<void> {
+    while (true) {
+      await sleep(mapLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
+      for (const pool of [this.#first, ...this.#larger.values()]) {
+        // A larger cluster may wait in the queue for hours.
+        void Promise.resolve(pool)
+          .then((started) => this.#noteLastCalls(started, path))
+          .catch(noop);
+      }
+      for (const batch of [...this.#batches.values()]) {
+        const cut = this.#cuts[cutName(batch)];
+        if (!cut?.isFinal) continue;
+        const isOver = Date.now() > cut.startMs + cut.walltimeMs + mapLimits.jobOverrunMs;
+        if (isOver) this.#killed(batch, this.#first.jobs, cut.worker, cut.walltimeMs);
+      }
+    }
+  }
+
+  async #noteLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
+    const running = await client.session.call({ op: "running_tasks" });
+    for (const [key, worker, ranMs] of running as [string, string, number][]) {
+      const job = jobs.timeOf(worker);
+      const batch = job && isNearEnd(job, Date.now()) ? this.#batchOf(key) : undefined;
+      if (job && batch) this.#noteCut(batch, worker, Date.now() - ranMs, job);
+    }
+    if (!isDeepStrictEqual(this.#cuts, readJson(path) ?? {})) await writeJson(path, this.#cuts);
   }
 
   /** @param walltimeMs - the time limit that it has reached; undefined: it ran out of memory */
   #killed(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
     const [index, other] = batch.indexes;
-    if (index === undefined || other !== undefined) return;
     const isTime = walltimeMs !== undefined;
+    const canSplit = isTime && this.#batches.has(batch.taskId);
+    if (index === undefined || (other !== undefined && !canSplit)) return;
     const bytes = this.#memoryOf(batch, jobs);
     const text: Wording = (spell) =>
       isTime
-        ? `the call was killed at the time limit of its job, ${formatClock(Math.round(walltimeMs / 1_000))}: ` +
+        ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
           `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
           `raise ${spell("memPerCall")}, or ${spell("maxMem")} for such calls alone`;
@@ -221,5 +271,5 @@ export class JobSender implements CallSender {
   }
 }
 
-/** A cluster that did not start has failed its calls already. */
+/** A cluster that did not start has failed its calls already, and a failed poll is repeated. */
 const noop = (): void => {};

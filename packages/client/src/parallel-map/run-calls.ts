@@ -2,7 +2,7 @@
 // core decides, and books each outcome in the report and the folder.
 import { TurnLoop } from "@acme/comm";
 import { mapOfKey } from "@acme/protocol";
-import { formatClock, spellingFor } from "@acme/runtime/text";
+import { formatWalltime, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../client.js";
 import type { BatchJobs } from "../target.js";
 import { adviseReader } from "./advice.js";
@@ -184,7 +184,7 @@ export class RunCalls {
     if (larger === undefined) return;
     this.#folder?.grown(index, attempt, larger);
     const { memoryBytes, walltimeS } = larger;
-    const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatClock(walltimeS)];
+    const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
     const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
     this.#tellOnce(job, index, `was killed at a limit, and runs again in ${job}`);
   }

@@ -159,8 +159,8 @@ const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boo
     phase !== "starting");
 
 const atTimeLimit =
-  "timeout, at its time limit. Tasks that were running restart from the beginning: if one " +
-  "takes longer than a job may run, ask for a longer walltime, or a partition that allows one";
+  "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
+  "needs a longer walltime";
 
 function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
   const { state, out, nowMs } = turn;

@@ -175,6 +175,8 @@ const schedulerRequests = {
   worker_sights: { version: optional(name) },
   /** Ours: → [numbers] of the calls of a map that are among the longest runs. */
   longest_calls: { map: name },
+  /** Ours: → [[key, worker, milliseconds so far]] of the tasks that are running. */
+  running_tasks: {},
   /**
    * Ours: who starts workers tells how many may still come, and in words why others are not here;
    * `never`: some will not come as long as nobody asks for something else.

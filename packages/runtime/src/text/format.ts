@@ -48,6 +48,10 @@ export function formatClock(wholeSeconds: number): string {
   return wholeSeconds < 3_600 ? minutes : `${Math.floor(wholeSeconds / 3_600)}:${minutes}`;
 }
 
+/** Always with hours, as `0:01:00`: batch systems disagree on what `01:00` means. */
+export const formatWalltime = (seconds: number): string =>
+  formatClock(Math.round(seconds)).replace(/^\d\d:\d\d$/, "0:$&");
+
 /** The inside of a progress bar, which is full only when `share` is 1. */
 export const barText = (share: number, width: number, empty = " "): string =>
   "#".repeat(Math.floor(width * share)).padEnd(width, empty);

@@ -238,7 +238,7 @@ export { keyNamed, taskDetails, workerDetails } from "./features/observe/details
 export { dump, explain } from "./features/observe/explain.js";
 export { graphView } from "./features/observe/graph-view.js";
 export { historyOf } from "./features/observe/history.js";
-export { longestCalls } from "./features/observe/running.js";
+export { longestCalls, runningTasks } from "./features/observe/running.js";
 export {
   allWorkers,
   identity,

@@ -64,6 +64,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     adaptive_target: (r) => adaptiveTarget(shell, r),
     worker_sights: (r) => view.workerSights(state, r.version),
     longest_calls: (r) => view.longestCalls(state, r.map),
+    running_tasks: () => view.runningTasks(state),
     workers_to_close: (r) => workersToClose(shell, r),
     get_metadata: (r) => getMetadata(shell, r),
     broadcast: (r, c) => broadcastTo(shell, r, c),

@@ -92,7 +92,7 @@ export type MapEvent =
   | { type: "task-failed"; taskId: TaskId; fault: Fault }
   /** The scheduler was started anew and does not know the task: no fault of its calls. */
   | { type: "task-forgotten"; taskId: TaskId; fault: Fault }
-  /** A call that has been started again since was killed at a limit of a job of that size. */
+  /** A call that has been started again since was killed at a limit; if it began a batch, that is split. */
   | { type: "killed"; index: number; size: JobSize | undefined; fault: Fault }
   /** The user took that many outcomes. */
   | { type: "taken"; count: number }

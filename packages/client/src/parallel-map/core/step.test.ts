@@ -465,6 +465,22 @@ test("a killed call goes to a larger job at once, and keeps its retries", () => 
   expect(last.outcomes).toMatchObject([{ index: 1, status: "failed", attempts: 3 }]);
 });
 
+test("a batch that reaches the time limit is split, and none of its calls fails", () => {
+  const { at } = mapOf();
+  const indexes = Array.from({ length: 200 }, (_, i) => i);
+  let { send } = at(0, arrived(indexes), { type: "source-ended" });
+  const open = [...send];
+  for (let now = 1; !open.some((batch) => batch.indexes.length > 1); now++) {
+    const { taskId, indexes: [index = 0] = [] } = open.shift() ?? { taskId: 0 };
+    ({ send } = at(now, ended(taskId, ok(index, 0.1))));
+    open.push(...send);
+  }
+  const batch = open.find((one) => one.indexes.length > 1);
+  const out = at(500, { type: "killed", index: batch?.indexes[0] ?? 0, size: undefined, fault });
+  expect([out.cancel, out.outcomes]).toEqual([[batch?.taskId], []]);
+  expect(out.send[0]?.indexes).toEqual(batch?.indexes.slice(0, 1));
+});
+
 test("calls go on as an earlier coordinator has left them", () => {
   const { at } = mapOf();
   const size = { walltimeS: 120 };

@@ -151,8 +151,7 @@ function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
 /** It would be killed again where it runs now, unless that is a larger job already. */
 function killed(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
   const { state, out } = turn;
-  const isAlone = ({ indexes }: OpenTask) => indexes.length === 1 && indexes[0] === index;
-  const [taskId] = [...state.tasks].find(([, task]) => isAlone(task)) ?? [];
+  const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
   if (taskId === undefined || state.tried.get(index)?.size !== size) return;
   out.cancel.push(taskId);
   taskFailed(turn, taskId, fault);

@@ -80,10 +80,10 @@ export async function detachRun(given: MapPlan, own: OwnOptions): Promise<Detach
   const which = folder.nameInFolder === undefined ? "" : ` ${nameText(request.name, "shell")}`;
   const run = `${advice === "shell" ? asTyped(request.folder) : shellQuote(request.folder)}${which}`;
   const where = job
-    ? `as job ${job}`
-    : `as a background process on ${request.host}, which survives logout`;
+    ? `is queued as job ${job}`
+    : `runs as a background process on ${request.host}, which survives logout`;
   say(
-    `${given.inputs.count - folder.found} calls of ${request.name} are submitted; the coordinator runs ${where}`,
+    `${given.inputs.count - folder.found} calls of ${request.name} are submitted; the coordinator ${where}`,
   );
   say(`state and progress: npx @acme/acme results ${run}`);
   say(`wait until it ends: npx @acme/acme results ${run} --wait`);

@@ -60,6 +60,9 @@ export function longestRuns(state: State): LongRun[] {
 export const longestCalls = (state: State, map: string): number[] =>
   longestRuns(state).flatMap(({ key, call }) => (mapOfKey(key) === map ? (call ?? []) : []));
 
+export const runningTasks = (state: State): [key: string, worker: string, ranMs: number][] =>
+  Array.from(runsOf(state), ({ task, worker, runningMs }) => [task.key, worker, runningMs]);
+
 const openCodes = (["waiting", "no-worker", "queued", "processing"] as const).map(codeOf);
 
 export function openTasks({ states }: TaskPrefix): number {
