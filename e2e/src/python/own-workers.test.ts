@@ -270,3 +270,18 @@ if __name__ == "__main__":
   }
   expect(existsSync(join(cwd, "no", ".acme"))).toBe(false);
 });
+
+it("a lone named input is the parameter's value, and other maps match those of a program", async () => {
+  const cwd = project({ "a.py": "def f(x):\n    return 2 * x\n" });
+  const run = (...words: string[]) =>
+    execa(process.execPath, [program, ...words, "--python", bare, "-w", "1", "--local"], { cwd });
+  await run("map", "a.py#f", "-i", "x=1,2", "-o", "named");
+  await run("resume", "named", "--function", "a.py#f", "--redo", "0");
+  const rows = await (await readResults(join(cwd, "named"))).rows();
+  expect(rows.map((row) => row.result_0)).toEqual([2, 4]);
+
+  const options = { client, python: bare, outputDir: join(cwd, "plain"), progress: false };
+  await new ParallelMap(python(`${join(cwd, "a.py")}:f`), [1, 2]).compute(options);
+  const { stderr } = await run("map", "a.py#f", "-i", "1,2", "-o", "plain");
+  expect(stderr).toContain("all 2 results already exist");
+});

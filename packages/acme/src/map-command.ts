@@ -15,6 +15,7 @@ import {
   type OnError,
   type Output,
   ParallelMap,
+  type PythonFunction,
   python,
   type StackedResults,
   workingFolderOf,
@@ -53,13 +54,14 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const keepsTexts = flags.command !== undefined;
   const rules = { keepsTexts, isGrid: flags.grid, types: flags.type, warn };
   const inputs = readInputs(flags.inputs, rules);
-  const pmap =
-    flags.times === undefined
-      ? new ParallelMap(fn as never, ...inputs)
-      : ParallelMap.times(flags.times, fn as never, ...inputs);
+  const mapOf = (mapped: AnyFunction) =>
+    (flags.times === undefined
+      ? new ParallelMap(mapped as never, ...inputs)
+      : ParallelMap.times(flags.times, mapped as never, ...inputs)) as unknown as AnyMap;
+  const pmap = mapOf(isPython ? forInputs(fn, mapOf(fn)) : fn);
   const { output, outputDir, resultShape, resultDtype } = flags;
   const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
-  return compute(pmap as unknown as AnyMap, flags, {
+  return compute(pmap, flags, {
     output,
     outputDir,
     resultDtype,
@@ -86,7 +88,19 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     process.chdir(cwd);
   }
   const which = { name, fn, reload: update || dryRun || acceptNewCode };
+  if (fn && pythonTarget.test(target ?? ""))
+    which.fn = forInputs(fn, await opened(path, folder, which));
   return compute(await opened(path, folder, which), flags, {});
+}
+
+/**
+ * Makes a lone `--input x=…` the value of Python's `def f(x)`; `keywords.py` reads the marker. It counts as
+ * part of the code, so other maps go without it and still match their earlier results.
+ */
+function forInputs(fn: AnyFunction, { calls }: AnyMap): AnyFunction {
+  const isLoneField = (args: readonly unknown[]) =>
+    args.length === 1 && args[0]?.constructor === Object && Object.keys(args[0]).length === 1;
+  return calls.some(isLoneField) ? (fn as PythonFunction).with({ "<named inputs>": true }) : fn;
 }
 
 /** @param folder - as it was typed */
@@ -158,8 +172,7 @@ async function exported(target: string): Promise<AnyFunction> {
       `name a function of the file, as ${script}#compute; to run it whole: --command "python3 ${script} {0}"`,
     );
   }
-  // Stored with the run, and read by `keywords.py`: `--input x=…` is then the value of `def f(x)`.
-  if (script !== undefined) return python(`${script}:${inScript}`).with({ "<named inputs>": true });
+  if (script !== undefined) return python(`${script}:${inScript}`);
   const at = target.lastIndexOf("#");
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))
