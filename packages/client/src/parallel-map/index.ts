@@ -27,14 +27,13 @@ export type { DetachedStatus } from "./detached/status.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export type { FailureRecord } from "./failure-text.js";
 export type { ContainerFields } from "./folder/container.js";
-export type { RunTarget, WhichMap, WhichRun } from "./folder/describe-run.js";
 export {
   describeRun,
   type RunDescription,
+  type RunTarget,
   readSerialized,
-  type VerifyProblem,
-  type VerifyReport,
-  verify,
+  type WhichMap,
+  type WhichRun,
   workingFolderOf,
 } from "./folder/describe-run.js";
 export {
@@ -45,6 +44,7 @@ export {
   tidy,
   updateContainer,
 } from "./folder/maintenance.js";
+export { type VerifyProblem, type VerifyReport, verify } from "./folder/verify.js";
 export {
   CallKilledError,
   ClosedRunError,

@@ -12,9 +12,10 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
 import { readResults } from "../results/read-results.js";
-import { describeRun, restoreRun, verify } from "./describe-run.js";
+import { describeRun, restoreRun } from "./describe-run.js";
 import { RunFolder } from "./run-folder.js";
 import { codePath } from "./run-paths.js";
+import { verify } from "./verify.js";
 
 /** By path, deflated; three functions in one folder, one with a call that failed. */
 const recorded = JSON.parse(

@@ -1,12 +1,13 @@
 // Finds the results that are on disk, by the names of their files and by what the journal says of them.
-// Calls appear under their numbers, not their positions.
-
+// Calls appear under their numbers, not their positions, unless a function says otherwise.
 import { statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { isTemporaryName } from "@acme/hdf5";
 import { mapLimits } from "../../limits.js";
 import { checksum, describeResult, type WrittenResult } from "../calls/result-files.js";
+import { byPosition } from "../rerun/match-calls.js";
 import { firstOf } from "../rerun/plan-text.js";
 import type { Journal } from "./journal.js";
 import type { KnownRun } from "./run-description.js";
@@ -132,4 +133,22 @@ export async function findResults(
     adopted: found.filter(([, , isNew]) => isNew).map(([index]) => index),
     damaged: damaged.sort(),
   };
+}
+
+/** Passes on, by position, the results of cancelled calls that finish anyway, until no more arrive. */
+export async function collectLateResults(
+  run: Pick<KnownRun, "paths" | "calls"> & { readonly done: ReadonlyMap<number, unknown> },
+  payload: string,
+  onResult: (index: number, result: WrittenResult) => void,
+): Promise<void> {
+  for (let before = -1; before !== run.done.size; ) {
+    await sleep(mapLimits.cancelledMs);
+    const { files } = await resultNames({ ...run.paths, payload });
+    const late = [...byPosition(run.calls, files)].filter(([i]) => !run.done.has(i));
+    before = run.done.size;
+    await forEachFile(late, async ([i, name]) => {
+      const result = await describeResult(payload, name);
+      if (result !== undefined) onResult(i, result);
+    });
+  }
 }

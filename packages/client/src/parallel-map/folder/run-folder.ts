@@ -3,7 +3,6 @@
 // calls are made is not known here.
 import { mkdir, rm, rmdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { type Attributes, encodeFile, file, inspectFile, syncFolder } from "@acme/hdf5";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
@@ -11,7 +10,6 @@ import { mapLimits } from "../../limits.js";
 import type { CallUsages } from "../call-usages.js";
 import { writeFrames } from "../calls/frame-files.js";
 import {
-  describeResult,
   holdsNothing,
   type ResultOrigin,
   type StorePlace,
@@ -30,7 +28,7 @@ import { askWhoSees } from "../map-cluster.js";
 import { InputsChangedError, type MapFailure } from "../map-errors.js";
 import type { HashFiles } from "../rerun/file-records.js";
 import { FileWatch, hashHere } from "../rerun/file-watch.js";
-import { byPosition, type CallList, taskIdAt } from "../rerun/match-calls.js";
+import { type CallList, taskIdAt } from "../rerun/match-calls.js";
 import {
   beginContainer,
   type ContainerFields,
@@ -45,7 +43,7 @@ import {
 import { type ContainerContent, EarlyGroups } from "./container-results.js";
 import { holdsSeveral } from "./describe-run.js";
 import { ErrorFiles } from "./error-files.js";
-import { callsIn, resultNames } from "./found-results.js";
+import { callsIn, collectLateResults } from "./found-results.js";
 import type { CallFacts } from "./journal.js";
 import { tidyRunFolders } from "./maintenance.js";
 import { discardRun, type MapOnDisk, mapOnDisk, type OpenRun, openRun } from "./open-run.js";
@@ -400,7 +398,10 @@ export class RunFolder {
     await this.#watch.lookNow();
     try {
       if (!this.lost.aborted) {
-        if (goesOn) await this.#awaitCancelled();
+        // Only a container has to list late results; without one their files are enough.
+        if (goesOn && this.#content.kind === "files") {
+          await collectLateResults(this.#run, this.#written, (i, late) => this.finished(i, late));
+        }
         await this.files.end({ waits: outcome !== "cancelled" });
         // The files of the calls have everything, and one file for all is not worth much before its end.
         const isCut = outcome === "cancelled" && this.#content.kind === "single";
@@ -412,25 +413,6 @@ export class RunFolder {
     if (outcome !== "cancelled" && this.#cleansUp && isAllInside) {
       await removeCopied(this.#run, { withRemoved: false });
     }
-  }
-
-  /** Takes in what calls leave that were cancelled and end all the same; afterwards none goes on. */
-  async #awaitCancelled(): Promise<void> {
-    // Only a container tells what is there; without one the files do.
-    if (this.#content.kind !== "files") return;
-    let late: (readonly [number, string])[];
-    do {
-      await sleep(mapLimits.cancelledMs);
-      const { files } = await resultNames({ ...this.paths, payload: this.#written });
-      late = [...byPosition(this.calls, files)].filter(([i]) => !this.done.has(i));
-      const before = this.done.size;
-      await paths.forEachFile(late, async ([i, name]) => {
-        const result = await describeResult(this.#written, name);
-        if (result !== undefined) this.finished(i, result);
-      });
-      if (this.done.size === before) return;
-      // Where some came others may, from workers that are as slow.
-    } while (late.length > 0);
   }
 
   /** @returns whether the container has the results of all calls, so that their files are not needed */

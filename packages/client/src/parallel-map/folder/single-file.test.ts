@@ -6,8 +6,8 @@ import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
-import { verify } from "./describe-run.js";
 import { RunFolder } from "./run-folder.js";
+import { verify } from "./verify.js";
 
 const growing = (x: number): unknown => [Float64Array.from({ length: x }, () => x), `note ${x}`];
 

@@ -7,9 +7,10 @@ import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
-import { describeRun, verify } from "./describe-run.js";
+import { describeRun } from "./describe-run.js";
 import { consolidate, tidy, updateContainer } from "./maintenance.js";
 import { RunFolder } from "./run-folder.js";
+import { verify } from "./verify.js";
 
 const square = (x: number): unknown => (x === 2 ? { not: "hdf5" } : x * x);
 

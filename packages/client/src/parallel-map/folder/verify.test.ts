@@ -14,9 +14,9 @@ import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs.js";
 import { range } from "../ranges.js";
-import { verify } from "./describe-run.js";
 import { cleanup } from "./maintenance.js";
 import { RunFolder } from "./run-folder.js";
+import { verify } from "./verify.js";
 
 async function runIn(outputDir: string, count: number): Promise<RunFolder> {
   const f = (x: number) => Float64Array.of(x, x);
