@@ -27,7 +27,7 @@ import {
 } from "./map-cluster.js";
 import { CallKilledError, errorCodeOf, isOutOfMemory } from "./map-errors.js";
 import { faultOf, keyOf, TaskSender } from "./task-sender.js";
-import { isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
+import { isNearEnd, isTooLong, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
 
 /** The cluster of one size of job. */
 interface Pool {
@@ -188,9 +188,8 @@ export class JobSender implements CallSender {
       }
       for (const batch of [...this.#batches.values()]) {
         const cut = this.#cuts[cutName(batch)];
-        if (!cut?.isFinal) continue;
-        const isOver = Date.now() > cut.startMs + cut.walltimeMs + mapLimits.jobOverrunMs;
-        if (isOver) this.#killed(batch, this.#first.jobs, cut.worker, cut.walltimeMs);
+        if (cut === undefined || !isTooLong(cut, Date.now())) continue;
+        this.#killed(batch, this.#first.jobs, cut.worker, cut.walltimeMs);
       }
     }
   }

@@ -1,6 +1,6 @@
 // Which calls are too long for any job, and which only began too late in theirs.
 import { expect, it } from "vitest";
-import { isNearEnd, judgeCut } from "./time-limit-cuts.js";
+import { isNearEnd, isTooLong, judgeCut } from "./time-limit-cuts.js";
 
 const minute = 60_000;
 const first = { startMs: 0, walltimeMs: 10 * minute };
@@ -18,4 +18,10 @@ it("gives a call that began late one more job, which started two minutes early",
   expect(judgeCut(late, { worker: "a", beganMs: 2 * minute }, first).isFinal).toBe(false);
   expect(judgeCut(late, { worker: "b", beganMs: 10.5 * minute }, replacement).isFinal).toBe(true);
   expect(judgeCut(late, { worker: "b", beganMs: 15 * minute }, replacement).isFinal).toBe(false);
+});
+
+it("waits until the batch system has had time to enforce the limit", () => {
+  const cut = judgeCut(undefined, { worker: "a", beganMs: 0 }, first);
+  expect([10.25, 11].map((at) => isTooLong(cut, at * minute))).toEqual([false, true]);
+  expect(isTooLong({ ...cut, isFinal: false }, 11 * minute)).toBe(false);
 });

@@ -17,6 +17,10 @@ const slackOf = ({ walltimeMs }: JobTime): number =>
 export const isNearEnd = (job: JobTime, nowMs: number): boolean =>
   nowMs >= job.startMs + job.walltimeMs - slackOf(job);
 
+/** The job has ended by now, and the call has not finished in it. */
+export const isTooLong = (cut: TimeLimitCut, nowMs: number): boolean =>
+  cut.isFinal && nowMs > cut.startMs + cut.walltimeMs + mapLimits.jobOverrunMs;
+
 /**
  * A call that began late in its job may well fit into the next one. That one was submitted ahead of time,
  * though, so a restarted call never gets its first minutes.
