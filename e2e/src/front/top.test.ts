@@ -64,8 +64,8 @@ it("shows tasks, failures, maps and workers, and q ends it", {
   const command = `sh -c '${process.execPath} ${acme} top busy; stty -a'`;
   // The second drawing, so that it is known to go on.
   const answers = [
-    [/q ends this/, ""],
-    [/q ends this/, "q"],
+    [/press q to quit/, ""],
+    [/press q to quit/, "q"],
   ] as const;
   const { text, exitCode } = await inTerminal(command, { ...place, answers });
   expect(exitCode).toBe(0);
@@ -86,7 +86,7 @@ it("shows tasks, failures, maps and workers, and q ends it", {
   expect(after).toMatch(/ echo /);
   const small = await inTerminal(`${process.execPath} ${acme} top busy`, {
     ...{ ...place, columns: 30, rows: 8 },
-    answers: [[/q ends this/, "\u0003"]],
+    answers: [[/press q to quit/, "\u0003"]],
   });
   expect(small.exitCode).toBe(0);
   const narrow = lastScreen(small.text);

@@ -302,7 +302,7 @@ function addCluster(command: Command): void {
     .option("--time-limit <seconds>", "time limit for each attempt of a call", seconds)
     .option("--grace-period <seconds>", "delay between SIGTERM and SIGKILL (default: 5)", seconds)
     .option("--max-mem <size>", "retry out-of-memory calls with double the memory, up to this size")
-    .option("--max-walltime <time>", "retry calls that hit the walltime with double, up to this")
+    .option("--max-walltime <time>", "retry timed-out calls with double the walltime, up to this")
     .optionsGroup("Reruns:")
     .option("--update", "compute only new and outdated calls; keep the other results")
     .option("--dry-run", "show what --update would compute, without running anything")

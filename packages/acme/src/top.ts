@@ -77,6 +77,6 @@ function screenLines(
   { columns, rows }: TerminalScreen["size"],
 ): string[] {
   const lines = overviewLines(overview, { columns, rows: rows - 1 });
-  const last = trouble === "" ? "q ends this" : `showing old data: ${trouble}`;
+  const last = trouble === "" ? "press q to quit" : `showing old data: ${trouble}`;
   return [...lines, cut(visible(last), columns)];
 }

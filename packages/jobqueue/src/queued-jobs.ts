@@ -95,17 +95,8 @@ function groupOf(system: BatchSystem, group: readonly JobStatus[]): QueuedJobs {
   const refs = group.map(({ ref }) => ref);
   const [, role, cluster = ""] = tagPattern.exec(comment) ?? [];
   const isCoordinator = role !== undefined;
-  return {
-    system,
-    cluster,
-    isCoordinator,
-    name: nameOf(refs),
-    refs,
-    state,
-    reason,
-    nodes,
-    startMs,
-  };
+  const name = nameOf(refs);
+  return { system, cluster, isCoordinator, name, refs, state, reason, nodes, startMs };
 }
 
 function nameOf(refs: readonly JobRef[]): string {

@@ -37,6 +37,6 @@ test("an error from a worker names flags for the command, and leaves the user's 
     /sim timeLimitMs .* raise --time-limit,/,
   );
   expect(adviseReader(arrived(), "program").message).toContain("raise timeLimitMs,");
-  expect(adviseReader(arrived(), "shell").stack).not.toContain("higher timeLimitMs");
+  expect(adviseReader(arrived(), "shell").stack).not.toContain("raise timeLimitMs");
   expect(Object.keys(arrived())).not.toContain("shellMessage");
 });

@@ -36,7 +36,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   useFunctionColours(tasks.answer?.failures.map((one) => one.function));
   const trouble = tasks.trouble ?? status.trouble;
   if (tasks.answer === undefined || status.answer === undefined) {
-    return <p class={trouble ? "failed" : "soft"}>{trouble ?? "Loading ……"}</p>;
+    return <p class={trouble ? "failed" : "soft"}>{trouble ?? "Loading…"}</p>;
   }
   const { maps } = status.answer;
   const all = incidentsOf(tasks.answer, maps);

@@ -34,7 +34,7 @@ export function Answer<T>(props: { of: Asked<T>; children: (answer: T) => Compon
   const { answer, trouble } = props.of;
   if (answer !== undefined) return <>{props.children(answer)}</>;
   if (trouble !== undefined) return <p class="failed">{trouble}</p>;
-  return <p class="soft">Loading ……</p>;
+  return <p class="soft">Loading…</p>;
 }
 
 /** Shares of a whole beside each other. `label` says the same in words. */

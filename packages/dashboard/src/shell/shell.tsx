@@ -162,7 +162,7 @@ function Contact({ asked }: { asked: Asked<Status> }) {
       </p>
     );
   }
-  if (answer === undefined) return <p class="contact">Loading ……</p>;
+  if (answer === undefined) return <p class="contact">Loading…</p>;
   return (
     <p class="contact soft" role="status">
       {isRecorded
