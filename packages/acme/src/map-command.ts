@@ -42,7 +42,7 @@ export interface MapOutcome {
 /** @throws MapUsageError, ArgumentError for words that make no sense; FunctionShipError, … */
 export async function mapCommand(target: string | undefined, flags: MapFlags): Promise<MapOutcome> {
   const fn = await functionOf(target, flags);
-  const isPython = pythonTarget.test(target ?? "");
+  const isPython = isPythonTarget(target ?? "");
   if (flags.python !== undefined && !isPython) {
     throw new MapUsageError("--python is for a function of a Python file, as analysis.py#compute");
   }
@@ -88,7 +88,7 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     process.chdir(cwd);
   }
   const which = { name, fn, reload: update || dryRun || acceptNewCode };
-  if (fn && pythonTarget.test(target ?? ""))
+  if (fn && isPythonTarget(target ?? ""))
     which.fn = forInputs(fn, await opened(path, folder, which));
   return compute(await opened(path, folder, which), flags, {});
 }
@@ -163,6 +163,19 @@ const warn = (message: string): void => void process.stderr.write(`acme: WARNING
 
 const pythonTarget = /^(.+\.py)(?:[#:](.*))?$/;
 
+const moduleTarget = /^([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)[#:]([\w.]+)$/;
+
+/** `package.module:function`, if the target names a Python module and not a JavaScript file. */
+function pythonModuleOf(target: string): string | undefined {
+  const [, module, name] = moduleTarget.exec(target) ?? [];
+  if (module === undefined || /\.[cm]?[jt]sx?$/.test(module)) return undefined;
+  const isFile = target.includes("#") && existsSync(module) && !existsSync(`${module}/__init__.py`);
+  return isFile ? undefined : `${module}:${name}`;
+}
+
+const isPythonTarget = (target: string): boolean =>
+  pythonTarget.test(target) || pythonModuleOf(target) !== undefined;
+
 const programFlags = ["reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
 async function exported(target: string): Promise<AnyFunction> {
@@ -173,6 +186,8 @@ async function exported(target: string): Promise<AnyFunction> {
     );
   }
   if (script !== undefined) return python(`${script}:${inScript}`);
+  const inModule = pythonModuleOf(target);
+  if (inModule !== undefined) return python(inModule);
   const at = target.lastIndexOf("#");
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))
@@ -237,6 +252,7 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
     ...{ jobOptions, maxMem, maxWalltime, interactive, onError },
     timeLimitMs: timeLimit && timeLimit * 1_000,
     gracePeriodMs: gracePeriod && gracePeriod * 1_000,
+    callsPerProcess: flags.callsPerProcess,
     resume: Object.values(resume).some(Boolean) ? resume : undefined,
     advice: "shell" as const,
     progress: flags.quiet !== true,

@@ -26,6 +26,7 @@ export interface ClusterFlags {
   jobOption?: readonly string[];
   local?: boolean;
   python?: string;
+  callsPerProcess?: number;
   container?: "auto" | "linked";
   cluster?: string;
   scheduler?: string;
@@ -154,7 +155,7 @@ function addMap(acme: Command, actions: MapActions): void {
     .description("run a function or program once per input, locally or on a cluster")
     .argument(
       "[function]",
-      "function to run, as a.ts#compute, a.py#compute or a.ts (default export)",
+      "function to run, as a.ts#compute, a.py#compute, package.module:compute or a.ts (default export)",
     )
     .optionsGroup("Inputs:")
     .option("-i, --input <values>", "values to map over, one per call; repeatable", input)
@@ -282,6 +283,7 @@ function addCluster(command: Command): void {
     .option("--job-option <option>", "extra job directive, as --qos=long; repeatable", more)
     .option("--local", "run on this machine even if a batch system is available")
     .option("--python <interpreter>", "Python interpreter (default: the active environment's)")
+    .option("--calls-per-process <n>", "start a new Python process after this many calls", count)
     .option("--setup-timeout <seconds>", "how long to wait for the first worker", seconds)
     .option("--cluster <name>", "use a running cluster by name (see acme list)")
     .option("--scheduler <address>", "use a running cluster by scheduler address");

@@ -127,6 +127,12 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    */
   readonly python?: string | true | undefined;
   /**
+   * Number of calls of a `python()` function after which its process is replaced; with 1, no call sees the global
+   * state of another. Default: no limit. A `command()` always has one process per call. Refused for JavaScript
+   * functions and on Dask workers, whose processes a map cannot replace.
+   */
+  readonly callsPerProcess?: number | undefined;
+  /**
    * Whether to shut down the cluster afterwards. `"auto"` (default): only if the map started it; true: always; false:
    * never, and a newly started cluster becomes the current client.
    */
@@ -218,6 +224,10 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   client: true,
   ...clusterRules,
   python: [(value) => value === true || (isText(value) && value !== ""), "an interpreter, or true"],
+  callsPerProcess: [
+    (value) => Number.isSafeInteger(value) && Number(value) > 0,
+    "a whole number of at least 1",
+  ],
   stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],
   seed: [isSeed, "below 2^32, from 0 on"],
   verbose: trueOrFalse,

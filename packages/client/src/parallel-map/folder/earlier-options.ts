@@ -31,6 +31,7 @@ const ofCalls = [
   "maxDurationMs",
   "priority",
   "python",
+  "callsPerProcess",
   "needs",
   "makes",
 ] as const;
