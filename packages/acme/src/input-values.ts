@@ -5,16 +5,21 @@ import {
   findSameNumber,
   looksLikeFalse,
   looksLikeName,
+  looksLikePythonConstant,
   parseExactNumber,
   parseInputNumber,
+  pythonNumber,
   type ValueType,
 } from "@acme/config";
+import { floatText, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 
 /** How the values of one input are read. */
 export interface ValueRules {
   /** They are words of a program. */
   readonly keepsTexts: boolean;
+  /** They are arguments of a Python function, for which `1.0` is a float and `1` an int. */
+  readonly isPython?: boolean | undefined;
   /** What `--type` calls this input: its name, or its position. */
   readonly name: string;
   /** The type that the user stated for an input, a column or a field. */
@@ -28,7 +33,7 @@ export function wordValues(words: readonly string[], rules: ValueRules): readonl
   const { name, warn } = rules;
   const type = rules.typeOf(name);
   if (rules.keepsTexts) return words;
-  if (type !== undefined) return words.map((word) => converted(word, type, name));
+  if (type !== undefined) return words.map((word) => converted(word, type, rules));
   if (words.every((word) => word === "true" || word === "false")) {
     return words.map((word) => word === "true");
   }
@@ -36,32 +41,68 @@ export function wordValues(words: readonly string[], rules: ValueRules): readonl
   const isNan = (word: string) => /^nan$/i.test(word);
   const areNumbers = words.every((word) => isNan(word) || parseInputNumber(word) !== undefined);
   const values = words.map((word) => {
-    if (!areNumbers) return parseExactNumber(word) ?? word;
-    return parseInputNumber(word) ?? Number.NaN;
+    const value = areNumbers ? (parseInputNumber(word) ?? Number.NaN) : parseExactNumber(word);
+    if (value === undefined) return word;
+    return rules.isPython ? pythonNumber(value, word) : value;
   });
   const changed = words.find((word, at) => {
-    return String(values[at]) !== word && (!areNumbers || looksLikeName(word));
+    const value = values[at];
+    const shown = isWholeFloat(value) ? floatText(value) : String(value);
+    return shown !== word && (!areNumbers || looksLikeName(word));
   });
   if (changed !== undefined) {
     const number = Number(changed);
     warn(`${changed} is read as the number ${number}; if it is a name, add --type ${name}=text`);
   }
-  const no = words.find(looksLikeFalse);
-  if (no !== undefined) {
-    warn(`${no} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`);
-  }
+  if (!areNumbers) (rules.isPython ? warnOfPythonValues : warnOfFalse)(words, rules);
   return values;
 }
 
+function warnOfFalse(words: readonly string[], { name, warn }: ValueRules): void {
+  const no = words.find(looksLikeFalse);
+  if (no === undefined) return;
+  warn(`${no} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`);
+}
+
+/** These words have always arrived as text, and functions compare them as such, so they only get a warning. */
+function warnOfPythonValues(words: readonly string[], { name, warn }: ValueRules): void {
+  const orText = `; --type ${name}=text keeps the text`;
+  const constant = words.find(looksLikePythonConstant);
+  if (constant !== undefined) {
+    const [meant, json] = /^n/i.test(constant) ? ["None", "null"] : booleanNames(constant);
+    warn(
+      `${constant} arrives as the text '${constant}'. For Python's ${meant} write JSON's ${json}: ` +
+        `alone after --share, or in a list such as '[${json},"auto",5]' after --input${orText}`,
+    );
+  }
+  const tuple = words.find((word) => /^\(\s*[-+.\d'"]/.test(word));
+  if (tuple !== undefined) {
+    warn(`${tuple} arrives as text, not as a tuple. Write JSON lists, as in [64,64]${orText}`);
+  }
+  const long = words.find(isLongInteger);
+  if (long !== undefined) warnOfLongInteger(long, { name, warn });
+}
+
+const booleanNames = (word: string): readonly [python: string, json: string] =>
+  looksLikeFalse(word) ? ["False", "false"] : ["True", "true"];
+
+/** A whole number whose last digits a float would lose. */
+const isLongInteger = (text: string): boolean =>
+  /^-?[1-9]\d*$/.test(text) && parseExactNumber(text) === undefined;
+
+function warnOfLongInteger(text: string, { name, warn }: Pick<ValueRules, "name" | "warn">): void {
+  warn(`${text} is taken for an id and arrives as text; add --type ${name}=int or =text`);
+}
+
 /** @throws MapUsageError */
-function converted(word: string, type: ValueType, name: string): unknown {
-  const value = convertText(word, type);
+function converted(word: string, type: ValueType, { name, isPython }: ValueRules): unknown {
+  const value = convertText(word, type, isPython);
   if (value !== undefined) return value;
   throw new MapUsageError(`--type ${name}=${type}: ${JSON.stringify(word)} is not a valid ${type}`);
 }
 
-function hasSameNumber(words: readonly string[], { name, warn }: ValueRules): boolean {
-  const same = findSameNumber(words);
+function hasSameNumber(words: readonly string[], { name, warn, isPython }: ValueRules): boolean {
+  const same = findSameNumber(words, isPython);
   if (same === undefined) return false;
   warn(
     `${same.join(" and ")} would become one number, so all values of that input stay text; ` +
@@ -104,20 +145,33 @@ export function parseJson(json: string, file?: string): unknown {
     const line = marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
     const place = file !== undefined && at !== undefined ? `, line ${line},` : "";
     const why = message.replace(/ (?:in JSON )?at position .*/s, "");
-    throw new MapUsageError(`${file ?? json}${place} is not valid JSON: ${why}`, { cause: error });
+    const isPythonLiteral = /\b(?:None|True|False)\b|'/.test(
+      json.replaceAll(stringsAndNumbers, ""),
+    );
+    const hint = isPythonLiteral ? ". JSON has null, true, false and double quotes" : "";
+    const text = `${file ?? json}${place} is not valid JSON: ${why}${hint}`;
+    throw new MapUsageError(text, { cause: error });
   }
 }
 
-/** A whole number whose last digits a float would lose. */
-const isLongId = (value: unknown): boolean =>
-  isRaw(value) && /^-?\d+$/.test(value.rawJSON) && parseExactNumber(value.rawJSON) === undefined;
+const isLongId = (value: unknown): value is RawNumber =>
+  isRaw(value) && isLongInteger(value.rawJSON);
 
 /** One parsed value. Numbers inside the JSON that a program gets stay marked, and so unquoted. */
-export function jsonValue(value: unknown, rules: Pick<ValueRules, "keepsTexts">): unknown {
+export function jsonValue(
+  value: unknown,
+  rules: Pick<ValueRules, "keepsTexts" | "isPython">,
+): unknown {
   if (isRaw(value)) {
-    return rules.keepsTexts || isLongId(value) ? value.rawJSON : Number(value.rawJSON);
+    const written = value.rawJSON;
+    if (rules.keepsTexts || isLongInteger(written)) return written;
+    return rules.isPython ? pythonNumber(Number(written), written) : Number(written);
   }
   if (rules.keepsTexts) return value;
+  // JavaScript prints some long integers as they were written, and Python would get those as floats.
+  if (rules.isPython && typeof value === "number" && isLongInteger(String(value))) {
+    return BigInt(String(value));
+  }
   if (Array.isArray(value)) return value.map((entry) => jsonValue(entry, rules));
   if (!isObject(value)) return value;
   const fields = Object.entries(value).map(([name, field]) => [name, jsonValue(field, rules)]);
@@ -149,11 +203,13 @@ function jsonColumn(values: readonly unknown[], rules: ValueRules): readonly unk
   if (stated !== undefined && !keepsTexts) {
     return values.map((value) => {
       const word = typeof value === "string" ? value : written(value);
-      return word === undefined ? jsonValue(value, rules) : converted(word, stated, name);
+      return word === undefined ? jsonValue(value, rules) : converted(word, stated, rules);
     });
   }
   const numbers = values.some(isRaw) ? values.flatMap((value) => written(value) ?? []) : [];
+  const id = values.find(isLongId);
+  if (id !== undefined && rules.isPython) warnOfLongInteger(id.rawJSON, rules);
   const staysText =
-    numbers.length > 0 && (keepsTexts || values.some(isLongId) || hasSameNumber(numbers, rules));
+    numbers.length > 0 && (keepsTexts || id !== undefined || hasSameNumber(numbers, rules));
   return values.map((value) => (staysText ? written(value) : undefined) ?? jsonValue(value, rules));
 }

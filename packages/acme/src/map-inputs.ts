@@ -5,6 +5,7 @@ import { existsSync } from "node:fs";
 import { each, grid, range, readTable, shared } from "@acme/client";
 import type { ValueType } from "@acme/config";
 import { shortenMiddle } from "@acme/runtime/text";
+import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import { contentOf, matchesFile, matchFiles, unreadable } from "./input-files.js";
 import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
@@ -20,7 +21,7 @@ export interface GivenInput {
 }
 
 /** How inputs are read. */
-interface ReadingRules extends Pick<ValueRules, "keepsTexts" | "warn"> {
+interface ReadingRules extends Pick<ValueRules, "keepsTexts" | "isPython" | "warn"> {
   /** There is a call for every combination of values; default: one for each place in the lists. */
   readonly isGrid?: boolean | undefined;
   /** From `--type`: by the name or position of an input, or the name of a column. */
@@ -58,6 +59,20 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
     else fields[name] = read;
   }
   return Object.keys(fields).length === 0 ? positional : [...positional, fields];
+}
+
+/**
+ * How many of a call's last arguments stand for names, which a Python function gets as keyword
+ * arguments: the named inputs, and the row of a table that comes right before them.
+ */
+export function countNamedArguments(given: readonly GivenInput[]): number {
+  const inputs = given.map(({ text, isShared, morePatterns }) => {
+    const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
+    return { name, isRows: !isShared && morePatterns === undefined && isTable(value.trim()) };
+  });
+  const hasNames = inputs.some(({ name }) => name !== undefined);
+  const endsWithRow = inputs.findLast(({ name }) => name === undefined)?.isRows === true;
+  return Number(hasNames) + Number(endsWithRow);
 }
 
 /** `rate=1.nii` is the name of a file if there is one, and else the input `rate`. */
@@ -217,11 +232,12 @@ function readRange(text: string, rules: ValueRules): List {
   const count = by === 0 ? Infinity : Math.ceil((stop - start) / by);
   if (count > commandLimits.listValues) throw tooMany(`--input ${text} has`, "numbers");
   const numbers = range(start, stop, by).map((each) => each / 10 ** places);
-  return padded(
-    numbers,
-    words.slice(0, 2).find((word) => /^0\d+$/.test(word)),
-    rules,
-  );
+  const model = words.slice(0, 2).find((word) => /^0\d+$/.test(word));
+  const values = padded(numbers, model, rules);
+  // As in numpy.arange, one float among start, end and step makes all values floats.
+  const type = rules.typeOf(rules.name) ?? "number";
+  const areFloats = rules.isPython && type === "number" && text.includes(".");
+  return areFloats ? values.map((value) => asFloat(value as number)) : values;
 }
 
 /** @param model - an end of the range that was written with leading zeros, as `008` */
@@ -258,5 +274,5 @@ function readShared(text: string, rules: ValueRules): unknown {
   if (word === "null" && rules.keepsTexts) return text;
   if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word), rules);
   const [value] = wordValues([word], rules);
-  return typeof value === "number" ? value : text;
+  return typeof value === "number" || isWholeFloat(value) ? value : text;
 }

@@ -2,7 +2,7 @@
 // refused, and nothing in it is left out without a word.
 import { isUtf8 } from "node:buffer";
 import { fileURLToPath } from "node:url";
-import { isList, isPlainObject } from "@acme/runtime/values";
+import { floatText, isList, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { CommandInputError, programLimits } from "./command-errors.js";
 
 /**
@@ -47,7 +47,7 @@ function jsonText(value: unknown, place: string, depth: number): string {
     return typeof own === "string" ? JSON.stringify(own) : jsonText(own, place, depth + 1);
   };
   if (typeof value === "bigint" || typeof value === "boolean") return String(value);
-  const digits = rawNumber(value);
+  const digits = isWholeFloat(value) ? floatText(value) : rawNumber(value);
   if (digits !== undefined) return digits;
   if (typeof value === "number" && Number.isFinite(value)) return numberText(value);
   if (isList(value)) return `[${Array.from(value, inside).join(",")}]`;

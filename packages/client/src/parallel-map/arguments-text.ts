@@ -2,7 +2,7 @@
 // Must not know why they are shown.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
-import { isPlainObject } from "@acme/runtime/values";
+import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { mapLimits } from "../limits.js";
 
 /** Arguments as a person reads them, shortened in the middle: paths differ at their ends. */
@@ -16,8 +16,19 @@ export function wholeArgumentsText(args: readonly unknown[]): string {
   const { argumentsBytes } = mapLimits;
   const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
   const textOf = (value: unknown) =>
-    isLittle(value, argumentsBytes) ? inspect(value, all) : valueText(value, 1, argumentsBytes);
+    isLittle(value, argumentsBytes)
+      ? inspect(withFloatsShown(value), all)
+      : valueText(value, 1, argumentsBytes);
   return args.map(textOf).join(", ");
+}
+
+/** A copy of little, plain data in which `inspect` shows `1.0` instead of `[Number: 1]`. */
+function withFloatsShown(value: unknown): unknown {
+  if (isWholeFloat(value)) return { [inspect.custom]: () => floatText(value) };
+  if (Array.isArray(value)) return value.map(withFloatsShown);
+  if (!isPlainObject(value)) return value;
+  const fields = Object.entries(value).map(([name, field]) => [name, withFloatsShown(field)]);
+  return Object.fromEntries(fields);
 }
 
 /** Arguments for a file of JSON: themselves where they are little and plain, else their text. */
@@ -43,6 +54,7 @@ function valueText(value: unknown, depth: number, chars: number): string {
   try {
     if (typeof value === "string")
       return inspect(shortenMiddle(value, chars), { breakLength: Infinity });
+    if (isWholeFloat(value)) return floatText(value);
     if (depth >= 0 && Array.isArray(value)) return listText(value, depth, chars);
     if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth, chars);
     const isInner = Array.isArray(value) || isPlainObject(value);
@@ -91,6 +103,7 @@ function fieldsText(
 function bytesLeft(value: unknown, bytes: number): number {
   if (value === null || typeof value === "boolean") return bytes - 5;
   if (typeof value === "number") return Number.isFinite(value) ? bytes - 8 : 0;
+  if (isWholeFloat(value)) return bytesLeft(value.valueOf(), bytes);
   if (typeof value === "string") return bytes - value.length - 2;
   let left = bytes - 2;
   if (Array.isArray(value)) {

@@ -16,7 +16,7 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { shortenEnd } from "@acme/runtime/text";
-import { isPlainObject } from "@acme/runtime/values";
+import { isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { rawNumber } from "../command/value-text.js";
 import { mapLimits } from "../limits.js";
 import { argumentsText, isLittle } from "./arguments-text.js";
@@ -42,6 +42,7 @@ type Entry = number | bigint | string | Json | undefined;
 
 function entryOf(value: unknown): Entry {
   if (typeof value === "number" || typeof value === "bigint") return value;
+  if (isWholeFloat(value)) return value.valueOf();
   if (typeof value === "string" && isStorableText(value)) return cut(value);
   return { json: rawNumber(value) ?? jsonOf(value) };
 }

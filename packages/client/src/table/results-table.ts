@@ -1,6 +1,7 @@
 // The table of a run as text, and how `readTable` knows it again: which columns it always has, and how
 // its texts are kept from being taken for formulas or numbers. Reads and writes no files.
 import { isMissingText } from "@acme/config";
+import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 
 /** The first column, and the last ones. */
 export const callColumn = "call";
@@ -27,22 +28,33 @@ export function rowLine(
   format: TableFormat,
 ): string {
   if (format !== "jsonl") return `${cells.map(cellText).join(format === "csv" ? "," : "\t")}\n`;
-  const fields = cells.map((cell, k) => `${JSON.stringify(columns[k])}:${cellJson(cell)}`);
+  const fields = cells.map((cell, k) => `${JSON.stringify(columns[k])}:${jsonText(cell)}`);
   return `{${fields.join(",")}}\n`;
 }
 
-/** JSON has no NaN, and no infinity but a number that is too large for every reader. */
-function cellJson(cell: unknown): string {
-  if (typeof cell === "bigint") return String(cell);
-  const isInfinite = typeof cell === "number" && Math.abs(cell) === Number.POSITIVE_INFINITY;
-  return isInfinite ? String(cell).replace("Infinity", "1e999") : JSON.stringify(cell);
+/**
+ * Plain data as JSON, in which Python's whole floats stay floats. JSON has no NaN, which becomes null,
+ * and no infinity, which becomes a number that is too large for every reader.
+ */
+export function jsonText(value: unknown): string {
+  if (typeof value === "bigint") return String(value);
+  if (isWholeFloat(value)) return floatText(value);
+  if (value === Number.POSITIVE_INFINITY) return "1e999";
+  if (value === Number.NEGATIVE_INFINITY) return "-1e999";
+  if (Array.isArray(value)) return `[${value.map(jsonText).join(",")}]`;
+  if (!isPlainObject(value)) return JSON.stringify(value) ?? "null";
+  const fields = Object.entries(value)
+    .filter(([, field]) => field !== undefined)
+    .map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field)}`);
+  return `{${fields.join(",")}}`;
 }
 
 function cellText(cell: unknown): string {
   if (cell === null) return "";
   if (typeof cell === "number") return String(cell).replace("Infinity", "Inf");
   if (typeof cell === "bigint" || typeof cell === "boolean") return String(cell);
-  const given = typeof cell === "string" ? cell : JSON.stringify(cell);
+  if (isWholeFloat(cell)) return floatText(cell);
+  const given = typeof cell === "string" ? cell : jsonText(cell);
   const text = needsEscape(given) ? `'${given}` : given;
   return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }

@@ -2,10 +2,18 @@
 // memory that nobody copies, everything else as a pickle with large memory beside it. What has no
 // form in Python is refused by name; futures are for those who write run specs.
 import { encodeBytes, encodeNumpy, type NumpyData, Pickled, Serialized } from "@acme/protocol";
-import { isContiguous } from "@acme/runtime/values";
+import { isContiguous, isWholeFloat } from "@acme/runtime/values";
 import { PythonValueError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
-import { type PickleNode, PyBuffer, PyObject, PyTuple, pyCall, pyGlobal } from "../pickle/nodes.js";
+import {
+  type PickleNode,
+  PyBuffer,
+  PyFloat,
+  PyObject,
+  PyTuple,
+  pyCall,
+  pyGlobal,
+} from "../pickle/nodes.js";
 import { type PickleOptions, writePickle } from "../pickle/write-pickle.js";
 import { type ArrayData, dtypeOfData, entriesOf, shortDtype, textMemory } from "./arrays.js";
 import { writeDate } from "./dates.js";
@@ -58,6 +66,7 @@ const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype
  */
 export function pythonNode(value: unknown): PickleNode {
   if (typeof value !== "object" || value === null) throw refused(value);
+  if (isWholeFloat(value)) return new PyFloat(value.valueOf());
   if (ArrayBuffer.isView(value)) return viewNode(value);
   if (value instanceof ArrayBuffer || value instanceof SharedArrayBuffer) {
     return Buffer.from(value as ArrayBuffer);

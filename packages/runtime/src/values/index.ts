@@ -1,3 +1,10 @@
 // Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
 export * from "./objects.js";
+export {
+  asFloat,
+  floatText,
+  isWholeFloat,
+  type WholeFloat,
+  withPlainNumbers,
+} from "./whole-float.js";

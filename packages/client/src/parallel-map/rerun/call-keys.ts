@@ -1,7 +1,7 @@
 // One key per call, made from its arguments alone: equal arguments give equal keys, at any position
 // and whether a value is shared by all calls or listed for each.
 import { createHash } from "node:crypto";
-import { isPlainObject } from "@acme/runtime/values";
+import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { codeHash, encodeValue } from "@acme/serialize";
 import { refOf } from "../folder/run-description.js";
 import { callArguments, type Inputs } from "../inputs.js";
@@ -19,6 +19,7 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
   const known = new Map<unknown, string>();
   const keyOf = async (value: unknown): Promise<string> => {
     if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
+    if (isWholeFloat(value)) return floatText(value);
     if (typeof value === "string" && value.length < keyChars) return JSON.stringify(value);
     const key =
       known.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);

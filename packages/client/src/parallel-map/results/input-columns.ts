@@ -1,6 +1,7 @@
 // What the calls of a run were given, as columns of its table. Objects are taken apart by the rule for
 // results. Where the inputs themselves were not stored, their shortened record stands in.
 import { shortenEnd } from "@acme/runtime/text";
+import { isWholeFloat } from "@acme/runtime/values";
 import { mapLimits, resultLimits } from "../../limits.js";
 import { argumentsText, isLittle } from "../arguments-text.js";
 import { givenArguments, type KnownRun, restoreInputs } from "../folder/run-description.js";
@@ -44,6 +45,7 @@ function fieldsOfInputs(inputs: Inputs): InputFields {
 /** A value as a table has it: itself if it is single or short and plain, else a text that describes it. */
 export function cellOf(value: unknown): unknown {
   if (value === undefined || value === null) return null;
+  if (isWholeFloat(value)) return value;
   const scalar = scalarOf(value);
   if (scalar !== undefined) return scalar;
   const isShort = ArrayBuffer.isView(value) && value.byteLength <= resultLimits.cellBytes;

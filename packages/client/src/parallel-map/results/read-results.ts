@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { asArray, type NDArray } from "@acme/hdf5";
 import { checkOptions } from "@acme/protocol";
+import { withPlainNumbers } from "@acme/runtime/values";
 import { ArgumentError } from "../../errors.js";
 import { resultLimits } from "../../limits.js";
 import { headerLine, rowLine, type TableFormat, tableFormats } from "../../table/results-table.js";
@@ -85,7 +86,8 @@ export async function readResults<Fields extends object = Record<string, unknown
   async function* eachRow(): AsyncGenerator<Fields & ResultRow> {
     for await (const batch of table.read()) {
       for (const cells of batch) {
-        yield Object.fromEntries(columns.map((name, k) => [name, cells[k]])) as Fields & ResultRow;
+        const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
+        yield Object.fromEntries(fields) as Fields & ResultRow;
       }
     }
   }

@@ -1,0 +1,33 @@
+// JavaScript has one type of number, and a whole one reaches Python as an `int`. A float such as `1.0`
+// is therefore kept in a `Number` object, which the codec, snapshots and `JSON.stringify` all understand.
+import { isPlainObject } from "./objects.js";
+
+/** A whole number that Python is to get as a `float`. */
+// biome-ignore lint/complexity/noBannedTypes: the object is meant, not the primitive
+export type WholeFloat = Number;
+
+export const isWholeFloat = (value: unknown): value is WholeFloat => value instanceof Number;
+
+/** The number in a form that Python gets as a `float`; fractions, NaN and infinity need none. */
+export const asFloat = (value: number): number | WholeFloat =>
+  Number.isInteger(value) ? Object(value) : value;
+
+/** Plain data with ordinary numbers in place of whole floats. Lists and objects are copied. */
+export function withPlainNumbers(value: unknown): unknown {
+  if (isWholeFloat(value)) return value.valueOf();
+  if (Array.isArray(value)) return value.map(withPlainNumbers);
+  if (!isPlainObject(value)) return value;
+  const fields = Object.entries(value).map(([name, field]) => [name, withPlainNumbers(field)]);
+  return Object.fromEntries(fields);
+}
+
+/** Python prints floats from this size on with an exponent. */
+const exponentFrom = 1e16;
+
+/** As Python prints it: `1.0`, `-0.0`, `1e+16`. */
+export function floatText(float: WholeFloat): string {
+  const value = float.valueOf();
+  if (!Number.isInteger(value)) return String(value);
+  if (Math.abs(value) >= exponentFrom) return value.toExponential();
+  return Object.is(value, -0) ? "-0.0" : `${value}.0`;
+}
