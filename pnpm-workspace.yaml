@@ -39,6 +39,7 @@ catalog:
   execa: 9.6.1
   fast-check: 4.10.2
   fastify: 5.12.10
+  fflate: 0.8.4
   graceful-fs: 4.2.12
   h5wasm: 0.10.3
   # Newer ones depend on a package that needs Node 22.
@@ -51,7 +52,7 @@ catalog:
   playwright-core: 1.66.1
   preact: 11.3.0
   pure-rand: 8.4.2
-  read-excel-file: 9.3.20
+  saxen: 11.2.0
   selfsigned: 5.5.0
   # Newer ones bring binaries for Bare, another runtime, into each installation.
   tar-stream: 3.1.7

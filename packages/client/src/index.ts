@@ -96,7 +96,7 @@ export * from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
 export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
-export { TableError } from "./table/table-file.js";
+export { TableError } from "./table/table-cells.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 

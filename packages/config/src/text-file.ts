@@ -32,7 +32,16 @@ const lineEnd = /\r\n|\r|\n/;
 /** Bytes 80 to 9F of Windows-1252, where Latin-1 has control characters; blanks stand for nothing. */
 const windowsSigns = "€ ‚ƒ„…†‡ˆ‰Š‹Œ Ž  ‘’“”•–—˜™š›œ žŸ";
 
-/** @param file - for messages @throws ConfigError `TEXT_ENCODING` */
+/**
+ * Decodes the content of a text file as {@link readTextFile} does.
+ *
+ * @param file - for messages
+ * @throws ConfigError `TEXT_ENCODING`
+ * @example
+ * ```ts
+ * const { text } = decodeText(readFileSync("subjects.txt"), "subjects.txt");
+ * ```
+ */
 export function decodeText(bytes: Buffer, file: string): TextFile {
   const utf16 = readUtf16(bytes);
   if (utf16 !== undefined) return { text: utf16, doubt: undefined };

@@ -161,3 +161,57 @@ it("reads the first sheet of a workbook, with the types of its cells", () => {
     "s.xlsx: this workbook cannot be read",
   );
 });
+
+it.each([" ", "\u00a0", "\u202f", "'", "’"])("reads thousands separated by %j", (gap) => {
+  const table = `id;score\na;0,75\nb;1${gap}250,5\nc;\u22122${gap}000${gap}000\n`;
+  expect(rows(table).map(({ score }) => score)).toEqual([0.75, 1250.5, -2_000_000]);
+  expect(rows(table, { texts: true })[1]).toEqual({ id: "b", score: "1250.5" });
+  const stated = rows(`id,score\na,1${gap}250.5\n`, { types: { score: "number" } });
+  expect(stated).toEqual([{ id: "a", score: 1250.5 }]);
+});
+
+it.each([
+  "1 250",
+  "1,250.50",
+  "1.250,5",
+  "12,34,567",
+  "12 %",
+  "$5.00",
+  "5,00 €",
+  "(3.5)",
+  "\u22125",
+])("warns of a column that stays text because its numbers are written as %s", (cell) => {
+  expect(read(`id\tv\na\t${cell}\nb\t${cell}\n`).warnings).toEqual([
+    expect.stringContaining(`v stays text, though most of it is numbers: line 2 says "${cell}"`),
+  ]);
+});
+
+it("names the word among numbers with decimal commas, and takes no date or address for a number", () => {
+  expect(read("id;v\na;0,5\nb;1,5\nc;ca. 2\n").warnings).toEqual([
+    expect.stringContaining('line 4 says "ca. 2"'),
+  ]);
+  expect(rows("day;iso;ip;v\n01.02.2024;2024-02-01;10.0.0.1;1.2.3\n")).toHaveLength(1);
+});
+
+it.each([
+  ["Total,7,", true],
+  ["Gesamt:,,", true],
+  [",7,", true],
+  ["Mean,3.5,", true],
+  ["mean,9,x", false],
+  ["c,7,x", false],
+  ["Total Recall,9,x", false],
+])("the last row %s looks like a total: %s", (last, isTotal) => {
+  const { rows: found, warnings } = read(`id,n,note\na,3,x\nb,4,x\n${last}\n`);
+  expect(found).toHaveLength(3);
+  expect(warnings).toEqual(isTotal ? [expect.stringMatching(/line 4 .* looks like a total/)] : []);
+});
+
+it.each([
+  ["\xd0\xcf\x11\xe0\xa1\xb1\x1a\xe1", "is an .xls workbook, or one with a password"],
+  ["PK\x03\x04 mimetypeapplication/vnd.oasis.opendocument.spreadsheet", "is an OpenDocument file"],
+  ["\x1f\x8b\x08", "unpack it with gunzip"],
+  ['{"a":1,"b":2}\n{"a":3,"b":4}\n', "this is JSON"],
+])("names the format of a file that begins with %j", (start, message) => {
+  expect(() => read(Buffer.from(start, "latin1"))).toThrow(message);
+});

@@ -12,10 +12,14 @@ import {
   valueTypes,
 } from "@acme/config";
 import { checkOptions, expectKind } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
+import { counted, shortenMiddle } from "@acme/runtime/text";
 import { ArgumentError } from "../errors.js";
 import type { All } from "../known-options.js";
-import { type Line, readTableFile, TableError } from "./table-file.js";
+import { tableLimits } from "../limits.js";
+import { looksLikeNumber, withoutGrouping, withPoint } from "./number-spellings.js";
+import { type Line, TableError } from "./table-cells.js";
+import { readTableFile } from "./table-file.js";
+import { endsWithTotal } from "./total-row.js";
 
 /** One table row, with a field per column. */
 export type TableRow = Record<string, string | number | null>;
@@ -28,6 +32,11 @@ export interface ReadTableOptions {
   readonly types?: Readonly<Record<string, ValueType>> | undefined;
   /** Receives warnings about ambiguous values; default: a process warning. */
   readonly onWarning?: ((message: string) => void) | undefined;
+  /**
+   * Whether a column will be used; default: all are. A workbook's formula without a stored value is an
+   * error in a used column, and a warning in the others.
+   */
+  readonly usesColumn?: ((name: string) => boolean) | undefined;
   /** Whether warnings suggest API options (`"program"`, the default) or flags of `acme map` (`"shell"`). */
   readonly advice?: "program" | "shell" | undefined;
 }
@@ -36,12 +45,14 @@ const tableNames = Object.keys({
   texts: true,
   types: true,
   onWarning: true,
+  usesColumn: true,
   advice: true,
 } satisfies All<ReadTableOptions>);
 
 /**
  * Reads a CSV, TSV or `.xlsx` table with a header line into one object per row. Text files may use tabs, semicolons or
- * commas, in UTF-8, UTF-16 or Windows-1252; of a workbook, the first sheet is read. Empty rows and columns are skipped.
+ * commas, in UTF-8, UTF-16 or Windows-1252; of a workbook, the first visible sheet is read, or the one named as in
+ * `book.xlsx#Sheet`. Empty rows and columns are skipped.
  * Row names from R and pandas become the column `index`, unless they only number the rows.
  *
  * A column is numeric if all its values convert without loss: `007`, or `1.10` next to `1.1`, keep it text. With
@@ -61,13 +72,13 @@ export function readTable<Row extends object = TableRow>(
 ): Row[] {
   expectKind(["the file of readTable()", path], "text", 'readTable("subjects.csv")');
   checkOptions(tableNames, options);
-  const { texts = false, types = {}, onWarning = warn, advice } = options;
+  const { texts = false, types = {}, onWarning = warn, usesColumn = () => true, advice } = options;
   const stated = new Map(Object.entries(types));
   for (const [name, type] of stated) {
     if (valueTypes.includes(type)) continue;
     throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
   }
-  const { lines, hasCommas, storedTypes } = readTableFile(path, onWarning);
+  const { lines, hasCommas, storedTypes } = readTableFile(path, { onWarning, usesColumn });
   const [header, ...rows] = lines;
   if (header === undefined) throw new TableError(path, undefined, "the file is empty");
   const reader = { path, rows, texts, onWarning, hasCommas, advice };
@@ -82,6 +93,7 @@ export function readTable<Row extends object = TableRow>(
     const type = stated.get(column.name) ?? (texts ? undefined : storedTypes[column.at]);
     return type === undefined ? readColumn(column, reader) : readAs(type, column, reader);
   });
+  tellOfTotal(columns, reader);
   return rows.map((_, row) => {
     return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]])) as Row;
   });
@@ -160,8 +172,11 @@ interface TableReader extends Pick<ReadTableOptions, "advice"> {
 /** The cells of a column, with a decimal point if they are all numbers with a decimal comma. */
 function cellsOf({ at }: ColumnPlace, { rows, hasCommas }: TableReader): string[] {
   const cells = rows.map((row) => row.cells[at] as string);
-  if (!hasCommas || !cells.some((cell) => cell.includes(","))) return cells;
-  const spelled = cells.map(withPoint);
+  if (!hasCommas) return cells;
+  const hasComma = cells.some((cell) => cell.includes(","));
+  // Without a decimal comma, `123 456` with an ordinary space may as well be a phone number.
+  if (!hasComma && !cells.some((cell) => /[\u00a0\u202f\u2009\u2212'’]/.test(cell))) return cells;
+  const spelled = cells.map(hasComma ? withPoint : withoutGrouping);
   return areNumbers(spelled) ? spelled : cells;
 }
 
@@ -174,7 +189,8 @@ function areNumbers(cells: readonly string[]): boolean {
 function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unknown[] {
   const { path, rows } = reader;
   const written = rows.map(({ cells }) => cells[column.at] as string);
-  return (type === "number" ? cellsOf(column, reader) : written).map((cell, at) => {
+  const cells = type === "number" ? cellsOf(column, reader).map(withoutGrouping) : written;
+  return cells.map((cell, at) => {
     const value = convertText(cell, type);
     if (value !== undefined) return value;
     const why = `${column.name} must be a ${type}, but is ${JSON.stringify(cell)}`;
@@ -217,12 +233,6 @@ function readColumn(column: ColumnPlace, reader: TableReader): unknown[] {
   return cells.map((cell) => parseInputNumber(cell) ?? Number.NaN);
 }
 
-/** `1.234,5` as 1234.5; what is no such number as it is. */
-const withPoint = (cell: string): string =>
-  /^[+-]?(?:\d+|\d{1,3}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(cell)
-    ? cell.replaceAll(".", "").replace(",", ".")
-    : cell;
-
 function tellOfThousands(name: string, given: readonly string[], reader: TableReader): void {
   const example = given.find((cell) => cell.includes("."));
   if (example === undefined || !given.every((cell) => /^-?[1-9]\d{0,2}(\.\d{3})?$/.test(cell))) {
@@ -243,14 +253,27 @@ function tellOfText(
 ): void {
   const given = rows.filter(({ cells }) => !isMissingText(cells[at] as string));
   const others = given.filter(({ cells }) => parseInputNumber(cells[at] as string) === undefined);
-  const isEach = (pattern: RegExp) =>
-    others.every(({ cells }) => pattern.test(cells[at] as string));
-  const isRare = others.length <= given.length / 2 || isEach(/^[+-]?\d*,\d+$/);
-  const [first] = others;
+  const words = others.filter(({ cells }) => !looksLikeNumber(cells[at] as string));
   // Ids are meant to be text.
-  if (first === undefined || !isRare || isEach(/^\d+$/)) return;
+  const areIds = others.every(({ cells }) => /^\d+$/.test(cells[at] as string));
+  const [first = others[0]] = words;
+  if (first === undefined || words.length > given.length / 2 || areIds) return;
+  const advice = words.length > 0 ? "" : ". Save it as plain numbers, such as -1250.5";
   onWarning(
     `${path}: ${name} stays text, though most of it is numbers: line ${first.line} says ` +
-      JSON.stringify(first.cells[at]),
+      `${JSON.stringify(first.cells[at])}${advice}`,
+  );
+}
+
+function tellOfTotal(columns: readonly ColumnPlace[], reader: TableReader): void {
+  const { path, rows, onWarning } = reader;
+  const numbers = () =>
+    columns.map((column) => cellsOf(column, reader).map((cell) => parseInputNumber(cell) ?? NaN));
+  if (!endsWithTotal(rows, numbers)) return;
+  const { line, cells } = rows.at(-1) as Line;
+  const shown = shortenMiddle(cells.filter((cell) => cell !== "").join(", "), tableLimits.rowChars);
+  onWarning(
+    `${path}: line ${line} (${shown}) looks like a total, but is read as a row like the others; ` +
+      "delete it if it is one",
   );
 }

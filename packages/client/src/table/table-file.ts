@@ -1,60 +1,54 @@
 // Reads the cells of a table from a text file or a workbook, with the line of each row.
 // What the cells mean is decided in read-table.ts.
-import { spawnSync } from "node:child_process";
-import { statSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
-import { readTextFile, type ValueType } from "@acme/config";
-import { AcmeError } from "@acme/protocol";
+import { decodeText, type ValueType } from "@acme/config";
 import { tableLimits } from "../limits.js";
 import { isResultsTable, unescaped } from "./results-table.js";
+import { tableOfSheet } from "./sheet-table.js";
+import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { readSheet } from "./workbook.js";
 
-/** Thrown when a file cannot be parsed as a table. */
-export class TableError extends AcmeError {
-  readonly code = "TABLE";
-  /** Path of the file. */
-  readonly file: string;
-  /** Line number of the problem, starting at 1. */
-  readonly line: number | undefined;
-
-  constructor(file: string, line: number | undefined, why: string, cause?: unknown) {
-    super(`${file}${line === undefined ? "" : `, line ${line}`}: ${why}`, { cause });
-    this.file = file;
-    this.line = line;
-  }
-}
-
-/** One record, and the line that it begins in. */
-export interface Line {
-  readonly line: number;
-  readonly cells: readonly string[];
-}
-
-/** The rows of a file that are not empty, the header first. */
-export interface TableFile {
-  readonly lines: readonly Line[];
-  /** Values are separated by semicolons, so numbers may have a decimal comma. */
-  readonly hasCommas: boolean;
-  /** By position: the type of each column whose cells are stored as text or as booleans. */
-  readonly storedTypes: readonly (ValueType | undefined)[];
-}
-
-/** @throws TableError, ConfigError; errors of the file system */
-export function readTableFile(path: string, onWarning: (message: string) => void): TableFile {
-  if (statSync(path).size > tableLimits.fileBytes) {
+/** @param path - of a file, or `book.xlsx#Sheet` @throws TableError, ConfigError; errors of the file system */
+export function readTableFile(path: string, use: TableUse): TableFile {
+  const [, file = path, sheet] = (!existsSync(path) && /^(.+?\.xls[xm])#(.*)$/is.exec(path)) || [];
+  if (statSync(file).size > tableLimits.fileBytes) {
     const limit = `${tableLimits.fileBytes / 2 ** 20} MiB`;
     const why = `a table may have ${limit} at most: split it, or leave out columns that calls do not need`;
     throw new TableError(path, undefined, why);
   }
-  return /\.xlsx$/i.test(path) ? readWorkbook(path) : readText(path, onWarning);
+  const bytes = readFileSync(file);
+  const start = bytes.toString("latin1", 0, 100);
+  const [, why] = otherFormats.find(([pattern]) => pattern.test(start)) ?? [];
+  if (why !== undefined) throw new TableError(path, undefined, why);
+  if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
+    return tableOfSheet(readSheet(bytes, path, sheet), path, use);
+  }
+  return readText(bytes, path, use.onWarning);
 }
 
-// The libraries are loaded on demand: most programs read no table.
+/** By their first bytes. Read as text, they would give nonsense or an error about their encoding. */
+const otherFormats: readonly (readonly [RegExp, string])[] = [
+  [
+    /^\xd0\xcf.\xe0\xa1\xb1/s,
+    "this is an .xls workbook, or one with a password: save it as .xlsx without a password, or as CSV",
+  ],
+  [/^PK.*mimetype.*opendocument/s, "this is an OpenDocument file: save it as .xlsx or CSV"],
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: the signature of gzip has one
+  [/^\x1f\x8b/, "this file is compressed: unpack it with gunzip"],
+  [
+    /^\{\s*"[^"]*"\s*:/,
+    "this is JSON, not CSV: parse it with JSON.parse(), or give acme map --input NAME.jsonl#rows",
+  ],
+];
+
+// The library is loaded on demand: most programs read no table.
 const require = createRequire(import.meta.url);
 
 const hasValues = ({ cells }: Line): boolean => cells.some((cell) => cell !== "");
 
-function readText(path: string, onWarning: (message: string) => void): TableFile {
-  const { text, doubt } = readTextFile(path);
+function readText(bytes: Buffer, path: string, onWarning: (message: string) => void): TableFile {
+  const { text, doubt } = decodeText(bytes, path);
   if (doubt !== undefined) onWarning(doubt);
   // Excel reads such a first line, and does not show it.
   const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
@@ -144,49 +138,4 @@ function parse(
     const line = text.slice(0, open).split("\n").length;
     throw new TableError(path, line, 'a quotation mark " opens here and never ends', cause);
   }
-}
-
-/** A cell after JSON, which has made text of dates. */
-type Cell = string | number | boolean | null;
-
-// The library is asynchronous and `readTable` is not, so a child process calls it.
-const printFirstSheet = `require(process.argv[1]).readSheet(process.argv[2]).then(
-  (rows) => console.log(JSON.stringify(rows)),
-  (error) => { console.error(error.message); process.exitCode = 1; })`;
-
-function readWorkbook(path: string): TableFile {
-  const words = ["-e", printFirstSheet, "--", require.resolve("read-excel-file/node"), path];
-  const { status, stdout, stderr, error } = spawnSync(process.execPath, words, {
-    encoding: "utf8",
-    maxBuffer: tableLimits.fileBytes,
-    env: { ...process.env, NODE_OPTIONS: "" },
-  });
-  if (status !== 0) {
-    const why = error?.message ?? stderr.trim().split("\n")[0];
-    const advice = "save it again as .xlsx without a password, or as CSV";
-    throw new TableError(
-      path,
-      undefined,
-      `this workbook cannot be read (${why}): ${advice}`,
-      error,
-    );
-  }
-  const sheet = JSON.parse(stdout) as Cell[][];
-  const lines = sheet.map((row, at) => ({ line: at + 1, cells: row.map(cellText) }));
-  const rows = sheet.slice(lines.findIndex(hasValues) + 1);
-  const storedTypes = (sheet[0] ?? []).map((_, at): ValueType | undefined => {
-    const cells = rows.map((row) => row[at]).filter((cell) => cell !== null);
-    if (cells.every((cell) => typeof cell === "string")) return "text";
-    return cells.every((cell) => typeof cell === "boolean") ? "boolean" : undefined;
-  });
-  return { lines: lines.filter(hasValues), hasCommas: false, storedTypes };
-}
-
-/** As the spreadsheet shows it, but dates in ISO 8601 and without a time zone, which it has not. */
-function cellText(cell: Cell): string {
-  if (typeof cell === "boolean") return cell ? "TRUE" : "FALSE";
-  return String(cell ?? "").replace(
-    /^(\d{4}-\d\d-\d\d)(?:T00:00:00\.000|(T[\d:]{8})(?:\.000|(\.\d{3})))Z$/,
-    "$1$2$3",
-  );
 }

@@ -1,0 +1,40 @@
+// What the readers of text files and of workbooks hand to read-table.ts, and the error that all throw.
+// Knows no file format.
+import type { ValueType } from "@acme/config";
+import { AcmeError } from "@acme/protocol";
+
+/** Thrown when a file cannot be parsed as a table. */
+export class TableError extends AcmeError {
+  readonly code = "TABLE";
+  /** Path of the file. */
+  readonly file: string;
+  /** Line number of the problem, starting at 1. */
+  readonly line: number | undefined;
+
+  constructor(file: string, line: number | undefined, why: string, cause?: unknown) {
+    super(`${file}${line === undefined ? "" : `, line ${line}`}: ${why}`, { cause });
+    this.file = file;
+    this.line = line;
+  }
+}
+
+/** One record, and the line that it begins in. */
+export interface Line {
+  readonly line: number;
+  readonly cells: readonly string[];
+}
+
+/** The rows of a file that are not empty, the header first. */
+export interface TableFile {
+  readonly lines: readonly Line[];
+  /** Values are separated by semicolons, so numbers may have a decimal comma. */
+  readonly hasCommas: boolean;
+  /** By position: the type of each column whose cells are stored as text or as booleans. */
+  readonly storedTypes: readonly (ValueType | undefined)[];
+}
+
+/** What a reader needs to know of its caller. */
+export interface TableUse {
+  readonly onWarning: (message: string) => void;
+  readonly usesColumn: (name: string) => boolean;
+}

@@ -1,0 +1,36 @@
+// Recognizes a last row that sums up the others, as people add below a table; it would become a call.
+// Only for a warning, since no rule can be certain. Reads no files.
+import type { Line } from "./table-cells.js";
+
+const totalLabel =
+  /^(?:(?:(?:grand|sub)[ -]?)?tota(?:ls?|le|al|lt|ux)(?: g[eé]n[eé]ral)?|gesamt(?:summe|ergebnis)?|insgesamt|summ[ae]|somme|итого|合計|合计|总计)(?: ?\(.*\))? ?:?$/i;
+
+/** These are also ordinary values, such as the name of a method, so the numbers must agree. */
+const possibleLabel =
+  /^(?:sum|all|overall|mean|average|avg|mittelwert|moyenne|ergebnis|total .*)? ?:?$/i;
+
+/** @param numbers - gives the columns as numbers, with NaN for other cells; rarely needed */
+export function endsWithTotal(
+  rows: readonly Line[],
+  numbers: () => readonly (readonly number[])[],
+): boolean {
+  const last = rows.at(-1)?.cells ?? [];
+  if (rows.length < 2) return false;
+  const isOnlyLast = (label: RegExp, at: number) =>
+    rows.findIndex(({ cells }) => label.test(cells[at] ?? "")) === rows.length - 1;
+  const firstFilled = last.findIndex((cell) => cell !== "");
+  if (isOnlyLast(totalLabel, firstFilled)) return true;
+  return rows.length > 2 && isOnlyLast(possibleLabel, 0) && numbers().some(endsWithSumOrMean);
+}
+
+function endsWithSumOrMean(column: readonly number[]): boolean {
+  const last = column.at(-1) as number;
+  const above = column.slice(0, -1).filter(Number.isFinite);
+  const sum = above.reduce((total, value) => total + value, 0);
+  // A saved total is rounded to the digits that the sheet showed.
+  const decimals = String(last).split(".")[1]?.length;
+  const tolerance = Math.abs(last) * 1e-9 + (decimals === undefined ? 0 : 0.5 * 10 ** -decimals);
+  const isLast = (value: number) => Math.abs(value - last) <= tolerance;
+  const isConstant = above.every((value) => value === last);
+  return Number.isFinite(last) && !isConstant && (isLast(sum) || isLast(sum / above.length));
+}

@@ -1,0 +1,304 @@
+// Reads the cells of one sheet from the parts of an .xlsx workbook (ECMA-376). Keeps only cells that hold
+// something, so a far cell costs no more than a near one. sheet-table.ts makes a table of them.
+import { posix } from "node:path";
+import { TableError } from "./table-cells.js";
+import { type Attributes, openArchive, type PartReader } from "./workbook-archive.js";
+import { shortIsoText, type TimeKind, timeKindOf, timeText } from "./workbook-dates.js";
+
+/** Rows and columns count from 1. */
+export interface CellPlace {
+  readonly row: number;
+  readonly column: number;
+}
+
+export interface SheetCell extends CellPlace {
+  /** Dates and times are text. `uncomputed` is a formula without a stored value. */
+  readonly kind: "text" | "number" | "boolean" | "error" | "uncomputed";
+  readonly text: string;
+}
+
+export interface Sheet {
+  readonly cells: readonly SheetCell[];
+  /** The top left and the bottom right cell of each merged range. */
+  readonly merges: readonly (readonly [CellPlace, CellPlace])[];
+  readonly hiddenRows: ReadonlySet<number>;
+}
+
+/**
+ * @param file - for messages
+ * @param name - of the sheet; default: the first visible one
+ * @throws TableError
+ */
+export function readSheet(archive: Uint8Array, file: string, name: string | undefined): Sheet {
+  try {
+    const book = openWorkbook(openArchive(archive, file));
+    const chosen = chooseSheet(book.sheets, file, name);
+    const sheet = readCells(book, chosen.part);
+    if (sheet.cells.length > 0) return sheet;
+    const why = `the sheet ${chosen.name} is empty; ${sheetAdvice(book.sheets)}`;
+    throw new TableError(file, undefined, why);
+  } catch (cause) {
+    if (cause instanceof TableError) throw cause;
+    const why = (cause as Error).message.split("\n")[0];
+    const advice = "save it again as .xlsx without a password, or as CSV";
+    throw new TableError(
+      file,
+      undefined,
+      `this workbook cannot be read (${why}): ${advice}`,
+      cause,
+    );
+  }
+}
+
+interface SheetEntry {
+  readonly name: string;
+  readonly part: string;
+  readonly isVisible: boolean;
+}
+
+interface Workbook {
+  readonly read: PartReader;
+  readonly sheets: readonly SheetEntry[];
+  readonly sharedTexts: readonly string[];
+  /** By the index of a cell's style. */
+  readonly timeKinds: readonly (TimeKind | undefined)[];
+  readonly is1904: boolean;
+  /** Its writer asks the spreadsheet program to compute all formulas when it opens the file. */
+  readonly needsCalculation: boolean;
+}
+
+const isTrue = (value: string | undefined): boolean => value === "1" || value === "true";
+
+function openWorkbook(read: PartReader): Workbook {
+  const main = linksOf(read, "").find(({ type }) => type === "officeDocument");
+  if (main === undefined) throw new Error("it has no workbook part");
+  const links = linksOf(read, main.part);
+  const partOf = (wanted: string) => links.find(({ type }) => type === wanted)?.part;
+  const sheets: SheetEntry[] = [];
+  const settings = { is1904: false, needsCalculation: false };
+  read(main.part, {
+    open(element, attributes) {
+      const { date1904, fullCalcOnLoad, name = "", id, state = "visible" } = attributes();
+      // Excel writes a second workbookPr among its extensions.
+      if (element === "workbookPr") settings.is1904 ||= isTrue(date1904);
+      if (element === "calcPr") settings.needsCalculation = isTrue(fullCalcOnLoad);
+      const link = element === "sheet" ? links.find((each) => each.id === id) : undefined;
+      // A chart may have a sheet of its own, without cells.
+      if (link?.type !== "worksheet") return;
+      sheets.push({ name: unescapeText(name), part: link.part, isVisible: state === "visible" });
+    },
+  });
+  const sharedTexts = readSharedTexts(read, partOf("sharedStrings"));
+  const timeKinds = readTimeKinds(read, partOf("styles"));
+  return { read, sheets, sharedTexts, timeKinds, ...settings };
+}
+
+interface Link {
+  readonly id: string | undefined;
+  readonly type: string;
+  readonly part: string;
+}
+
+/** The parts that a part refers to; with `""`, those of the archive itself. */
+function linksOf(read: PartReader, source: string): Link[] {
+  const { dir, base } = posix.parse(source);
+  const links: Link[] = [];
+  read(posix.join(dir, "_rels", `${base}.rels`), {
+    open(element, attributes) {
+      if (element !== "Relationship") return;
+      const { Id: id, Type: type = "", Target: target = "" } = attributes();
+      const part = posix.resolve("/", dir, target.replaceAll("\\", "/")).slice(1);
+      // Strict and transitional workbooks differ only in the beginning of these addresses.
+      links.push({ id, type: posix.basename(type), part });
+    },
+  });
+  return links;
+}
+
+function chooseSheet(sheets: readonly SheetEntry[], file: string, name?: string): SheetEntry {
+  if (sheets.length === 0) throw new Error("it has no sheet with cells");
+  // As in Excel, names of sheets ignore case.
+  const folded = (text: string) => text.normalize().toLowerCase().trim();
+  const found =
+    name === undefined
+      ? sheets.find(({ isVisible }) => isVisible)
+      : (sheets.find((each) => each.name === name) ??
+        sheets.find((each) => folded(each.name) === folded(name)));
+  if (found !== undefined) return found;
+  const why = name === undefined ? "no sheet is visible" : `no sheet is named "${name}"`;
+  throw new TableError(file, undefined, `${why}; ${sheetAdvice(sheets)}`);
+}
+
+function sheetAdvice(sheets: readonly SheetEntry[]): string {
+  const names = sheets.map(({ name, isVisible }) => `#${name}${isVisible ? "" : " (hidden)"}`);
+  return `choose one by ending the file name with ${names.join(", ")}`;
+}
+
+/** Control characters are written as `_x000D_`. */
+const unescapeText = (text: string): string =>
+  text.replaceAll(/_x([\da-fA-F]{4})_/g, (_, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  );
+
+/** Collects the text of a cell or shared string: its value, or its runs without the phonetic hints. */
+class TextCollector {
+  #text = "";
+  #isInText = false;
+  #isInHint = false;
+
+  open(element: string): void {
+    this.#isInText = element === "t" || element === "v";
+    this.#isInHint ||= element === "rPh";
+  }
+
+  close(element: string): void {
+    this.#isInText = false;
+    if (element === "rPh") this.#isInHint = false;
+  }
+
+  add(text: string): void {
+    if (this.#isInText && !this.#isInHint) this.#text += text;
+  }
+
+  take(): string {
+    const text = unescapeText(this.#text).replaceAll("\r\n", "\n").trim();
+    this.#text = "";
+    return text;
+  }
+}
+
+function readSharedTexts(read: PartReader, part: string | undefined): string[] {
+  if (part === undefined) return [];
+  const texts: string[] = [];
+  const collector = new TextCollector();
+  read(part, {
+    open: (element) => collector.open(element),
+    text: (text) => collector.add(text),
+    close(element) {
+      collector.close(element);
+      if (element === "si") texts.push(collector.take());
+    },
+  });
+  return texts;
+}
+
+function readTimeKinds(read: PartReader, part: string | undefined): (TimeKind | undefined)[] {
+  if (part === undefined) return [];
+  const codes = new Map<number, string | undefined>();
+  const formatIds: number[] = [];
+  // Named styles and conditional formats use the same elements in other lists.
+  let list = "";
+  read(part, {
+    open(element, attributes) {
+      if (["numFmts", "cellStyleXfs", "cellXfs", "dxfs"].includes(element)) list = element;
+      const { numFmtId = "0", formatCode } = attributes();
+      if (list === "numFmts" && element === "numFmt") codes.set(Number(numFmtId), formatCode);
+      if (list === "cellXfs" && element === "xf") formatIds.push(Number(numFmtId));
+    },
+  });
+  return formatIds.map((id) => timeKindOf(id, codes.get(id)));
+}
+
+/** A cell as the file has it. */
+interface StoredCell {
+  readonly attributes: Attributes;
+  hasFormula: boolean;
+  hasValue: boolean;
+}
+
+function readCells(book: Workbook, part: string): Sheet {
+  const cells: SheetCell[] = [];
+  const merges: [CellPlace, CellPlace][] = [];
+  const hiddenRows = new Set<number>();
+  const formulas: number[] = [];
+  const collector = new TextCollector();
+  // Addresses are optional: a row or cell without one follows the previous one.
+  let place: CellPlace = { row: 0, column: 0 };
+  let stored: StoredCell | undefined;
+  book.read(part, {
+    open(element, attributes) {
+      if (stored !== undefined) {
+        collector.open(element);
+        stored.hasFormula ||= element === "f";
+        stored.hasValue ||= element === "v" || element === "is";
+      } else if (element === "c") {
+        stored = { attributes: attributes(), hasFormula: false, hasValue: false };
+        const { r: address } = stored.attributes;
+        place = address ? placeOf(address) : { row: place.row, column: place.column + 1 };
+      } else if (element === "row") {
+        const { r: row = place.row + 1, hidden } = attributes();
+        place = { row: Number(row), column: 0 };
+        if (isTrue(hidden)) hiddenRows.add(place.row);
+      } else if (element === "mergeCell") {
+        const [first = "", last = first] = (attributes().ref ?? "").split(":");
+        merges.push([placeOf(first), placeOf(last)]);
+      }
+    },
+    text: (text) => collector.add(text),
+    close(element) {
+      collector.close(element);
+      if (element !== "c" || stored === undefined) return;
+      const { kind, text } = contentOf(stored, collector.take(), book);
+      if (text !== "" || kind === "uncomputed") {
+        if (stored.hasFormula) formulas.push(cells.length);
+        cells.push({ row: place.row, column: place.column, kind, text });
+      }
+      stored = undefined;
+    },
+  });
+  if (book.needsCalculation) markPlaceholders(cells, formulas);
+  return { cells, merges, hiddenRows };
+}
+
+/**
+ * XlsxWriter, which pandas prefers, stores 0 as the result of every formula.
+ *
+ * @param formulas - indexes into `cells`
+ */
+function markPlaceholders(cells: SheetCell[], formulas: readonly number[]): void {
+  const zeros = ["0", "00:00:00", "1904-01-01", ""];
+  if (!formulas.every((at) => zeros.includes((cells[at] as SheetCell).text))) return;
+  for (const at of formulas) cells[at] = { ...(cells[at] as SheetCell), kind: "uncomputed" };
+}
+
+function contentOf(
+  { attributes, hasFormula, hasValue }: StoredCell,
+  text: string,
+  book: Workbook,
+): Pick<SheetCell, "kind" | "text"> {
+  const { t: type = "n", s: style = "0" } = attributes;
+  if (text === "") {
+    const isEmptyResult = hasValue && (type === "str" || type === "inlineStr");
+    return { kind: hasFormula && !isEmptyResult ? "uncomputed" : "text", text };
+  }
+  if (type === "b") return { kind: "boolean", text: isTrue(text) ? "TRUE" : "FALSE" };
+  if (type === "e") return { kind: "error", text };
+  if (type === "d") return { kind: "text", text: shortIsoText(text) };
+  if (type === "s") {
+    const shared = book.sharedTexts[Number(text)];
+    if (shared === undefined) throw new Error(`its shared text ${text} is missing`);
+    return { kind: "text", text: shared };
+  }
+  const number = Number(text);
+  if (type !== "n" || !Number.isFinite(number)) return { kind: "text", text };
+  const timeKind = book.timeKinds[Number(style)];
+  const time = timeKind && timeText(number, timeKind, book.is1904);
+  return time ? { kind: "text", text: time } : { kind: "number", text: String(number) };
+}
+
+function placeOf(address: string): CellPlace {
+  const [, letters, row] = /^\$?([A-Z]{1,3})\$?(\d{1,7})$/.exec(address.toUpperCase()) ?? [];
+  if (letters === undefined) throw new Error(`${JSON.stringify(address)} is no address of a cell`);
+  let column = 0;
+  for (const letter of letters) column = column * 26 + letter.charCodeAt(0) - 64;
+  return { row: Number(row), column };
+}
+
+/** `B7` for row 7 of column 2. */
+export function addressOf({ row, column }: CellPlace): string {
+  let letters = "";
+  for (let rest = column; rest > 0; rest = Math.floor((rest - 1) / 26)) {
+    letters = String.fromCharCode(65 + ((rest - 1) % 26)) + letters;
+  }
+  return `${letters}${row}`;
+}
