@@ -13,6 +13,7 @@ import {
 } from "@acme/config";
 import { floatText, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
+import { commandLimits } from "./limits.js";
 
 /** How the values of one input are read. */
 export interface ValueRules {
@@ -130,9 +131,17 @@ const stringsAndNumbers =
  * {@link jsonValue} or {@link jsonValues} gives them a type.
  *
  * @param file - its name, if it is the content of one
+ * @param onlyLine - the number of the line, if it is one line of that file
  * @throws MapUsageError
  */
-export function parseJson(json: string, file?: string): unknown {
+export function parseJson(
+  json: string,
+  { isPython }: Pick<ValueRules, "isPython">,
+  file?: string,
+  onlyLine?: number,
+): unknown {
+  const levels = isPython ? commandLimits.pythonJsonDepth : commandLimits.jsonDepth;
+  refuseDeepNesting(json, levels, file, onlyLine);
   const marked = json.replaceAll(stringsAndNumbers, (token) => {
     const isPlain = token.startsWith('"') || JSON.stringify(Number(token)) === token;
     return isPlain ? token : `{"rawJSON":"${token}"}`;
@@ -142,8 +151,8 @@ export function parseJson(json: string, file?: string): unknown {
   } catch (error) {
     const { message } = error as Error;
     const [, at] = /at position (\d+)/.exec(message) ?? [];
-    const line = marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
-    const place = file !== undefined && at !== undefined ? `, line ${line},` : "";
+    const line = onlyLine ?? marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
+    const place = file !== undefined && (at ?? onlyLine) !== undefined ? `, line ${line},` : "";
     const why = message.replace(/ (?:in JSON )?at position .*/s, "");
     const isPythonLiteral = /\b(?:None|True|False)\b|'/.test(
       json.replaceAll(stringsAndNumbers, ""),
@@ -152,6 +161,30 @@ export function parseJson(json: string, file?: string): unknown {
     const text = `${file ?? json}${place} is not valid JSON: ${why}${hint}`;
     throw new MapUsageError(text, { cause: error });
   }
+}
+
+/** Values are typed, compared and sent by recursive functions, which would overflow the stack. */
+function refuseDeepNesting(
+  json: string,
+  levels: number,
+  file = "a JSON input",
+  line?: number,
+): void {
+  let depth = 0;
+  let isInString = false;
+  for (let at = 0; at < json.length && depth <= levels; at++) {
+    const char = json[at];
+    if (char === '"') isInString = !isInString;
+    else if (isInString) at += char === "\\" ? 1 : 0;
+    else if (char === "[" || char === "{") depth += 1;
+    else if (char === "]" || char === "}") depth -= 1;
+  }
+  if (depth <= levels) return;
+  throw new MapUsageError(
+    `${file}${line === undefined ? "" : `, line ${line},`} is nested too deeply: lists and objects ` +
+      `may have ${levels} levels at most. Flatten it, or give calls the name of a ` +
+      "file to read with --files",
+  );
 }
 
 const isLongId = (value: unknown): value is RawNumber =>

@@ -6,6 +6,10 @@ export const commandLimits = Object.freeze({
   /** Values of one range or list, and bytes of a file with a list: they are held in memory. */
   listValues: 10_000_000,
   listBytes: 256 * 2 ** 20,
+  /** Levels of lists and objects in JSON inputs. */
+  jsonDepth: 1_000,
+  /** The same for Python, whose messages have 512 levels, of which an object takes two. */
+  pythonJsonDepth: 250,
   /** Calls that combinations of inputs may make: they are held in memory too. */
   gridCalls: 1_000_000,
   /** Failed calls, and files that are not whole, that are listed. */

@@ -2,12 +2,12 @@
 // several of them are combined. The types of single values are decided in input-values.ts.
 
 import { existsSync } from "node:fs";
-import { each, grid, range, readTable, shared } from "@acme/client";
-import type { ValueType } from "@acme/config";
+import { each, grid, range, shared } from "@acme/client";
 import { shortenMiddle } from "@acme/runtime/text";
 import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
-import { contentOf, matchesFile, matchFiles, unreadable } from "./input-files.js";
+import { contentOf, matchesFile, matchFiles } from "./input-files.js";
+import { adviceForRows, givesRows, isTable, type RowRules, readRows } from "./input-rows.js";
 import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
 import { commandLimits } from "./limits.js";
 
@@ -21,11 +21,9 @@ export interface GivenInput {
 }
 
 /** How inputs are read. */
-interface ReadingRules extends Pick<ValueRules, "keepsTexts" | "isPython" | "warn"> {
+interface ReadingRules extends Omit<RowRules, "name" | "typeOf"> {
   /** There is a call for every combination of values; default: one for each place in the lists. */
   readonly isGrid?: boolean | undefined;
-  /** From `--type`: by the name or position of an input, or the name of a column. */
-  readonly types?: Readonly<Record<string, ValueType>> | undefined;
 }
 
 type List = readonly unknown[];
@@ -46,7 +44,7 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
     const rules = { ...reading, typeOf, name: name ?? String(position++) };
     if (isShared) return { text, name, whole: readShared(value, rules) };
     const list = morePatterns && matchFiles([value, ...morePatterns]);
-    return { text, name, list: list ?? readList(value.trim(), rules, reading) };
+    return { text, name, list: list ?? readList(value.trim(), rules) };
   });
   refuseUnknownTypes([...types.keys()], known);
   const lists = inputs.flatMap(({ text, list }) => (list === undefined ? [] : { text, list }));
@@ -68,7 +66,7 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
 export function countNamedArguments(given: readonly GivenInput[]): number {
   const inputs = given.map(({ text, isShared, morePatterns }) => {
     const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
-    return { name, isRows: !isShared && morePatterns === undefined && isTable(value.trim()) };
+    return { name, isRows: !isShared && morePatterns === undefined && givesRows(value.trim()) };
   });
   const hasNames = inputs.some(({ name }) => name !== undefined);
   const endsWithRow = inputs.findLast(({ name }) => name === undefined)?.isRows === true;
@@ -133,20 +131,20 @@ function columnsOf(
  * The values that calls get one each: `0:21`, `0:1:0.25`, `a, b, c`, `[1,2]`, `values.json`,
  * `participants.tsv`, `@lines.txt`.
  */
-function readList(text: string, rules: ValueRules, reading: ReadingRules): List {
+function readList(text: string, rules: RowRules): List {
   const names = /[,\n]/.test(text) ? existingNames(text) : undefined;
   if (names !== undefined && !(names.length === 1 && isDataFile(text))) {
     return wordValues(names, rules);
   }
   const range = text.replaceAll(/\s*:\s*/g, ":");
   if (/^[-+.:\deE]*:[-+.:\deE]*$/.test(range) && /\d/.test(range)) return readRange(range, rules);
-  if (text.startsWith("[") && !existsSync(text)) return listIn(parseJson(text), text, rules);
+  if (text.startsWith("[") && !existsSync(text)) return listIn(parseJson(text, rules), text, rules);
   const isOneFile = names !== undefined || !/[,\n]/.test(text);
   if (isOneFile && isJsonFile(text)) {
-    return listIn(parseJson(contentOf(text, rules.warn), text), text, rules);
+    return listIn(parseJson(contentOf(text, rules.warn), rules, text), text, rules);
   }
   if (text.startsWith("@")) return wordValues(linesOf(text, rules), rules);
-  if (isOneFile && isTable(text)) return rowsOf(text, rules, reading);
+  if (givesRows(text)) return readRows(text, rules);
   if (text === "") {
     throw new MapUsageError('an --input is empty; if an empty text is meant, write [""]');
   }
@@ -170,7 +168,8 @@ function hintFor(text: string): string | undefined {
     return /[*?]/.test(text) ? `text; --files '${text}' gives the files that match` : undefined;
   }
   if (/\.(?:txt|lst|list)$/i.test(text)) return `name; @${text} gives its lines`;
-  return /\.(?:xls|ods)$/i.test(text) ? "name; save it as .xlsx or CSV for its rows" : undefined;
+  const advice = adviceForRows(text);
+  return advice && `name; ${advice}, and --files passes the name without this warning`;
 }
 
 function linesOf(text: string, { warn }: ValueRules): string[] {
@@ -193,26 +192,8 @@ const tooMany = (who: string, what: string): MapUsageError =>
       "call do more",
   );
 
-const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(text);
 const isJsonFile = (text: string): boolean => /.\.json$/i.test(text);
 const isDataFile = (text: string): boolean => isTable(text) || isJsonFile(text);
-
-function rowsOf(path: string, rules: ValueRules, { types }: ReadingRules): List {
-  let rows: readonly object[];
-  try {
-    const how = { texts: rules.keepsTexts, onWarning: rules.warn, advice: "shell" } as const;
-    rows = readTable(path, { ...how, types: rules.keepsTexts ? undefined : types });
-  } catch (error) {
-    throw unreadable(error, path, `; if the name itself is the input, write ["${path}"]`);
-  }
-  const [first] = rows;
-  if (first === undefined) {
-    throw new MapUsageError(`${path} has a header but no rows`);
-  }
-  // Asking is what makes a name known.
-  for (const name of Object.keys(first)) rules.typeOf(name);
-  return rows;
-}
 
 /** Counts in whole multiples of the last decimal place: sums of fractions would drift. */
 function readRange(text: string, rules: ValueRules): List {
@@ -268,11 +249,11 @@ function readShared(text: string, rules: ValueRules): unknown {
   const isStated = rules.typeOf(rules.name) !== undefined;
   if (isStated) return rules.keepsTexts ? text : wordValues([word], rules)[0];
   if (isJsonFile(word) && !word.includes(",")) {
-    return jsonValue(parseJson(contentOf(word, rules.warn), word), rules);
+    return jsonValue(parseJson(contentOf(word, rules.warn), rules, word), rules);
   }
   if (word.startsWith("@")) return contentOf(word, rules.warn);
   if (word === "null" && rules.keepsTexts) return text;
-  if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word), rules);
+  if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word, rules), rules);
   const [value] = wordValues([word], rules);
   return typeof value === "number" || isWholeFloat(value) ? value : text;
 }

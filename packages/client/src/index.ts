@@ -95,8 +95,14 @@ export type { ScatterOptions } from "./scatter.js";
 export * from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
-export { type ReadTableOptions, readTable, type TableRow } from "./table/read-table.js";
+export {
+  type ReadTableOptions,
+  readTable,
+  readTableForPython,
+  type TableRow,
+} from "./table/read-table.js";
 export { TableError } from "./table/table-cells.js";
+export { usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 

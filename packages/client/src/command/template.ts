@@ -146,7 +146,7 @@ function valueAt(place: Place, inputs: readonly unknown[], facts?: CallFacts): u
 }
 
 /** The field of that name; `Age (years)`, as tables have it, is also called `Age_years`. */
-function keyOf(value: unknown, name: string): string | undefined {
+export function keyOf(value: unknown, name: string): string | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (Object.hasOwn(value, name)) return name;
   const wordOf = (key: string) =>

@@ -27,4 +27,4 @@ const formatted = new RegExp(
 );
 
 /** Whether a person would read it as a number: `1,250.50`, `1 250`, `12 %`, `$5`, `(3.5)`. */
-export const looksLikeNumber = (cell: string): boolean => formatted.test(cell);
+export const looksLikeNumber = (cell: string): boolean => formatted.test(cell.normalize("NFKC"));

@@ -15,6 +15,7 @@ interface Grid {
 
 /** @param file - for messages @throws TableError */
 export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
+  if (sheet.doubt !== undefined) use.onWarning(`${file}: ${sheet.doubt}`);
   const grid = gridOf(sheet.cells.filter(hasValue), file);
   fillMerged(grid, sheet, file);
   refuseNameless(grid, file);
@@ -35,7 +36,7 @@ export function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFi
     if (areAll("text")) return "text";
     return areAll("boolean") ? "boolean" : undefined;
   });
-  return { lines, hasCommas: false, storedTypes };
+  return { lines, hasCommas: false, storedTypes, isWorkbook: true };
 }
 
 const hasValue = ({ kind }: SheetCell): boolean => kind !== "error" && kind !== "uncomputed";

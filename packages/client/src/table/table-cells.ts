@@ -31,6 +31,8 @@ export interface TableFile {
   readonly hasCommas: boolean;
   /** By position: the type of each column whose cells are stored as text or as booleans. */
   readonly storedTypes: readonly (ValueType | undefined)[];
+  /** A spreadsheet may store numbers as text without anybody having meant it. */
+  readonly isWorkbook?: boolean;
 }
 
 /** What a reader needs to know of its caller. */

@@ -28,28 +28,40 @@ interface SaxParser {
   end(): void;
 }
 
-/** @param file - for messages */
-export function openArchive(archive: Uint8Array, file: string): PartReader {
-  return (part, visitor) => walk(unpack(archive, part, file), visitor);
+/** The parts of a workbook, by their paths. */
+export interface Archive {
+  readonly read: PartReader;
+  /** Unpacked bytes; 0 if there is no such part. */
+  readonly sizeOf: (part: string) => number;
 }
 
-function unpack(archive: Uint8Array, part: string, file: string): Uint8Array {
+/** Part names ignore case, and some Windows libraries write them with backslashes. */
+const keyOf = (part: string): string => part.replaceAll("\\", "/").toLowerCase();
+
+/** @param file - for messages */
+export function openArchive(bytes: Uint8Array, file: string): Archive {
   const { unzipSync } = require("fflate") as typeof import("fflate");
-  let isFound = false;
-  const parts = unzipSync(archive, {
-    filter: ({ name, originalSize }) => {
-      // Part names ignore case, and some Windows libraries write them with backslashes.
-      if (isFound || name.replaceAll("\\", "/").toLowerCase() !== part.toLowerCase()) return false;
-      isFound = true;
-      if (originalSize <= tableLimits.unpackedBytes) return true;
+  const sizes = new Map<string, number>();
+  unzipSync(bytes, {
+    filter({ name, originalSize }) {
+      if (sizes.has(keyOf(name))) throw new Error(`it has the part ${name} twice`);
+      sizes.set(keyOf(name), originalSize);
+      return false;
+    },
+  });
+  const sizeOf = (part: string) => sizes.get(keyOf(part)) ?? 0;
+  const read: PartReader = (part, visitor) => {
+    if (sizeOf(part) > tableLimits.unpackedBytes) {
       const limit = `${tableLimits.unpackedBytes / 2 ** 20} MiB`;
       const why = `a sheet may have ${limit} at most when unpacked: split it, or save it as CSV`;
       throw new TableError(file, undefined, why);
-    },
-  });
-  const [bytes] = Object.values(parts);
-  if (bytes === undefined) throw new Error(`it has no part ${part}`);
-  return bytes;
+    }
+    const found = unzipSync(bytes, { filter: ({ name }) => keyOf(name) === keyOf(part) });
+    const [xml] = Object.values(found);
+    if (xml === undefined) throw new Error(`it has no part ${part}`);
+    walk(xml, visitor);
+  };
+  return { read, sizeOf };
 }
 
 function walk(bytes: Uint8Array, visitor: XmlVisitor): void {

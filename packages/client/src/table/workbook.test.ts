@@ -78,6 +78,22 @@ it("reads the first visible sheet, or the one that is named", () => {
   expect(() => read({ sheets }, {}, "#E")).toThrow("the sheet E is empty");
 });
 
+it("warns if the first sheet may be a cover page", () => {
+  const sheets = { About: data(["My study"], ["2024"]), Data: data(["a", "b"], [1, 2], [3, 4]) };
+  expect(read({ sheets }).warnings[0]).toContain("About is read, though Data is larger");
+  expect(read({ sheets }, { texts: true }, "#About").warnings).toEqual([]);
+});
+
+it("warns of numbers that are stored as text, unless their digits show the intent", () => {
+  const sheet = data(["age", "pay", "zip"], ["34", "1 250,5", "01234"], ["28.5", "980", "55555"]);
+  expect(read(sheet).warnings).toEqual([
+    expect.stringMatching(/age stays text, since the workbook stores 34 as text.*"age": "number"/),
+    expect.stringContaining("pay stays text"),
+  ]);
+  const { rows, warnings } = read(sheet, { types: { age: "number", pay: "text" } });
+  expect([rows[0], warnings]).toEqual([{ age: 34, pay: "1 250,5", zip: "01234" }, []]);
+});
+
 it("gives the value of a merged range to all its cells", () => {
   const sheet = data(["id", "a", "b"], ["s1", 1, 2], [null, 3, null], ["s2", 4, 5]);
   expect(read(sheet + merged("A2:A3", "B3:C3", "A4:A1048576")).rows).toEqual([

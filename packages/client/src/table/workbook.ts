@@ -22,6 +22,8 @@ export interface Sheet {
   /** The top left and the bottom right cell of each merged range. */
   readonly merges: readonly (readonly [CellPlace, CellPlace])[];
   readonly hiddenRows: ReadonlySet<number>;
+  /** Set if no sheet was named and a later one is larger, so that this one may be a cover page. */
+  readonly doubt?: string;
 }
 
 /**
@@ -29,14 +31,22 @@ export interface Sheet {
  * @param name - of the sheet; default: the first visible one
  * @throws TableError
  */
-export function readSheet(archive: Uint8Array, file: string, name: string | undefined): Sheet {
+export function readSheet(bytes: Uint8Array, file: string, name: string | undefined): Sheet {
   try {
-    const book = openWorkbook(openArchive(archive, file));
+    const { read, sizeOf } = openArchive(bytes, file);
+    const book = openWorkbook(read);
     const chosen = chooseSheet(book.sheets, file, name);
     const sheet = readCells(book, chosen.part);
-    if (sheet.cells.length > 0) return sheet;
-    const why = `the sheet ${chosen.name} is empty; ${sheetAdvice(book.sheets)}`;
-    throw new TableError(file, undefined, why);
+    const advice = sheetAdvice(book.sheets);
+    if (sheet.cells.length === 0) {
+      throw new TableError(file, undefined, `the sheet ${chosen.name} is empty; ${advice}`);
+    }
+    const larger = book.sheets.find(
+      (one) => one.isVisible && sizeOf(one.part) > sizeOf(chosen.part),
+    );
+    if (name !== undefined || larger === undefined) return sheet;
+    const doubt = `the sheet ${chosen.name} is read, though ${larger.name} is larger; ${advice}`;
+    return { ...sheet, doubt };
   } catch (cause) {
     if (cause instanceof TableError) throw cause;
     const why = (cause as Error).message.split("\n")[0];

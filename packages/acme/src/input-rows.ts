@@ -1,0 +1,93 @@
+// The forms of `--input` that give one call per row: tables, sheets of a workbook, and JSON Lines.
+// Also names the files that look like tables but are passed by name, as earlier releases did.
+import { existsSync } from "node:fs";
+import { readTable, readTableForPython, usesColumn } from "@acme/client";
+import type { ValueType } from "@acme/config";
+import { MapUsageError } from "./errors.js";
+import { contentOf, unreadable } from "./input-files.js";
+import { jsonValues, parseJson, type ValueRules } from "./input-values.js";
+import { commandLimits } from "./limits.js";
+
+/** How the rows of one input are read. */
+export interface RowRules extends ValueRules {
+  /** From `--type`: by the name or position of an input, or the name of a column. */
+  readonly types?: Readonly<Record<string, ValueType>> | undefined;
+  /** The function or program that gets the rows; without it, all columns count as used. */
+  readonly fn?: object | undefined;
+}
+
+export const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(text);
+
+const jsonLines = /^(.+\.(?:jsonl|ndjson))#rows$/i;
+
+/** `book.xlsx#Sheet` or `rows.jsonl#rows`, unless a file has that very name. */
+function isPartOfFile(text: string): boolean {
+  const [, file, part = ""] = /^(.+?\.xls[xm])#(.*)$/i.exec(text) ?? jsonLines.exec(text) ?? [];
+  if (file === undefined || existsSync(text)) return false;
+  // A comma separates the values of a list, but names of files and sheets may have one too.
+  return !text.includes(",") || (existsSync(file) && !/\.xls[xm]/i.test(part));
+}
+
+/** Whether this value of `--input` stands for rows. */
+export function givesRows(text: string): boolean {
+  if (text.startsWith("@")) return false;
+  return isPartOfFile(text) || (isTable(text) && (!/[,\n]/.test(text) || existsSync(text)));
+}
+
+/** @throws MapUsageError */
+export function readRows(text: string, rules: RowRules): readonly unknown[] {
+  const [, file] = jsonLines.exec(text) ?? [];
+  return file === undefined ? tableRows(text, rules) : jsonRows(file, rules);
+}
+
+function tableRows(path: string, rules: RowRules): readonly object[] {
+  const { keepsTexts, isPython, types, fn, name } = rules;
+  const input = /^\d+$/.test(name) ? Number(name) : name;
+  let rows: readonly object[];
+  try {
+    rows = (isPython ? readTableForPython : readTable)(path, {
+      texts: keepsTexts,
+      types: keepsTexts ? undefined : types,
+      usesColumn: fn && !isPython ? (column) => usesColumn(fn, input, column) : undefined,
+      onWarning: rules.warn,
+      advice: "shell",
+    });
+  } catch (error) {
+    throw unreadable(error, path, `; if the name itself is the input, write ["${path}"]`);
+  }
+  const [first] = rows;
+  if (first === undefined) {
+    throw new MapUsageError(`${path} has a header but no rows`);
+  }
+  // Asking is what makes a name known.
+  for (const column of Object.keys(first)) rules.typeOf(column);
+  return rows;
+}
+
+/** Each line is typed like an entry of a JSON list. */
+function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
+  const entries: unknown[] = [];
+  let line = 0;
+  for (const [, json = ""] of contentOf(file, rules.warn).matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
+    line += 1;
+    if (json.trim() !== "") entries.push(parseJson(json, rules, file, line));
+    if (entries.length > commandLimits.listValues) {
+      throw new MapUsageError(
+        `${file} has more than ${commandLimits.listValues} rows: split it into several maps`,
+      );
+    }
+  }
+  if (entries.length === 0) throw new MapUsageError(`${file} is empty: there are no inputs`);
+  return jsonValues(entries, rules);
+}
+
+/** For an existing file that holds rows but is passed by its name: how to get the rows. */
+export function adviceForRows(file: string): string | undefined {
+  if (/\.(?:jsonl|ndjson)$/i.test(file)) return `${file}#rows gives its rows`;
+  if (/\.xlsm$/i.test(file)) return `${file}#SHEET gives the rows of the sheet with that name`;
+  if (/\.(?:csv|tsv|jsonl?|ndjson)\.(?:gz|bz2|xz|zst|zip)$/i.test(file)) {
+    return "unpack it for its rows";
+  }
+  const isOtherTable = /\.(?:xls|xlsb|f?ods|numbers|parquet|feather)$/i.test(file);
+  return isOtherTable ? "save it as .xlsx or CSV for its rows" : undefined;
+}
