@@ -52,7 +52,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     );
   }
   const keepsTexts = flags.command !== undefined;
-  const rules = { keepsTexts, isPython, isGrid: flags.grid, types: flags.type, warn };
+  const rules = { fn, keepsTexts, isPython, isGrid: flags.grid, types: flags.type, warn };
   const inputs = readInputs(flags.inputs, rules);
   const mapOf = (mapped: AnyFunction) =>
     (flags.times === undefined

@@ -102,6 +102,7 @@ Input syntax (inputs are passed in the order of the function's parameters):
   --input @subjects.txt   the lines of a file; @- reads standard input
   --input people.tsv      the rows of a table (.tsv, .csv, .xlsx) with a header line:
                           a function receives objects, a program uses {column}
+  --input book.xlsx#Name  the rows of that sheet; t.jsonl#rows gives those of JSON Lines
   --share 0.5             one value for all calls; also accepts JSON and files
   --input subject=@s.txt  a named input: a field of an object passed as the last argument
   --type subject=text     the type of a column or an input (by name, or by position from 0)
