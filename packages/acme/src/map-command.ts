@@ -7,6 +7,7 @@ import { pathToFileURL } from "node:url";
 import {
   Client,
   type ComputeMapOptions,
+  calledFromShell,
   command,
   describeRun,
   type FunctionShipError,
@@ -15,17 +16,19 @@ import {
   type OnError,
   type Output,
   ParallelMap,
-  type PythonFunction,
   python,
   type StackedResults,
+  storedShellRun,
   workingFolderOf,
 } from "@acme/client";
-import { definedOnly, isList } from "@acme/runtime/values";
+import { definedOnly } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { readShape, splitWords } from "./map-words.js";
+import { memoryLine } from "./memory-output.js";
+import { pythonMap } from "./python-map.js";
 import { checkShellSigns } from "./shell-signs.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
@@ -54,11 +57,11 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const keepsTexts = flags.command !== undefined;
   const rules = { fn, keepsTexts, isPython, isGrid: flags.grid, types: flags.type, warn };
   const inputs = readInputs(flags.inputs, rules);
-  const mapOf = (mapped: AnyFunction) =>
+  const mapOf = (mapped: AnyFunction, args: readonly unknown[]) =>
     (flags.times === undefined
-      ? new ParallelMap(mapped as never, ...inputs)
-      : ParallelMap.times(flags.times, mapped as never, ...inputs)) as unknown as AnyMap;
-  const pmap = mapOf(isPython ? forInputs(fn, mapOf(fn)) : fn);
+      ? new ParallelMap(mapped as never, ...args)
+      : ParallelMap.times(flags.times, mapped as never, ...args)) as unknown as AnyMap;
+  const pmap = isPython ? await pythonMap({ fn, inputs, mapOf }, flags, warn) : mapOf(fn, inputs);
   const { output, outputDir, resultShape, resultDtype } = flags;
   const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
   return compute(pmap, flags, {
@@ -88,19 +91,11 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     process.chdir(cwd);
   }
   const which = { name, fn, reload: update || dryRun || acceptNewCode };
-  if (fn && isPythonTarget(target ?? ""))
-    which.fn = forInputs(fn, await opened(path, folder, which));
+  if (fn && isPythonTarget(target ?? "")) {
+    const { calls } = await opened(path, folder, which);
+    which.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
+  }
   return compute(await opened(path, folder, which), flags, {});
-}
-
-/**
- * Makes a lone `--input x=…` the value of Python's `def f(x)`; `keywords.py` reads the marker. It counts as
- * part of the code, so other maps go without it and still match their earlier results.
- */
-function forInputs(fn: AnyFunction, { calls }: AnyMap): AnyFunction {
-  const isLoneField = (args: readonly unknown[]) =>
-    args.length === 1 && args[0]?.constructor === Object && Object.keys(args[0]).length === 1;
-  return calls.some(isLoneField) ? (fn as PythonFunction).with({ "<named inputs>": true }) : fn;
 }
 
 /** @param folder - as it was typed */
@@ -270,17 +265,7 @@ async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client |
 function values(results: readonly unknown[] | StackedResults, output: Output | undefined) {
   if (output === "none") return [];
   const all = Array.isArray(results) ? results : [results];
-  return all.map((value) => JSON.stringify(plain(value)) ?? "null");
-}
-
-/** Typed arrays, sets and maps as lists, whole numbers of any size as text. */
-function plain(value: unknown): unknown {
-  if (typeof value === "bigint") return String(value);
-  if (isList(value) || value instanceof Set || value instanceof Map) {
-    return Array.from(value as Iterable<unknown>, plain);
-  }
-  if (typeof value !== "object" || value === null || value instanceof Date) return value;
-  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plain(field)]));
+  return all.map(memoryLine);
 }
 
 function places(

@@ -15,6 +15,7 @@ export {
   PythonException,
   PythonObject,
   PythonValueError,
+  pythonFields,
 } from "@acme/python";
 export {
   explainFunction,
@@ -90,6 +91,7 @@ export { clientLimits } from "./limits.js";
 export * from "./parallel-map/index.js";
 export type { CallNeeds, JobWish, KeptCluster, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
+export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";
 export * from "./shared/index.js";
@@ -101,6 +103,7 @@ export {
   readTableForPython,
   type TableRow,
 } from "./table/read-table.js";
+export { jsonText } from "./table/results-table.js";
 export { TableError } from "./table/table-cells.js";
 export { usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";

@@ -296,6 +296,8 @@ export const mapCoreLimits = Object.freeze({
 export const pythonProcessLimits = Object.freeze({
   /** For an interpreter to say which it is, from a slow file server or out of a container. */
   checkMs: 120_000,
+  /** Calls whose names are compared with a function's parameters before a map begins. */
+  checkedCalls: 1_000,
   /** What the imports of a file may take besides the time limit of a call. */
   importMs: 600_000,
   /** A process without a call ends after this long; a thread keeps so many, for maps that take turns. */

@@ -65,6 +65,7 @@ export {
   pickledException,
   pythonException,
 } from "./values/exceptions.js";
+export { pythonFields, readPickledFields } from "./values/pickled-fields.js";
 export {
   PythonObject,
   readPython,

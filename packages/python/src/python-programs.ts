@@ -13,6 +13,8 @@ export type PythonTextName =
   | "aside"
   | "calls"
   | "check"
+  | "check_call"
+  | "fields"
   | "functions"
   | "guard"
   | "helper"
@@ -123,6 +125,11 @@ function programExpression(name: PythonTextName, functionName: string, once = "N
 /** The expression for what makes keyword arguments of the named inputs of a map. */
 export const keywordRule = (): string => programExpression("keywords", "by_name");
 
+/** The expression for what gives a result the form in which it is stored or handed back. */
+const resultRule = (): string =>
+  `__import__('functools').partial(${programExpression("fields", "with_fields")}, ` +
+  `${programExpression("results", "stored")})`;
+
 /** A function in a text. */
 export interface PythonSource {
   readonly text: string;
@@ -184,8 +191,7 @@ export function sourceCall(
   if (rules !== undefined) {
     facts.set("caller", programExpression("calls", "run"));
     facts.set("by_name", keywordRule());
-    const stored = programExpression("results", "stored");
-    facts.set("rules", new Map(Object.entries({ ...rules, stored })));
+    facts.set("rules", new Map(Object.entries({ ...rules, stored: resultRule() })));
   }
   // By nothing but builtins, which a scheduler in Python can pickle again.
   const names = new Map<string, PickleNode>([

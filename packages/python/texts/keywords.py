@@ -2,33 +2,62 @@
 
 from __future__ import annotations
 
+import contextlib
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any
 
+Function = Callable[..., Any]
+Arguments = tuple[Sequence[Any], Mapping[str, Any]]
 
-def by_name(
-    function: Callable[..., Any], args: Sequence[Any], keywords: Mapping[str, Any]
-) -> tuple[Sequence[Any], Mapping[str, Any]]:
+#: Set by `acme map`: how many of the last arguments are named inputs or the row of a table.
+NAMED_ARGUMENTS = "<named arguments>"
+#: Set by `acme map` for a lone named input. In a program, f(x) gets the object { x } as it is.
+LONE_INPUT = "<named inputs>"
+#: How many decorators without functools.wraps are looked through.
+DECORATORS_MAX = 8
+
+_POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
+_VARIADIC = {inspect.Parameter.VAR_POSITIONAL, inspect.Parameter.VAR_KEYWORD}
+
+
+def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]) -> Arguments:
     """Makes keywords of a dict that is the last argument, unless the function takes that dict."""
     keywords = dict(keywords)
-    # Set by `acme map`. In a program, f(x) has always got the object { x } as it is.
-    is_from_shell = keywords.pop("<named inputs>", False)
-    named = args[-1] if args else None
-    if type(named) is not dict or not all(isinstance(name, str) for name in named):
+    is_lone = keywords.pop(LONE_INPUT, False)
+    first_named = len(args) - keywords.pop(NAMED_ARGUMENTS, 0)
+    if not args or not _has_names(args[-1]):
         return args, keywords
     try:
-        signature = inspect.signature(function)
+        signature = inspect.signature(layers_of(function)[-1])
     except (TypeError, ValueError):
         # Built-in functions may not tell.
         return args, keywords
+    args, keywords = _by_signature(signature, args, keywords, is_lone)
+    while len(args) > first_named and _has_names(args[-1]) and _is_misplaced(signature, args):
+        twice = keywords.keys() & args[-1].keys()
+        if twice:
+            raise TypeError(f"{min(twice)} is both a column of the table and a named input")
+        args, keywords = args[:-1], {**args[-1], **keywords}
+    return args, keywords
+
+
+def _has_names(value: Any) -> bool:
+    return type(value) is dict and all(isinstance(name, str) for name in value)
+
+
+def _by_signature(
+    signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], is_lone: bool
+) -> Arguments:
+    """The rule for any dict, which may as well be meant as one value."""
+    named = args[-1]
     # The row of a table, followed by named inputs: f(subject, age, resamples) means both.
     row = args[-2] if len(args) > 1 else None
     if type(row) is dict and row.keys().isdisjoint(named):
         receiver = list(signature.parameters)[len(args) - 2 :][:1]
         if receiver and receiver[0] in {**row, **named}:
             return args[:-2], {**keywords, **row, **named}
-    is_exact = is_from_shell and len(args) == 1 and named.keys() == signature.parameters.keys()
+    is_exact = is_lone and len(args) == 1 and named.keys() == signature.parameters.keys()
     if not is_exact and _takes_dict(signature, args, keywords):
         return args, keywords
     return args[:-1], {**keywords, **named}
@@ -49,3 +78,60 @@ def _takes_dict(
         return False
     # f(config, seed=0) needs the dict for config, whatever its keys are.
     return receiver.default is receiver.empty or parameters.keys().isdisjoint(args[-1])
+
+
+def _is_misplaced(signature: inspect.Signature, args: Sequence[Any]) -> bool:
+    """Whether the last argument, which stands for names, has no parameter that needs it whole."""
+    parameters = list(signature.parameters.values())
+    positional = [one for one in parameters if one.kind in _POSITIONAL]
+    if len(args) <= len(positional):
+        return positional[len(args) - 1].default is not inspect.Parameter.empty
+    # f(*args) can get the names in no other way than as a dict.
+    return not parameters or parameters[-1].kind is not inspect.Parameter.VAR_POSITIONAL
+
+
+def layers_of(function: Function) -> list[Function]:
+    """The wrappers that hide a function's parameters, from the outside in, and then the function.
+
+    A decorator without ``functools.wraps`` leaves only ``(*args, **kwargs)`` to be seen, but keeps
+    the function in its closure or in an attribute.
+    """
+    found = list(_paths_from([function]))
+    # Decorators may hold other functions too. The right one was defined under the wrapper's name.
+    named = [path for path in found if _defined_as(path[-1]) is function]
+    candidates = named or found
+    return candidates[0] if len(candidates) == 1 else [function]
+
+
+def _paths_from(path: list[Function]) -> Iterator[list[Function]]:
+    if not _hides_parameters(path[-1]):
+        yield path
+    elif len(path) <= DECORATORS_MAX:
+        for inner in _functions_in(inspect.unwrap(path[-1])):
+            if not any(inner is outer for outer in path):
+                yield from _paths_from([*path, inner])
+
+
+def _hides_parameters(function: Function) -> bool:
+    try:
+        kinds = {one.kind for one in inspect.signature(function).parameters.values()}
+    except (TypeError, ValueError):
+        return False
+    return kinds - {inspect.Parameter.KEYWORD_ONLY} == _VARIADIC
+
+
+def _functions_in(wrapper: Function) -> Iterator[Function]:
+    held = list(getattr(wrapper, "__dict__", {}).values())
+    for cell in getattr(wrapper, "__closure__", None) or ():
+        # A cell is empty until its variable is set.
+        with contextlib.suppress(ValueError):
+            held.append(cell.cell_contents)
+    for value in held:
+        if callable(value) and not inspect.isclass(value) and not inspect.isbuiltin(value):
+            yield value
+
+
+def _defined_as(function: Function) -> Any:
+    """What the name under which a function was defined stands for now."""
+    function = inspect.unwrap(function)
+    return getattr(function, "__globals__", {}).get(getattr(function, "__name__", ""))

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import contextlib
 import faulthandler
+import functools
 import json
 import linecache
 import os
@@ -29,11 +30,11 @@ SIGNAL_WAIT_SECONDS = 0.5
 OWN_FILES = (os.path.dirname(sys._getframe().f_code.co_filename), "<_acme_", "<frozen importlib")
 
 
-def serve(wire: Any, source: Any, results: Any) -> None:
+def serve(wire: Any, source: Any, results: Any, fields: Any) -> None:
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
-    calls = Calls(source, results)
+    calls = Calls(source, functools.partial(fields.with_fields, results.stored))
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
     while (request := _next_request(wire)) is not None:
@@ -63,9 +64,9 @@ def _next_request(wire: Any) -> Sequence[bytes] | None:
 
 
 class Calls:
-    def __init__(self, source: Any, results: Any) -> None:
+    def __init__(self, source: Any, stored: Callable[[Any, str], Any]) -> None:
         self._source = source
-        self._results = results
+        self._stored = stored
         #: The pickles of the arguments of the call before.
         self._pickles: list[Sequence[bytes]] = []
 
@@ -95,7 +96,7 @@ class Calls:
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
         with _awaiting_signal():
             value = self._function.call(*values[:count], **keywords)
-        return self._results.stored(value, self._form)
+        return self._stored(value, self._form)
 
 
 @contextlib.contextmanager

@@ -44,6 +44,7 @@ export {
   tidy,
   updateContainer,
 } from "./folder/maintenance.js";
+export { storedShellRun } from "./folder/shell-run.js";
 export { type VerifyProblem, type VerifyReport, verify } from "./folder/verify.js";
 export {
   CallKilledError,

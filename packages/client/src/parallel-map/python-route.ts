@@ -10,25 +10,32 @@ import { findInterpreter } from "../python/interpreter.js";
 import { namedIn, type PythonFacts } from "../python/python-facts.js";
 import { calledByMap, pythonFacts, sourceFile } from "../python/python-function.js";
 import { callPython, type PythonSpec, startPython } from "../python/run-python.js";
+import { checkShellInputs } from "../python/shell-inputs.js";
 import type { ContextRules } from "./calls/current-call.js";
 import type { CallJob, PythonResult } from "./calls/make-calls.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
+import { callArguments } from "./inputs.js";
 
 /**
  * The interpreter that our workers start for a map.
  *
  * @returns undefined for a function that is not Python's, or whose calls go to Dask's workers
- * @throws ArgumentError if there is no such interpreter, or the file cannot define the function
+ * @throws ArgumentError if there is no such interpreter, the file cannot define the function, or
+ *   that does not take the inputs
  */
 export async function interpreterOf(
-  plan: Pick<MapPlan, "fn" | "options" | "isHere">,
+  plan: Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">,
 ): Promise<string | undefined> {
-  const { fn, options, isHere } = plan;
+  const { fn, inputs, cwd, options, isHere } = plan;
   const facts = pythonFacts(fn);
   if (facts === undefined) return undefined;
   if (!isHere && options.python === undefined && (await goesToDask(options))) return undefined;
   const hasWorkers = !isHere && options.client !== undefined;
-  return findInterpreter(options.python ?? true, facts.target, hasWorkers);
+  const executable = await findInterpreter(options.python ?? true, facts.target, hasWorkers);
+  const argumentsOf = (position: number) => callArguments(inputs, position);
+  const count = inputs.isLazy ? 0 : inputs.count;
+  await checkShellInputs(executable, facts, { count, argumentsOf, cwd });
+  return executable;
 }
 
 /** On a cluster that is there, unless it is the current one and known to be without Dask's workers. */

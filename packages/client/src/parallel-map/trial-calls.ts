@@ -50,8 +50,8 @@ export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
 type TriedMap = Pick<MapPlan, "fn" | "inputs" | "options" | "cwd">;
 
 /** Undefined for a function that is not Python's. */
-async function inPython({ fn, cwd, options: { python } }: TriedMap) {
-  const plan = { fn, cwd, options: { python, output: "none" }, isHere: true } as const;
+async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
+  const plan = { fn, inputs, cwd, options: { python, output: "none" }, isHere: true } as const;
   const executable = await interpreterOf(plan);
   return executable === undefined ? undefined : jobInProcess(plan, executable);
 }

@@ -55,7 +55,7 @@ export class CallProcess {
     this.#executable = executable;
     this.#child = new PythonChild({
       ...{ executable, env, onSaid: onOutput, group: { cwd } },
-      programs: ["serve", "source", "results"],
+      programs: ["serve", "source", "results", "fields"],
       onAnswer: (answer) => {
         this.#answers.push(answer);
         this.#wake();

@@ -35,6 +35,9 @@ export function frameParts(frames: readonly Uint8Array[]): Uint8Array[] {
   return totalBytes(parts) <= mapLimits.smallBytes ? [Buffer.concat(parts)] : parts;
 }
 
+/** The last frame of a result that Python returned as a tuple. Decoders ignore it. */
+export const tupleFrame: Uint8Array = Buffer.from("acme tuple 1\n");
+
 /** Publishes frames durably. */
 export async function writeFrames(
   path: string,

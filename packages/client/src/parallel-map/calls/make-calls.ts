@@ -20,7 +20,7 @@ import { ResultValueError } from "../map-errors.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type FileStamp, refuseEdited } from "./file-stamp.js";
-import { type ResultLayout, resultArrays, tuple } from "./result-values.js";
+import { markPythonTuple, type ResultLayout, resultArrays, tuple } from "./result-values.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 import { withTimeLimit } from "./time-limit.js";
 
@@ -386,8 +386,14 @@ export function awaitResult(returned: unknown): unknown {
   return collectGenerator(returned);
 }
 
-/** `tuple`: one entry per dataset; `pickle`: bytes of what only Python knows. */
-export type PythonResult = readonly [kind: "value" | "tuple" | "pickle", value: unknown];
+/**
+ * `tuple`: one entry per dataset; `named`: names, and such entries; `outputs`: a tuple that is stored as one
+ * value; `pickle`: bytes of what only Python knows.
+ */
+export type PythonResult = readonly [
+  kind: "value" | "tuple" | "named" | "outputs" | "pickle",
+  value: unknown,
+];
 
 /** What the program `calls` of `@acme/python` gives; that of an older client tells no duration. */
 export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
@@ -404,7 +410,10 @@ export class PickledResult {
 /** For those who store it. */
 function resultToStore([kind, value]: PythonResult): unknown {
   if (kind === "pickle") return new PickledResult(value as Uint8Array);
-  return kind === "tuple" ? tuple(...(value as unknown[])) : value;
+  if (kind === "outputs") return markPythonTuple(value as unknown[]);
+  if (kind !== "named") return kind === "tuple" ? tuple(...(value as unknown[])) : value;
+  const [names, outputs] = value as [string[], unknown[]];
+  return markPythonTuple(tuple(...outputs), names);
 }
 
 /** Nobody but {@link reportIn} gets to see it. */

@@ -23,7 +23,7 @@ import { runningTask } from "@acme/runtime/task";
 import { encodeValue, exportsOf } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import { ResultValueError, systemCodeOf } from "../map-errors.js";
-import { frameParts, locateFrames, readPart, readStart } from "./frame-files.js";
+import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
 import {
   type CallJob,
   type CallsReport,
@@ -35,6 +35,7 @@ import {
 } from "./make-calls.js";
 import {
   isListOfRows,
+  pythonTupleNames,
   type StorageRules,
   type StoredOutputs,
   storedOutputs,
@@ -63,6 +64,8 @@ export interface WrittenResult {
   readonly codeHash?: string;
   /** Names of further files, with outputs that HDF5 cannot hold. */
   readonly apart?: readonly string[];
+  /** What a named tuple of Python calls the datasets. */
+  readonly names?: readonly string[];
   /** It was a list of equally long lists of numbers, each of which is an output now. */
   readonly isRows?: boolean;
   /** The arrays themselves, where they are small and have just been written. */
@@ -99,7 +102,7 @@ interface Unnamed {
   readonly name: string;
   /** The file of the call, where this is another one. */
   readonly partOf?: string;
-  readonly contents?: Pick<WrittenResult, "shapes" | "dtype" | "apart" | "small" | "isRows">;
+  readonly contents?: Omit<WrittenResult, "file" | "bytes" | "crc32">;
 }
 
 export class ResultFiles implements ResultStore {
@@ -154,7 +157,8 @@ export class ResultFiles implements ResultStore {
       return this.#addValue({ name: payloadFile(name, index, "msgpack") }, index, value);
     }
     const isRows = layout === null && isListOfRows(value);
-    const putArrays = (apart: string[]) => this.#putArrays(index, found, { isRows, apart });
+    const names = pythonTupleNames(value) ?? [];
+    const putArrays = (apart: string[]) => this.#putArrays(index, found, { isRows, apart, names });
     // Named before the file that speaks of them, and that alone says that the call is done.
     return found.others.size === 0 ? putArrays([]) : this.#putApart(index, found).then(putArrays);
   }
@@ -174,7 +178,7 @@ export class ResultFiles implements ResultStore {
   #putArrays(
     index: number,
     { arrays: given }: StoredOutputs,
-    { isRows, apart }: { readonly isRows: boolean; readonly apart: readonly string[] },
+    { isRows, apart, names }: OutputFacts & { readonly isRows: boolean },
   ): Promise<void> {
     const { name, origin } = this.#place;
     const file = payloadFile(name, index);
@@ -185,9 +189,11 @@ export class ResultFiles implements ResultStore {
       ...(isRows && { isRows }),
       ...shapesAndDtype(arrays),
       ...(apart.length === 0 ? {} : { apart }),
+      ...(names.length === 0 ? {} : { names }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
     };
-    return this.#add({ name: file, contents }, resultParts(origin, index, outputs, apart));
+    const parts = resultParts(origin, index, outputs, { apart, names });
+    return this.#add({ name: file, contents }, parts);
   }
 
   async #addValue(file: Unnamed, index: number, value: unknown): Promise<void> {
@@ -257,24 +263,34 @@ interface Pattern {
 /** The last of each run that this thread makes calls of. */
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
+/** What the attributes of a result say of its outputs. */
+type OutputFacts = Required<Pick<WrittenResult, "apart" | "names">>;
+
+/** The attributes that say so. */
+export const outputAttributes = ({ apart, names = [] }: Partial<OutputFacts>) => ({
+  ...outputsApart(apart),
+  ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
+});
+
+const namesAttribute = "output_names";
+
 /**
  * @param outputs - by their numbers; undefined for those that are in files of their own
- * @param apart - names of these
  * @throws Hdf5Error for what HDF5 cannot hold
  */
 function resultParts(
   origin: ResultOrigin,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  apart: readonly string[] = [],
+  facts: OutputFacts,
 ): readonly Uint8Array[] {
   const arrays = outputs as readonly NDArray[];
-  const isAlike = apart.length === 0 && arrays.every(isFewNumbers);
-  if (!isAlike) return encodeFile(resultTree(origin, index, outputs, apart));
-  const kind = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`).join();
+  const isAlike = facts.apart.length === 0 && arrays.every(isFewNumbers);
+  if (!isAlike) return encodeFile(resultTree(origin, index, outputs, facts));
+  const kind = [...arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`), ...facts.names].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
-    pattern = { kind, stencil: new Stencil(resultTree(origin, index, arrays)) };
+    pattern = { kind, stencil: new Stencil(resultTree(origin, index, arrays, facts)) };
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
@@ -288,14 +304,14 @@ function resultTree(
   { runId, codeHash }: ResultOrigin,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  apart: readonly string[] = [],
+  facts: OutputFacts,
 ): GroupNode {
   const members = new Map<string, Member>();
   for (const [k, array] of outputs.entries()) {
     if (array !== undefined) members.set(`result_${k}`, dataset(array));
   }
   const own = { task_id: BigInt(index), host: hostname(), run_id: runId, code_hash: codeHash };
-  return file({ members, attributes: { ...own, ...outputsApart(apart) } });
+  return file({ members, attributes: { ...own, ...outputAttributes(facts) } });
 }
 
 /** @returns undefined if the file is missing, cut, or not of our making */
@@ -308,6 +324,7 @@ export async function describeResult(
   const found = await inspectFile(path);
   if (found === undefined) return undefined;
   const codeHash = found.attributes.get("code_hash");
+  const names = found.attributes.get(namesAttribute);
   return {
     file,
     bytes: found.bytes,
@@ -317,6 +334,7 @@ export async function describeResult(
     ),
     ...(typeof codeHash === "string" ? { codeHash } : {}),
     ...apartIn(found),
+    ...(typeof names === "string" ? { names: JSON.parse(names) } : {}),
   };
 }
 
@@ -386,7 +404,7 @@ export const outputsApart = (
 async function serialized(index: number, value: unknown): Promise<Uint8Array[]> {
   try {
     const { frames } = await encodeValue(value, { isResult: true });
-    return frameParts(frames);
+    return frameParts(pythonTupleNames(value) ? [...frames, tupleFrame] : frames);
   } catch (error) {
     throw new ResultValueError(index, (error as Error).message, error);
   }

@@ -35,6 +35,22 @@ export function tuple<const T extends readonly unknown[]>(...results: T): T {
 const isTuple = (value: unknown): value is readonly unknown[] =>
   Array.isArray(value) && brand in value;
 
+const pythonTuple = Symbol.for("acme.pythonTuple");
+
+/**
+ * Marks a list as what a Python function has returned as a tuple, whose members are columns of the table.
+ *
+ * @param names - of a named tuple
+ */
+export const markPythonTuple = <T extends readonly unknown[]>(
+  list: T,
+  names: readonly string[] = [],
+): T => Object.defineProperty(list, pythonTuple, { value: names });
+
+/** @returns no names for a plain tuple; undefined for any other value */
+export const pythonTupleNames = (value: unknown): readonly string[] | undefined =>
+  Array.isArray(value) ? Reflect.get(value, pythonTuple) : undefined;
+
 /** The outputs that leave files of ours. */
 export type FileOutputKind = "files" | "single" | "serialized";
 

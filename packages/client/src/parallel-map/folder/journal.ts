@@ -24,7 +24,7 @@ export interface CallFacts extends CallUsage {
 
 export interface DoneEntry
   extends CallFacts,
-    Pick<WrittenResult, "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart"> {
+    Pick<WrittenResult, "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names"> {
   readonly state: "done";
   readonly t: number;
   readonly i: number;
@@ -176,11 +176,12 @@ export class Journal {
       this.outdated.set(i, this.done.get(i)?.apart ?? this.outdated.get(i) ?? []);
       this.done.delete(i);
     } else {
-      const { i, file, bytes, crc32, shapes, dtype, apart, code: codeHash } = entry;
+      const { i, file, bytes, crc32, shapes, dtype, apart, names, code: codeHash } = entry;
       const arrays = {
         ...(shapes && { shapes }),
         ...(dtype && { dtype }),
         ...(apart && { apart }),
+        ...(names && { names }),
       };
       this.done.set(i, { file, bytes, crc32, codeHash, ...arrays });
       if (entry.host !== undefined) this.hosts.set(i, entry.host);

@@ -19,6 +19,7 @@ import type { CommandSpec } from "../../command/program-result.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
+import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { readFrames } from "../calls/frame-files.js";
 import type { Move } from "../rerun/project-move.js";
 import { type KnownRun, refOf } from "./run-description.js";
@@ -50,11 +51,15 @@ export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promis
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
   const facts = pythonFacts(fn);
-  const packing =
-    facts === undefined
-      ? packFunction(fn, { snapshot })
-      : encodeValue({ target: facts.target, keywords: facts.keywords }, { refOf });
-  return codeOf((await packing).frames);
+  if (facts !== undefined) return pythonCode(facts);
+  return codeOf((await packFunction(fn, { snapshot })).frames);
+}
+
+async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
+  const { [namedArgumentsMarker]: _, ...hashed } = keywords;
+  const stored = await encodeValue({ target, keywords }, { refOf });
+  const identity = await encodeValue({ target, keywords: hashed }, { refOf });
+  return { ...codeOf(identity.frames), frames: stored.frames };
 }
 
 const codeOf = (frames: Frames): Code => ({
@@ -80,13 +85,24 @@ async function readCode(
   const frames = relocate(read, import.meta.url, move);
   // Earlier versions packed a command as a function of their own installation.
   const bound = boundArgument(frames, "runCommand");
-  const command = bound ? ((await decodeValue(bound)) as CommandSpec) : await commandIn(frames);
-  return command === undefined ? codeOf(frames) : { ...(await commandCode(command)), command };
+  // Only data: comparing a map with a stored run must not execute anything of that run.
+  const data = await dataIn(bound ?? frames);
+  const command = bound ? (data as CommandSpec | undefined) : data?.command;
+  if (command !== undefined) return { ...(await commandCode(command)), command };
+  const isMarked = data?.keywords?.[namedArgumentsMarker] !== undefined;
+  return isMarked ? { ...(await pythonCode(data as PythonFacts)), frames } : codeOf(frames);
 }
 
-async function commandIn(frames: Frames): Promise<CommandSpec | undefined> {
+/** The keyword arguments of a run's Python function; none for any other function. */
+export async function storedKeywords(known: KnownRun): Promise<PythonFacts["keywords"]> {
+  return (await dataIn((await readCode(known, undefined)).frames))?.keywords ?? {};
+}
+
+type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
+
+async function dataIn(frames: Frames): Promise<StoredData | undefined> {
   try {
-    return ((await decodeValue(frames, { onlyData: true })) as { command?: CommandSpec }).command;
+    return (await decodeValue(frames, { onlyData: true })) as StoredData;
   } catch {
     // It is a function.
     return undefined;
@@ -134,9 +150,9 @@ export async function restoreFunction(
   known: KnownRun,
   { move, reload }: Restoring,
 ): Promise<AnyFunction> {
-  const { command, frames } = await readCode(known, move);
+  const { command, ...read } = await readCode(known, move);
   if (command !== undefined) return commandOf(command, known.run.function) as AnyFunction;
-  const code = codeOf(reload ? withCurrentModules(frames) : frames);
+  const code = reload ? codeOf(withCurrentModules(read.frames)) : read;
   const stored = await decodeValue(code.frames);
   if (typeof stored === "function") {
     restored.set(stored, code);
@@ -149,6 +165,6 @@ export async function restoreFunction(
   const path = move?.(pythonFile) ?? pythonFile;
   if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
   const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);
-  restored.set(fn, code);
+  restored.set(fn, read);
   return fn;
 }

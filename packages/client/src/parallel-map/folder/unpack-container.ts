@@ -11,7 +11,7 @@ import {
   type NDArray,
   publishFile,
 } from "@acme/hdf5";
-import { outputsApart, type WrittenResult } from "../calls/result-files.js";
+import { outputAttributes, type WrittenResult } from "../calls/result-files.js";
 import { taskIdAt } from "../rerun/match-calls.js";
 import type { Journal } from "./journal.js";
 import type { KnownRun } from "./run-description.js";
@@ -44,7 +44,7 @@ export async function unpackContainer(
       const { codeHash: code = run.code.at(-1)?.sha256 ?? "", ...facts } = result;
       const [host = "", ms] = [journal.hosts.get(i), journal.usages.ms[i] || undefined];
       const own = { task_id: BigInt(i), host, run_id: run.runId, code_hash: code };
-      const tree = file({ members, attributes: { ...own, ...outputsApart(result.apart) } });
+      const tree = file({ members, attributes: { ...own, ...outputAttributes(result) } });
       const path = join(paths.payload, result.file);
       const { bytes, crc32 } = await publishFile(path, tree, { replace: true, syncsFolder: false });
       written.set(i, { ...result, bytes, crc32 });

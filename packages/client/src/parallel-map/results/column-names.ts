@@ -7,14 +7,14 @@ type Paths = readonly (readonly string[])[];
 
 /**
  * @param inputs - each begins with the name of its argument
- * @returns a name for each path, the inputs first
+ * @param made - the names of the results' fields
+ * @returns a name for each, the inputs first
  */
-export function columnNames(inputs: Paths, results: Paths): string[] {
+export function columnNames(inputs: Paths, made: readonly string[]): string[] {
   // The fields of an argument go without its name, unless two arguments have the same.
   const short = inputs.map((path) => (path.length > 1 ? path.slice(1) : path).join("."));
   const isRepeated = repeatedIn(short);
   const given = short.map((name, k) => (isRepeated(name) ? (inputs[k] ?? []).join(".") : name));
-  const made = results.map((path) => path.join("."));
   const fixed = [callColumn, ...statusColumns];
   const collides = repeatedIn([...fixed, ...new Set(given), ...new Set(made)]);
   const wanted = [

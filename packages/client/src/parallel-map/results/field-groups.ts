@@ -12,7 +12,7 @@ import {
 import { resultLimits } from "../../limits.js";
 import { type ElementSource, inFixedWidth, stackedElements } from "../calls/stacked-arrays.js";
 import type { Cell, FieldColumn } from "./field-collector.js";
-import { keyOf, takeName } from "./fields.js";
+import { fieldNames, keyOf, takeName } from "./fields.js";
 
 /** The calls of a container. */
 export interface CallAxis {
@@ -34,12 +34,14 @@ export function addFieldGroups(
 ): string[] {
   const inRoot = new Set(root.keys());
   const [results, present] = [new Map<string, Member>(), new Map<string, Member>()];
-  for (const [name, { path, cells: sparse }] of named(columns)) {
+  const paths = columns.map(({ path }) => path);
+  for (const [k, name] of fieldNames(paths, datasetName).entries()) {
+    const { path, cells: sparse } = columns[k] as FieldColumn;
     const cells = Array.from(completed, (_, at) => sparse[at]);
     const dimensionsOf = (shape: readonly number[]) => [
       dimension,
-      ...shape.map((length, k) => {
-        const scale = takeName(`${name}_dim_${k + 1}`, inRoot);
+      ...shape.map((length, axis) => {
+        const scale = takeName(`${name}_dim_${axis + 1}`, inRoot);
         const indexes = Int32Array.from({ length }, (_, i) => i);
         root.set(scale, dataset(indexes, { isScale: true }));
         return scale;
@@ -55,16 +57,6 @@ export function addFieldGroups(
   if (results.size > 0) root.set(takeName("results", inRoot), group({ members: results }));
   if (present.size > 0) root.set(takeName("results_present", inRoot), group({ members: present }));
   return [...results.keys()];
-}
-
-/** A field whose own name will do keeps it, also if another one comes first and would get the same. */
-function named(columns: readonly FieldColumn[]): [string, FieldColumn][] {
-  const isOwn = ({ path }: FieldColumn) => path.length === 1 && datasetName(path) === path[0];
-  const taken = new Set(columns.filter(isOwn).map(({ path }) => datasetName(path)));
-  return columns.map((column) => {
-    const name = datasetName(column.path);
-    return [isOwn(column) ? name : takeName(name, taken), column];
-  });
 }
 
 const datasetName = (path: readonly string[]): string =>

@@ -65,6 +65,21 @@ export function onlyElement(array: NDArray): Scalar | undefined {
   return isSafe ? Number(element) : element;
 }
 
+/**
+ * A name of its own for each field. One whose key will do as it is keeps that, also if a nested field
+ * comes first and would get the same: `{ "val.loss": 5 }` before `{ val: { loss: 1 } }`.
+ *
+ * @param nameOf - the name that a field gets unless another one has it
+ */
+export function fieldNames(
+  paths: readonly Field["path"][],
+  nameOf: (path: Field["path"]) => string = (path) => path.join("."),
+): string[] {
+  const isOwn = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
+  const taken = new Set(paths.filter(isOwn).map(nameOf));
+  return paths.map((path) => (isOwn(path) ? nameOf(path) : takeName(nameOf(path), taken)));
+}
+
 /** Takes a name that nobody has: the wanted one, else with `_2`, `_3`, … */
 export function takeName(wanted: string, taken: Set<string>): string {
   let name = wanted;

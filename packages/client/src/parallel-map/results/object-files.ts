@@ -4,10 +4,17 @@
 import { basename, join } from "node:path";
 import { crc32 } from "node:zlib";
 import { asArray, type NDArray } from "@acme/hdf5";
-import { readPythonPickle } from "@acme/python";
-import { orElse } from "@acme/runtime/values";
+import { PythonObject, readPickledFields, readPythonPickle } from "@acme/python";
+import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
-import { type FileStart, locateFrames, readPart, readStart } from "../calls/frame-files.js";
+import { resultLimits } from "../../limits.js";
+import {
+  type FileStart,
+  locateFrames,
+  readPart,
+  readStart,
+  tupleFrame,
+} from "../calls/frame-files.js";
 import { outputsApart, type WrittenResult } from "../calls/result-files.js";
 import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
 
@@ -58,7 +65,7 @@ export function readFields(
   const start = checkedStart(path, written);
   const unread = new Map<ArrayBufferLike, number>();
   const value = path.endsWith(".pickle")
-    ? readPythonPickle(readPart(start, { at: 0, length: start.size }))
+    ? pickledValue(readPart(start, { at: 0, length: start.size }))
     : decodeOutline(start, readsAll ? undefined : unread);
   const fields = fieldsOf(value, output === undefined ? [] : [output])
     .filter((field) => field.path.length > 0 || !isNothing(field.value))
@@ -69,17 +76,35 @@ export function readFields(
   return { fields, unread };
 }
 
+/** With the fields that Python has stored beside it in place of what cannot be read here. */
+function pickledValue(pickle: Uint8Array): unknown {
+  const fields = readPickledFields(pickle);
+  const value = readPythonPickle(pickle);
+  return fields === undefined ? value : withFields(value, fields);
+}
+
+function withFields(value: unknown, fields: unknown): unknown {
+  if (!isPlainObject(fields)) return value instanceof PythonObject ? fields : value;
+  if (!isPlainObject(value)) return fields;
+  const entries = Object.entries(value).map(([name, one]) => [name, withFields(one, fields[name])]);
+  return Object.fromEntries(entries);
+}
+
 /** @param unread - gets the frames that lie beyond the start of the file; undefined: they are read */
 function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | undefined) {
   const frames = locateFrames(start).map((frame, k) => {
     const isNear = frame.at + frame.length <= start.bytes.length;
+    if (frame.length === tupleFrame.length) return readPart(start, frame);
     if (k === 0 || isNear || unread === undefined) return readPart(start, frame);
     // Memory that nobody touches costs nothing.
     const standIn = new Uint8Array(frame.length);
     unread.set(standIn.buffer, frame.at);
     return standIn;
   });
-  return decodeValue(frames, { skipsCode: true, copyBuffers: false });
+  const value = decodeValue(frames, { skipsCode: true, copyBuffers: false });
+  const isTuple = Array.isArray(value) && Buffer.compare(frames.at(-1)!, tupleFrame) === 0;
+  if (!isTuple || value.length > resultLimits.fields) return value;
+  return Object.fromEntries(value.map((output, k) => [`result_${k}`, output]));
 }
 
 const isNothing = (value: unknown): boolean => value === undefined || value === null;

@@ -26,6 +26,13 @@ async function textOf(folder: string, format?: "tsv" | "jsonl"): Promise<string>
   return text;
 }
 
+test("fields that would share a name are named as in the container", async () => {
+  const { folder } = await runHere([{ a: { b: 1, c: 2 }, "a.b": 5, "a.c": [6, 7] }]);
+  const [row] = await (await readResults(folder)).rows();
+  expect(row).toMatchObject({ "a.b": 5, "a.b_2": 1, "a.c_2": 2 });
+  expect(row).not.toHaveProperty(["a.c"]);
+});
+
 test("a row has inputs, single results and how the call ended", async () => {
   const args = [[0.1, 0.2].map((lr) => ({ lr, layers: [8, 4] })), shared({ seed: 7 })];
   const values = [{ loss: -0.5, test: { f1: 1 }, curve: [1, 2] }, new RangeError("diverged")];
@@ -48,7 +55,7 @@ test("a row has inputs, single results and how the call ended", async () => {
 
 test("columns have a prefix only where they collide", () => {
   const inputs = [["p", "lr"], ["p", "k"], ["q", "k"], ["status"], ["subject"]];
-  const results = [["loss"], ["subject"], ["host"], ["result_host"], ["a.b"], ["a", "b"], [""]];
+  const results = ["loss", "subject", "host", "result_host", "a.b", "a.b_2", ""];
   expect(columnNames(inputs, results)).toEqual([
     ...["lr", "p.k", "q.k", "input_status", "input_subject"],
     ...["loss", "result_subject", "result_host_2", "result_host", "a.b", "a.b_2", "result_"],

@@ -1,13 +1,14 @@
 // The rows of the table of a run. The results are gone through twice, for the columns and then for the
 // rows, so that no row has to be kept. How rows are written as text is not known here.
 import { setImmediate as nextTurn } from "node:timers/promises";
+import type { NDArray } from "@acme/hdf5";
 import { getOrInsert, sizeOf } from "@acme/runtime/values";
 import { resultLimits } from "../../limits.js";
 import { callColumn, statusColumns } from "../../table/results-table.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import { NoResultError, systemCodeOf } from "../map-errors.js";
 import { columnNames } from "./column-names.js";
-import { type Field, keyOf, onlyElement, scalarOf } from "./fields.js";
+import { type Field, fieldNames, keyOf, onlyElement, scalarOf } from "./fields.js";
 import { cellOf, type InputFields } from "./input-columns.js";
 import { objectFiles, readFields } from "./object-files.js";
 import { arrayShapes, type StoredCall, type StoredCalls } from "./stored-calls.js";
@@ -69,19 +70,24 @@ export class TableRows {
       }
     }
     const given = [...inputs.seen.values()].map(({ path }) => path);
-    const made = [...results.seen.values()]
-      .filter(({ scalar, other, array }) => !array && (scalar || !other))
-      .map(({ path }) => path);
+    // Fields that are no columns keep their names too, which the container gives to their datasets.
+    const fields = [...results.seen.values()];
+    const names = fieldNames(fields.map(({ path }) => path));
+    const made = fields
+      .map((field, k) => ({ ...field, name: names[k] as string }))
+      .filter(({ scalar, other, array }) => !array && (scalar || !other));
     table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
-    table.#results = new Map(made.map((path, k) => [keyOf(path), 1 + given.length + k]));
-    table.columns = [callColumn, ...columnNames(given, made), ...statusColumns];
+    table.#results = new Map(made.map(({ path }, k) => [keyOf(path), 1 + given.length + k]));
+    const resultNames = made.map(({ name }) => name);
+    table.columns = [callColumn, ...columnNames(given, resultNames), ...statusColumns];
     table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
     return table;
   }
 
   #noteResult(result: WrittenResult, survey: Survey): void {
-    for (const [name, shape] of arrayShapes(result)) {
-      survey.note([name], sizeOf(shape) === 1 ? "scalar" : "array");
+    const shapes = arrayShapes(result);
+    for (const [name, output] of outputColumns(result)) {
+      survey.note([name], sizeOf(shapes.get(output) ?? []) === 1 ? "scalar" : "array");
     }
     try {
       for (const { path, value } of this.#objectFields(result)) {
@@ -164,11 +170,23 @@ export class TableRows {
   }
 
   async #arrayFields(call: StoredCall, result: WrittenResult): Promise<Field[]> {
-    const names = [...arrayShapes(result).keys()].filter((name) => this.isSingle(name));
-    const arrays = names.length === 0 ? [] : [...(await this.#calls.arraysOf(call, names))];
-    return arrays.map(([name, array]) => ({
-      path: [name],
-      value: onlyElement(array) ?? array.data,
-    }));
+    const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
+    if (columns.length === 0) return [];
+    const outputs = new Set(columns.map(([, output]) => output));
+    const arrays = await this.#calls.arraysOf(call, [...outputs]);
+    return columns.map(([name, output]) => {
+      const array = arrays.get(output) as NDArray;
+      return { path: [name], value: onlyElement(array) ?? array.data };
+    });
   }
+}
+
+/** Each dataset is a column, and that of a named tuple is one under its own name too. */
+function outputColumns(result: WrittenResult): [column: string, output: string][] {
+  const outputs = [...arrayShapes(result).keys()];
+  const named = outputs.flatMap((output, k): [string, string][] => {
+    const name = result.names?.[k];
+    return name === undefined ? [] : [[name, output]];
+  });
+  return [...named, ...outputs.map((output): [string, string] => [output, output])];
 }

@@ -1,0 +1,52 @@
+// Makes the map of a Python function for `acme map`. A run from before floats were kept goes on with the
+// types that it has stored, unless it is updated.
+import { isDeepStrictEqual } from "node:util";
+import { calledFromShell, Each, type ParallelMap, Shared, storedShellRun } from "@acme/client";
+import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
+import { countNamedArguments } from "./map-inputs.js";
+import type { MapFlags } from "./map-options.js";
+
+type AnyFunction = (...args: unknown[]) => unknown;
+type AnyMap = ParallelMap<readonly unknown[], unknown>;
+
+interface MapParts {
+  readonly fn: AnyFunction;
+  /** As `readInputs` gives them. */
+  readonly inputs: readonly unknown[];
+  readonly mapOf: (fn: AnyFunction, inputs: readonly unknown[]) => AnyMap;
+}
+
+export async function pythonMap(
+  { fn, inputs, mapOf }: MapParts,
+  flags: MapFlags,
+  warn: (message: string) => void,
+): Promise<AnyMap> {
+  const { calls } = mapOf(fn, inputs);
+  const isUpdate = flags.update || flags.dryRun;
+  const earlier = isUpdate ? undefined : await earlierCalls(fn, flags.outputDir);
+  if (earlier === undefined || !isDeepStrictEqual(earlier, withPlainNumbers(calls))) {
+    return mapOf(calledFromShell(fn, calls, countNamedArguments(flags.inputs)), inputs);
+  }
+  if (!isDeepStrictEqual(earlier, calls)) {
+    warn(
+      `${flags.outputDir} was started by an earlier version, which passed floats such as 1.0 as ints. ` +
+        "Its calls keep those types; add --update to compute the affected ones again with floats",
+    );
+  }
+  return mapOf(calledFromShell(fn, calls, undefined), inputs.map(withoutFloats));
+}
+
+/** The calls of the function's run in a folder, if that run is from before floats were kept. */
+async function earlierCalls(fn: AnyFunction, folder: string | undefined) {
+  if (folder === undefined) return undefined;
+  const run = await storedShellRun(folder, fn.name);
+  return run?.namedArguments === undefined ? run?.calls() : undefined;
+}
+
+function withoutFloats(input: unknown): unknown {
+  if (input instanceof Each) return new Each(input.values?.map(withPlainNumbers));
+  if (input instanceof Shared) return new Shared(withPlainNumbers(input.value));
+  if (!isPlainObject(input)) return input;
+  const fields = Object.entries(input).map(([name, field]) => [name, withoutFloats(field)]);
+  return Object.fromEntries(fields);
+}

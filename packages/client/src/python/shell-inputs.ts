@@ -1,0 +1,88 @@
+// How the inputs of `acme map` reach a Python function: the markers that `keywords.py` reads, and the
+// check, before any worker starts, that the function takes those names. Calls are not made here.
+import { execFile } from "node:child_process";
+import { pythonText } from "@acme/python";
+import { isPlainObject } from "@acme/runtime/values";
+import { ArgumentError } from "../errors.js";
+import type { AnyFunction } from "../graph/task-batch.js";
+import { pythonProcessLimits } from "../limits.js";
+import { namedIn, type PythonFacts } from "./python-facts.js";
+import { type PythonFunction, sourceFile } from "./python-function.js";
+
+/** Not part of a run's code hash, so that runs from before this marker still match their results. */
+export const namedArgumentsMarker = "<named arguments>";
+
+/** Part of the code hash: the same input was passed as a dict before this marker existed. */
+const loneInputMarker = "<named inputs>";
+
+type Call = readonly unknown[];
+
+/**
+ * @internal The function as `acme map` calls it.
+ *
+ * @param namedArguments - how many of the last arguments stand for names; undefined for a run that was
+ *   started before those were marked
+ */
+export function calledFromShell(
+  fn: AnyFunction,
+  calls: readonly Call[],
+  namedArguments: number | undefined,
+): PythonFunction {
+  const isLoneField = ([first, ...others]: Call) =>
+    others.length === 0 && isPlainObject(first) && Object.keys(first).length === 1;
+  return (fn as PythonFunction).with({
+    ...(calls.some(isLoneField) && { [loneInputMarker]: true }),
+    ...(namedArguments !== undefined && { [namedArgumentsMarker]: namedArguments }),
+  });
+}
+
+/** The calls of a map, as far as the check needs them. */
+interface MapCalls {
+  readonly count: number;
+  readonly argumentsOf: (position: number) => Call;
+  readonly cwd: string | undefined;
+}
+
+/**
+ * Asks Python whether a function of `acme map` takes its inputs. If Python cannot tell, as when the
+ * module can be imported only on compute nodes, the calls will.
+ *
+ * @throws ArgumentError if they are certain to fail
+ */
+export async function checkShellInputs(
+  executable: string,
+  facts: PythonFacts,
+  calls: MapCalls,
+): Promise<void> {
+  if (!(namedArgumentsMarker in facts.keywords)) return;
+  const shapes = shapesOf(calls);
+  if (!shapes.some((shape) => shape.some(isPlainObject))) return;
+  const request = {
+    ...namedIn(facts),
+    path: sourceFile(facts.target),
+    keywords: facts.keywords,
+    rules: pythonText("keywords"),
+    shapes,
+  };
+  const problem = await new Promise<string>((resolve) => {
+    const options = { cwd: calls.cwd, timeout: pythonProcessLimits.checkMs };
+    const child = execFile(executable, ["-c", pythonText("check_call")], options, (_, stdout) => {
+      const answer = /\{"problem".*/.exec(stdout)?.[0];
+      resolve(answer === undefined ? "" : JSON.parse(answer).problem);
+    });
+    child.stdin?.on("error", () => {}).end(JSON.stringify(request));
+  });
+  if (problem !== "") throw new ArgumentError(problem);
+}
+
+/** The different forms of the first calls' arguments: names without values. */
+function shapesOf({ count, argumentsOf }: MapCalls): Call[] {
+  const withoutValues = (value: unknown) =>
+    isPlainObject(value) ? Object.fromEntries(Object.keys(value).map((name) => [name, 0])) : 0;
+  const shapes = new Map<string, Call>();
+  for (let at = 0; at < Math.min(count, pythonProcessLimits.checkedCalls); at++) {
+    const shape = argumentsOf(at).map(withoutValues);
+    shapes.set(JSON.stringify(shape), shape);
+  }
+  return [...shapes.values()];
+}

@@ -1,0 +1,183 @@
+"""Says whether a function takes the inputs of a map, before the map waits in a queue.
+
+The request comes on standard input; ``shell-inputs.ts`` is the other side. A plain ``def`` is
+judged by its text. Only where that leaves doubt is the module imported, which may take long. A
+call is refused only if it is certain to fail.
+"""
+
+from __future__ import annotations
+
+import sys
+
+# A json.py in the working folder is not to be imported.
+sys.path[:] = [folder for folder in sys.path if folder != ""]
+
+import ast  # noqa: E402
+import difflib  # noqa: E402
+import functools  # noqa: E402
+import importlib  # noqa: E402
+import inspect  # noqa: E402
+import json  # noqa: E402
+import linecache  # noqa: E402
+import os  # noqa: E402
+import textwrap  # noqa: E402
+import types  # noqa: E402
+from collections.abc import Callable, Mapping  # noqa: E402
+from typing import Any  # noqa: E402
+
+Function = Callable[..., Any]
+Request = Mapping[str, Any]
+Definition = (ast.FunctionDef, ast.AsyncFunctionDef)
+
+
+def problem_of(request: Request) -> str:
+    """Empty if the calls may well succeed."""
+    rules: dict[str, Any] = {}
+    exec(request["rules"], rules)
+    outline, is_plain = _outline(request)
+    if outline is not None:
+        problem = _mismatch(outline, request, rules)
+        if is_plain or not problem:
+            return problem
+    return _mismatch(_imported(request), request, rules)
+
+
+def _outline(request: Request) -> tuple[Function | None, bool]:
+    """A function with the parameters that the text shows, and whether nothing can change them."""
+    name = request["name"]
+    tree = ast.parse(request.get("text", ""))
+    nodes = list(ast.walk(tree))
+    definitions = [node for node in nodes if isinstance(node, Definition) and node.name == name]
+    if len(definitions) != 1 or definitions[0] not in tree.body:
+        return None, False
+    parameters = definitions[0].args
+    for node in ast.walk(parameters):
+        if isinstance(node, ast.arg):
+            node.annotation = None
+    parameters.defaults = [ast.Constant(None) for _ in parameters.defaults]
+    parameters.kw_defaults = [one and ast.Constant(None) for one in parameters.kw_defaults]
+    outline = eval(f"lambda {ast.unparse(parameters)}: None")
+    is_rebound = any(_rebinds(node, name) for node in nodes)
+    return outline, not is_rebound and not definitions[0].decorator_list
+
+
+def _rebinds(node: ast.AST, name: str) -> bool:
+    if isinstance(node, ast.alias):
+        return (node.asname or node.name) == name
+    return isinstance(node, ast.Name) and node.id == name and not isinstance(node.ctx, ast.Load)
+
+
+def _imported(request: Request) -> Function:
+    if "module" in request:
+        sys.path.insert(0, os.getcwd())
+        module = importlib.import_module(request["module"])
+    else:
+        module = _executed(request["text"], request.get("path") or request["filename"])
+    function: Any = functools.reduce(getattr, request["name"].split("."), module)
+    return function  # type: ignore[no-any-return]
+
+
+def _executed(text: str, path: str) -> types.ModuleType:
+    folder, filename = os.path.split(os.path.abspath(path))
+    module = types.ModuleType(os.path.splitext(filename)[0])
+    module.__file__ = path
+    # Relative imports need the package around the file.
+    packages: list[str] = []
+    sys.path.insert(0, folder)
+    while os.path.exists(os.path.join(folder, "__init__.py")):
+        folder, package = os.path.split(folder)
+        packages.insert(0, package)
+    sys.path.append(folder)
+    module.__package__ = ".".join(packages)
+    sys.modules.setdefault(module.__name__, module)
+    sys.argv = [path]
+    linecache.cache[path] = (len(text), None, text.splitlines(True), path)
+    exec(compile(text, path, "exec", dont_inherit=True), module.__dict__)
+    return module
+
+
+def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) -> str:
+    layers = [inner for layer in rules["layers_of"](function) for inner in _with_wrapped(layer)]
+    wrappers = layers[:-1]
+    if not all(map(_forwards_keywords, wrappers)):
+        return ""
+    signature = inspect.signature(layers[-1])
+    own = [name for wrapper in wrappers for name in _named_parameters(wrapper)]
+    title = f"{request['name']}()"
+    for shape in request["shapes"]:
+        try:
+            args, keywords = rules["by_name"](function, shape, request["keywords"])
+        except TypeError as error:
+            return str(error)
+        unknown = [name for name in keywords if name not in own and not _takes(signature, name)]
+        if unknown:
+            return _unknown_name(title, unknown[0], [*_named_parameters(layers[-1]), *own])
+        try:
+            # A wrapper may add arguments of its own.
+            if not wrappers:
+                signature.bind(*args, **keywords)
+        except TypeError as error:
+            return f"{title} cannot be called with these inputs: {error}"
+    return ""
+
+
+def _with_wrapped(function: Function) -> list[Function]:
+    wrapped = getattr(function, "__wrapped__", None)
+    return [function] if wrapped is None else [function, *_with_wrapped(wrapped)]
+
+
+def _forwards_keywords(wrapper: Function) -> bool:
+    """Whether a wrapper passes its ``**kwargs`` on untouched: others may drop or rename some."""
+    code: Any = wrapper if inspect.isfunction(wrapper) else type(wrapper).__call__
+    if not inspect.isfunction(code):
+        # Written in C, as lru_cache is.
+        return True
+    source = textwrap.dedent(inspect.getsource(code.__code__))
+    definition = ast.parse(source).body[0]
+    if not isinstance(definition, Definition):
+        return False
+    if definition.args.kwarg is None:
+        return True
+    name = definition.args.kwarg.arg
+    nodes = list(ast.walk(definition))
+    spread = [node.value for node in nodes if isinstance(node, ast.keyword) and node.arg is None]
+    shown = [node.value for node in nodes if isinstance(node, ast.FormattedValue)]
+    uses = [node for node in nodes if isinstance(node, ast.Name) and node.id == name]
+    return any(use in spread for use in uses) and all(use in spread + shown for use in uses)
+
+
+def _named_parameters(function: Function) -> list[str]:
+    try:
+        parameters = inspect.signature(function, follow_wrapped=False).parameters.values()
+    except ValueError:
+        return []
+    named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
+    return [one.name for one in parameters if one.kind in named]
+
+
+def _takes(signature: inspect.Signature, name: str) -> bool:
+    try:
+        signature.bind_partial(**{name: None})
+    except TypeError:
+        return False
+    return True
+
+
+def _unknown_name(title: str, name: str, names: list[str]) -> str:
+    near = difflib.get_close_matches(name, names, 1, 0.6)
+    guess = f" Did you mean {near[0]}?" if near else ""
+    return (
+        f"{title} has no parameter {name}; it takes {', '.join(names) or 'no names'}.{guess} "
+        "Named inputs and columns are keyword arguments: add **_ to ignore those that are not "
+        "needed, or a parameter without a default to get them as one dict"
+    )
+
+
+if __name__ == "__main__":
+    answer = os.fdopen(os.dup(1), "w")
+    # What the module prints while it is imported is not part of the answer.
+    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
+    answer.write(json.dumps({"problem": problem_of(json.load(sys.stdin.buffer))}))
+    answer.flush()
+    # Threads that the import has started are not waited for.
+    os._exit(0)
