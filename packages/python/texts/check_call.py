@@ -74,7 +74,7 @@ def _imported(request: Request) -> Function:
     else:
         module = _executed(request["text"], request.get("path") or request["filename"])
     function: Any = functools.reduce(getattr, request["name"].split("."), module)
-    return function  # type: ignore[no-any-return]
+    return function
 
 
 def _executed(text: str, path: str) -> types.ModuleType:
