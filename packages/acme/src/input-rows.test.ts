@@ -26,7 +26,7 @@ function read(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message.replaceAll(`${folder}/`, ""));
   const [input] = readInputs([{ text, isShared: false }], { keepsTexts: false, ...rules, warn });
-  return { values: (input as Each<unknown>).values, warnings };
+  return { values: (input as Each<unknown>).values as readonly unknown[], warnings };
 }
 
 const isPython = true;

@@ -2,8 +2,12 @@
 // Only for a warning, since no rule can be certain. Reads no files.
 import type { Line } from "./table-cells.js";
 
-const totalLabel =
-  /^(?:(?:(?:grand|sub)[ -]?)?tota(?:ls?|le|al|lt|ux)(?: g[eé]n[eé]ral)?|gesamt(?:summe|ergebnis)?|insgesamt|summ[ae]|somme|итого|合計|合计|总计)(?: ?\(.*\))? ?:?$/i;
+const totalWords = [
+  "(?:(?:grand|sub)[ -]?)?tota(?:ls?|le|al|lt|ux)(?: g[eé]n[eé]ral)?",
+  "gesamt(?:summe|ergebnis)?|insgesamt|summ[ae]|somme",
+  "итого|合計|合计|总计",
+];
+const totalLabel = new RegExp(String.raw`^(?:${totalWords.join("|")})(?: ?\(.*\))? ?:?$`, "i");
 
 /** These are also ordinary values, such as the name of a method, so the numbers must agree. */
 const possibleLabel =

@@ -140,6 +140,8 @@ it("reads formatted, escaped and prefixed text", () => {
   const shared = `<si><r><t>a </t></r> <r><t>&amp;&#128512;_x000A_b</t></r><rPh><t>hint</t></rPh></si>`;
   const sheets = { Data: data(["v"], ['<x:c t="s"><x:v>0</x:v></x:c>']) };
   expect(read({ sheets, shared }).rows).toEqual([{ v: "a &😀\nb" }]);
+  const both = data(["v"], ['<c t="inlineStr"><v>1.0</v><is><t>1.</t></is></c>']);
+  expect(read(both).rows).toEqual([{ v: "1." }]);
 });
 
 it("a far cell costs nothing: it is named if it has a value, and skipped if not", () => {

@@ -157,6 +157,8 @@ class TextCollector {
   #isInHint = false;
 
   open(element: string): void {
+    // Some writers store a value before an inline text, which is what the cell shows.
+    if (element === "is") this.#text = "";
     this.#isInText = element === "t" || element === "v";
     this.#isInHint ||= element === "rPh";
   }
@@ -171,7 +173,7 @@ class TextCollector {
   }
 
   take(): string {
-    const text = unescapeText(this.#text).replaceAll("\r\n", "\n").trim();
+    const text = unescapeText(this.#text.replaceAll("\r\n", "\n")).trim();
     this.#text = "";
     return text;
   }
