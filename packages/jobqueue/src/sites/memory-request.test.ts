@@ -27,8 +27,15 @@ function resolve(
 const node = { nodeMemoryMib: 64_000, nodeCpus: 16 };
 
 describe("a worker that does not ask", () => {
-  it("gets what the quality of service allows, and the cores that go with it", () => {
-    const request = resolve({}, { defMemPerCpuMib: 4000, ...node }, 8192);
+  it("has the limit of the quality of service only as a ceiling", () => {
+    const partition = { defMemPerCpuMib: 4000, ...node };
+    expect(resolve({}, partition, 131_072)).toEqual({ memoryMib: 3900, cores: 1, warnings: [] });
+    expect(resolve({}, partition, 2048)).toEqual({ memoryMib: 1948, cores: 1, warnings: [] });
+    expect(resolve({}, {}, 131_072).memoryMib).toBeNull();
+  });
+
+  it("gets that limit, and the cores that go with it, at a site that wants it", () => {
+    const request = resolve({ memFromQos: true }, { defMemPerCpuMib: 4000, ...node }, 8192);
     expect(request).toEqual({ memoryMib: 8092, cores: 2, warnings: [] });
   });
 
@@ -49,7 +56,10 @@ describe("a worker that does not ask", () => {
 
   it("stays below what a node has", () => {
     const small = { nodeMemoryMib: 4000, nodeCpus: 2 };
-    expect(resolve({}, small, 8192)).toMatchObject({ memoryMib: 3900, warnings: [] });
+    expect(resolve({ memFromQos: true }, small, 8192)).toMatchObject({
+      memoryMib: 3900,
+      warnings: [],
+    });
   });
 });
 

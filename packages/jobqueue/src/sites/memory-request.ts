@@ -18,6 +18,8 @@ export interface RequestWish {
   readonly isForOneCall?: boolean;
   /** What is left of a limit for all that is not the worker itself. */
   readonly cushionMib: number;
+  /** The site means the limit of a partition's quality of service as the size of a job. */
+  readonly memFromQos?: boolean | undefined;
 }
 
 interface JobRequest {
@@ -78,11 +80,12 @@ function limitFor(cores: number, limits: PartitionLimits): number | null {
   return known.length === 0 ? null : Math.min(...known);
 }
 
-// What a worker gets that did not ask. Limits of whole nodes are no shares.
+// What a worker gets that did not ask. Limits of whole nodes and jobs are no shares.
 function shareOf(wish: RequestWish, { partition, qosMemoryMib }: PartitionLimits): number | null {
   const cores = wish.coresPerWorker ?? 1;
   const perCore = partition.maxMemPerCpuMib ?? perCoreMib(partition);
-  const share = qosMemoryMib ?? (perCore === null ? null : Math.floor(perCore * cores));
+  const ofSite = wish.memFromQos ? qosMemoryMib : null;
+  const share = ofSite ?? (perCore === null ? null : Math.floor(perCore * cores));
   return share === null ? null : Math.max(1, share - wish.cushionMib);
 }
 

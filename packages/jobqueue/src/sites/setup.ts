@@ -133,7 +133,8 @@ async function startOn(
     sizeInName: site.sizeInName ?? null,
     cushionMib: setup.cushionMib,
   });
-  const request = resolveRequest(setup, await limitsOf(partition, commands));
+  const wish = { ...setup, memFromQos: site.memFromQos };
+  const request = resolveRequest(wish, await limitsOf(partition, commands));
   for (const warning of request.warnings) line.say(`warning: ${warning}`);
   const cores = Math.max(request.cores, setup.processes);
   const memory = request.memoryMib === null ? "" : `, ${request.memoryMib} MiB`;

@@ -27,6 +27,8 @@ export interface Site {
   readonly nWorkers?: number | undefined;
   /** Default memory per worker; `"auto"` derives it from the partition. */
   readonly memPerWorker?: string | undefined;
+  /** Whether `"auto"` requests all the memory that the partition's QOS allows a job; default false. */
+  readonly memFromQos?: boolean | undefined;
   /** Default number of cores per worker; null derives it from the memory. */
   readonly coresPerWorker?: number | null | undefined;
   /** Whether to reuse an existing client, and to fall back to local workers without SLURM. */
@@ -65,6 +67,7 @@ export const esiSite: Site = {
   sizeInName: /^(\d+)GB/,
   nWorkers: 2,
   coresPerWorker: null,
+  memFromQos: true,
   interactiveWaitS: 120,
   isForgiving: true,
   logDirectory: "/cs/slurm/{user}/{user}_{stamp}",
@@ -77,6 +80,7 @@ export const bicSite: Site = {
   sizeInName: /^(\d+)GB/,
   nWorkers: 2,
   coresPerWorker: null,
+  memFromQos: true,
   memCushion: "500 MiB",
   timeoutS: 120,
   interactiveWaitS: 120,
