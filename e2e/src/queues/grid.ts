@@ -26,7 +26,7 @@ export async function startGrid(): Promise<Grid> {
   ) as Record<string, string>;
   const shared = found.ACME_GRID_SHARED as string;
   const PATH = `${found.ACME_GRID_BIN}:${process.env.PATH}`;
-  const env = { ...found, PATH, ACME_HOME: `${shared}/home`, LC_ALL: "C" };
+  const env = { ...found, PATH, ACME_HOME: `${shared}/home` };
   return { env, shared, hostAddress: found.ACME_GRID_HOST as string };
 }
 

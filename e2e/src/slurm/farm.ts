@@ -58,7 +58,7 @@ export class SlurmFarm {
     this.shared = environment.ACME_FARM_SHARED as string;
     this.hostAddress = environment.ACME_FARM_HOST as string;
     this.hasOwnNetworks = environment.ACME_FARM_MODE === "namespaces";
-    this.env = { ...environment, ACME_HOME: `${this.shared}/home`, LC_ALL: "C" };
+    this.env = { ...environment, ACME_HOME: `${this.shared}/home` };
   }
 
   /** Runs a command on this machine; it gives what was printed. */

@@ -35,6 +35,13 @@ export interface Command {
   readonly unset?: readonly string[] | undefined;
   /** Lines of complaint after which the output counts all the same: a job is gone already. */
   readonly forgives?: RegExp | undefined;
+  /** Where the jobs go that inherit its environment; undefined: it starts none. */
+  readonly submitsTo?: "queue" | "this-machine" | undefined;
+}
+
+/** A command that starts jobs. */
+export interface SubmitCommand extends Command {
+  readonly submitsTo: "queue" | "this-machine";
 }
 
 /**
@@ -148,7 +155,7 @@ export interface BatchDriver extends Poll {
   /** The script, as it is submitted. */
   script(job: ResolvedJob, context: ScriptContext): string;
   /** Submits `count` equal jobs by one command. */
-  submit(script: string, count: number, job: ResolvedJob): Command;
+  submit(script: string, count: number, job: ResolvedJob): SubmitCommand;
   /** The directive with which a job waits until another has ended, however; undefined: there is none. */
   after?(jobId: string): string;
   /** How many jobs one submission may have; default: as many as `core/limits.ts` says. */

@@ -35,7 +35,8 @@ function htcondorDriver({
     restartsExpression: `$(sed -n 's/^NumJobStarts = //p' "$_CONDOR_JOB_AD")`,
 
     script,
-    submit: (script, count): Command => ({
+    submit: (script, count) => ({
+      submitsTo: "queue",
       argv: ["condor_submit", ...submitCommandExtra, "-terse", `Jobs=${count}`, "-"],
       stdin: script,
     }),

@@ -44,7 +44,8 @@ export const local: BatchDriver = {
     return scriptText({ prefix: "#", directives: [], job: own, context });
   },
 
-  submit: (script, count): Command => ({
+  submit: (script, count) => ({
+    submitsTo: "this-machine",
     argv: ["bash", "-c", launch, "acme-jobs", String(count)],
     stdin: script,
   }),

@@ -37,7 +37,8 @@ function lsfDriver(unit: string): BatchDriver {
     script: (job, context) =>
       scriptText({ prefix: "#BSUB", directives: directivesOf(job, unit), job, context }),
 
-    submit: (script, count, { jobName, useStdin }): Command => ({
+    submit: (script, count, { jobName, useStdin }) => ({
+      submitsTo: "queue",
       argv: ["bsub", "-J", `${jobName}[1-${count}]`],
       [useStdin ? "stdin" : "file"]: script,
       // It would not tell the job's id.

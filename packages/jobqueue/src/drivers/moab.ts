@@ -19,7 +19,8 @@ export const moab: BatchDriver = {
   script: pbsScript,
 
   // `-E` tells jobs who they are, and `-V` elements of arrays. Not every site has those, and one job is none.
-  submit: (script, count, { requeue }): Command => ({
+  submit: (script, count, { requeue }) => ({
+    submitsTo: "queue",
     argv: [
       ...["msub", "-E", "-r", requeue ? "y" : "n"],
       ...(count === 1 ? [] : ["-V", "-t", `0-${count - 1}`]),

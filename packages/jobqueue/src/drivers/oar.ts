@@ -33,14 +33,14 @@ export const oar: BatchDriver = {
     return scriptText({ prefix, directives: directivesOf(job), job: marked, context });
   },
 
-  submit(script, count): Command {
+  submit(script, count) {
     const [shebang = "", ...lines] = script.split("\n");
     const isOption = (line: string) => line.startsWith(`${prefix} `);
     const body = lines.filter((line) => !isOption(line)).join("\n");
     // It would run in whatever shell the user logs in with.
     const command = `exec ${shebang.replace(/^#!\s*/, "")} -c ${shellQuote(body)}`;
     const options = lines.filter(isOption).flatMap((line) => wordsOf(line.slice(prefix.length)));
-    return { argv: ["oarsub", ...options, "--array", `${count}`, command] };
+    return { submitsTo: "queue", argv: ["oarsub", ...options, "--array", `${count}`, command] };
   },
 
   parseSubmit(stdout, count): JobRef[] {

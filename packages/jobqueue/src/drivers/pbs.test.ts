@@ -88,6 +88,7 @@ describe("SLURM's qsub", () => {
     const job = { logDirectory: "/home/ada/my logs", jobName: "w" } as ResolvedJob;
     const output = "'/home/ada/my logs/%x.o%j'";
     expect(slurm.submit("#!/bin/sh\n", 1, job)).toEqual({
+      submitsTo: "queue",
       argv: ["qsub", "-r", "n", "-e", output, "-o", output],
       file: "#!/bin/sh\n",
     });
@@ -166,7 +167,11 @@ describe("commands of OpenPBS", () => {
     const isOpenPbs = pbs.dialects?.choose("pbs_version = 23.06.06\n", "") as BatchDriver;
     const array = ["qsub", "-J", "0-2", "-r", "y"];
     expect(isOpenPbs.submit("", 3, fresh).argv).toEqual(array);
-    expect(pbs.submit("x", 1, fresh)).toEqual({ argv: ["qsub", "-r", "n"], stdin: "x" });
+    expect(pbs.submit("x", 1, fresh)).toEqual({
+      submitsTo: "queue",
+      argv: ["qsub", "-r", "n"],
+      stdin: "x",
+    });
     expect(pbs.poll(refs).argv).toEqual(["qstat", "-x", "-f", "-t", "123[]"]);
     expect(pbs.fallback?.poll(refs).argv).toEqual(["qstat", "-f", "-t", "123[]"]);
     expect(pbs.cancel(refs)[0]?.argv).toEqual(["qdel", "123[0-2,5]"]);

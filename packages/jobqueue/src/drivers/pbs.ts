@@ -53,7 +53,8 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
     after: (jobId) => `-W depend=afterany:${jobId}`,
 
     // An array of one is refused.
-    submit: (script, count, job): Command => ({
+    submit: (script, count, job) => ({
+      submitsTo: "queue",
       argv: [
         "qsub",
         ...(dialect.arrayOption === null || count === 1

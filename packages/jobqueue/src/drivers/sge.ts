@@ -24,7 +24,8 @@ export const sge: BatchDriver = {
 
   after: (jobId) => `-hold_jid ${jobId}`,
 
-  submit: (script, count): Command => ({
+  submit: (script, count) => ({
+    submitsTo: "queue",
     argv: ["qsub", "-terse", "-t", `1-${count}`],
     stdin: script,
   }),

@@ -32,6 +32,7 @@ export const slurm: BatchDriver = {
   after: (jobId) => `--dependency=afterany:${jobId}`,
 
   submit: (script, count) => ({
+    submitsTo: "queue",
     argv: ["sbatch", "--parsable", `--array=0-${count - 1}`],
     stdin: script,
     // With the first one it would not answer before the jobs have ended.

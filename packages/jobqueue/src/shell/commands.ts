@@ -7,18 +7,9 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "../drivers/driver.js";
 import { CommandError } from "../errors.js";
+import { environmentOf } from "./command-environment.js";
 import { shellLimits } from "./limits.js";
 import { isTransient } from "./transient.js";
-
-/** What the output means must not depend on where a user lives, nor on how much there is. */
-const environment = {
-  LC_ALL: "C",
-  SLURM_TIME_FORMAT: "%s",
-  // LSF's times.
-  LSB_DISPLAY_YEAR: "Y",
-  // Indices of an array in full length, not shortened with dots.
-  SLURM_BITSTR_LEN: "0",
-};
 
 /** Who carries out what a driver asks for. */
 export interface CommandRunner {
@@ -83,13 +74,14 @@ async function execute(command: Command, timeout: number): Promise<string> {
 }
 
 async function executeAs(command: Command, timeout: number): Promise<string> {
-  const { argv, stdin, forgives, unset = [] } = command;
+  const { argv, stdin, forgives } = command;
   const [file = "", ...args] = argv;
   // Not before it is needed: it takes longer to load than all the rest of this package.
   const { execa } = await import("execa");
   const result = await execa(file, args, {
     ...(stdin === undefined ? { stdin: "ignore" as const } : { input: stdin }),
-    env: { ...environment, ...hidden(unset) },
+    env: environmentOf(command, process.env),
+    extendEnv: false,
     timeout,
     maxBuffer: shellLimits.commandOutputBytes,
     stripFinalNewline: false,
@@ -118,14 +110,6 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     timedOut: timedOut || /timed out/i.test(said),
     why,
   });
-}
-
-function hidden(names: readonly string[]): Record<string, undefined> {
-  const all = names.flatMap((name) => {
-    if (!name.endsWith("*")) return name;
-    return Object.keys(process.env).filter((each) => each.startsWith(name.slice(0, -1)));
-  });
-  return Object.fromEntries(all.map((name) => [name, undefined]));
 }
 
 function isForgiven(stderr: string, forgives: RegExp | undefined): boolean {

@@ -38,7 +38,11 @@ export const spark: BatchDriver = {
   pollMs: 500,
 
   script: (job, context) => scriptText({ prefix: "#", directives: [], job, context }),
-  submit: (script, count): Command => ({ argv: ["submit", String(count)], stdin: script }),
+  submit: (script, count) => ({
+    submitsTo: "queue",
+    argv: ["submit", String(count)],
+    stdin: script,
+  }),
   parseSubmit(stdout, count): JobRef[] {
     const ids = stdout.match(/^\S+$/gm) ?? [];
     if (ids.length === count) return ids.map((jobId) => ({ jobId, index: null }));
