@@ -180,7 +180,8 @@ describe("installed from the tarballs alone", () => {
       writeFileSync(join(project, "main.ts"), lines.join("\n"));
       writeFileSync(join(project, "package.json"), JSON.stringify({ type }));
       const compilerOptions = { ...resolution, target: "es2022", types: ["node"], noEmit: true };
-      const config = { compilerOptions: { ...compilerOptions, strict: true, skipLibCheck: true } };
+      // Without skipLibCheck, so that our declarations and all that they import are checked.
+      const config = { compilerOptions: { ...compilerOptions, strict: true } };
       writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
       const tsc = join(typescripts[typescript](), "bin/tsc");
       const { stdout } = await execa(process.execPath, [tsc, "-p", project], { reject: false });

@@ -64,8 +64,19 @@ export interface CallPlace {
   readonly folder: string;
 }
 
+/** Declared here because the package's own types need those of picomatch, which users do not have. */
+interface Globbing {
+  escapePath(path: string): string;
+  globSync(
+    pattern: string,
+    options?: Partial<
+      Record<"absolute" | "onlyFiles" | "onlyDirectories" | "expandDirectories" | "dot", boolean>
+    >,
+  ): string[];
+}
+
 /** @internal Loaded when the first pattern is met, since most programs have none. */
-export const tinyglobby = () =>
+export const tinyglobby = (): Globbing =>
   createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
 
 /** @throws CommandInputError for a place that no input fills */
