@@ -81,6 +81,7 @@ function runText(run: RunDescription, name: string | undefined): string {
   const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
     ["function", run.function],
+    ...ownerRows(run),
     ...detachedRows(run),
     ["started", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
     ["calls", calls === null ? "not known in advance" : String(calls)],
@@ -94,6 +95,9 @@ function runText(run: RunDescription, name: string | undefined): string {
   ];
   return linesText(rows) + failuresText(run) + adviceText(run, name);
 }
+
+const ownerRows = ({ owner }: RunDescription): [string, string][] =>
+  owner === null ? [] : [["owner", owner]];
 
 function detachedRows({ detached }: RunDescription): [string, string][] {
   if (detached === null) return [];
@@ -196,11 +200,12 @@ function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): str
 }
 
 function goOnText(run: RunDescription, name?: string): string {
-  const { folder, failed, missing, computedBy, detached } = run;
+  const { folder, failed, missing, computedBy, detached, owner } = run;
   // On another machine a coordinator that has died seems alive for a while.
   if (computedBy !== null && detached === null) {
     return `being computed by process ${computedBy.pid} on ${computedBy.host}\n`;
   }
+  if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
   return `to resume: npx @acme/acme resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
 }

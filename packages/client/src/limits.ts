@@ -373,6 +373,8 @@ export const recordLimits = Object.freeze({
   errorFiles: 1_000,
   /** How long git may take to tell the commit. */
   gitMs: 3_000,
+  /** For looking up the name of the user who owns a run. */
+  userNameMs: 5_000,
 });
 
 /** Bounds of detached runs. */

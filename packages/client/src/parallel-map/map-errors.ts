@@ -353,3 +353,33 @@ export class RunDetachedError extends AcmeError {
     this.path = path;
   }
 }
+
+/** Thrown when another user's run is cancelled or taken over, or the user declines to execute its code. */
+export class OtherUsersRunError extends AcmeError {
+  readonly code = "OTHER_USERS_RUN";
+  /** Path of the run folder. */
+  readonly path: string;
+  /** Name of the user who owns the run. */
+  readonly owner: string;
+
+  constructor(path: string, owner: string, consequence: string) {
+    super(`the run in ${path} belongs to ${owner}: ${consequence}`);
+    this.path = path;
+    this.owner = owner;
+  }
+}
+
+/** Thrown before a run folder is changed, if a symbolic link in it could lead the change elsewhere. */
+export class RunFolderLinkError extends AcmeError {
+  readonly code = "RUN_FOLDER_LINK";
+  /** Path of the link. */
+  readonly path: string;
+
+  constructor(path: string) {
+    super(
+      `${path} is a symbolic link, and acme does not write or delete through links in a run folder: ` +
+        "remove the link, or replace it with what it points to",
+    );
+    this.path = path;
+  }
+}

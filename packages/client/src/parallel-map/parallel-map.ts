@@ -18,12 +18,14 @@ import {
 } from "./compute-options.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import {
+  findRun,
   type RestoredRun,
   restoreRun,
   type WhichMap,
   whichMapNames,
 } from "./folder/describe-run.js";
 import { resumedOptions } from "./folder/earlier-options.js";
+import { confirmOthersCode } from "./folder/run-author.js";
 import {
   callArguments,
   countedInputs,
@@ -143,9 +145,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
 
   /**
    * Loads the function and inputs of an existing run from its folder. The map's `compute()` resumes that run.
+   * Loading another user's run executes their code, so it names them and asks first if there is a terminal.
    *
    * @param dir - the run folder, relative to the working directory
-   * @throws NoRunError if there is no run, FunctionShipError if its function cannot be loaded
+   * @throws NoRunError if there is no run, FunctionShipError if its function cannot be loaded, OtherUsersRunError if
+   *   the user declines
    * @example
    * ```ts
    * const pmap = await ParallelMap.open("results");
@@ -158,6 +162,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<ParallelMap<readonly unknown[], unknown>> {
     expectKind(["the folder of a run", dir], "text", 'ParallelMap.open("results")');
     checkOptions(whichMapNames, which);
+    await confirmOthersCode(await findRun(dir, which), which.interactive ?? true);
     const { fn, inputs, ...earlier } = await restoreRun(dir, which);
     return ParallelMap.#of(fn, () => inputs, earlier);
   }
@@ -180,7 +185,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<Computed<unknown, "files", E>> {
     const { update, plan, acceptNewCode } = options.resume ?? {};
     const { name, fn, reload = update || plan || acceptNewCode, ...rest } = options;
-    const pmap = await ParallelMap.open(dir, { name, fn, reload });
+    const pmap = await ParallelMap.open(dir, { name, fn, reload, interactive: rest.interactive });
     return pmap.compute<"files", E>(rest);
   }
 

@@ -14,7 +14,7 @@ import { OwnerToken, releaseDead } from "../folder/run-owner.js";
 import { takeInputs } from "../inputs.js";
 import { MapRun } from "../map-run.js";
 import type { Coordinator } from "./coordinator-facts.js";
-import { endRun, watchUntil } from "./end-run.js";
+import { endRun, removePrivateFiles, watchUntil } from "./end-run.js";
 import {
   type CoordinatorState,
   coordinatorProgram,
@@ -76,6 +76,8 @@ async function supervise(run: Request): Promise<void> {
     const [code, signal] = await once(spawn(process.execPath, argv, { stdio: "inherit" }), "exit");
     if (code !== 0) say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
   }
+  // The coordinator may have been killed right after it recorded the end.
+  await removePrivateFiles(run);
 }
 
 async function inJob(run: Request, job: string): Promise<void> {

@@ -2,11 +2,12 @@
 // that watches it, or a user who cancels it or waits for it.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync } from "node:fs";
+import { constants, existsSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clustersFolder } from "@acme/credentials";
+import { standardError } from "@acme/runtime";
 import { give } from "../../command/start-program.js";
 import { detachLimits } from "../../limits.js";
 import {
@@ -18,9 +19,11 @@ import {
   type WhichRun,
 } from "../folder/describe-run.js";
 import { updateContainer } from "../folder/maintenance.js";
+import { otherAuthorOf } from "../folder/run-author.js";
 import { isOwned, releaseDead } from "../folder/run-owner.js";
-import { namesIn } from "../folder/run-paths.js";
-import { NoRunError } from "../map-errors.js";
+import { mainRecords, namesIn } from "../folder/run-paths.js";
+import { isLink, refuseLinks } from "../folder/run-trust.js";
+import { NoRunError, OtherUsersRunError } from "../map-errors.js";
 import {
   logOf,
   type Request,
@@ -31,26 +34,51 @@ import {
   type Submission,
   write,
 } from "./records.js";
-import { hasEnded, jobsOf, statusOf, submissionIn } from "./status.js";
+import { type DetachedStatus, hasEnded, jobsOf, statusOf } from "./status.js";
+import { type FoundSubmission, submissionIn } from "./submission.js";
 
-/** @param ownJob - the job in which this process runs, which ends by itself */
+/**
+ * @param run - from `submissionIn` or the private folder, never straight from a run folder
+ * @param ownJob - the job in which this process runs, which ends by itself
+ */
 export async function endRun(run: Submission, end: RunEnd, ownJob?: string): Promise<void> {
   const jobs = jobsOf(run);
-  const request = readJson<Request>(requestPath(run.kept.folder));
   // Until the end is recorded, a successor can finish this if the time is up.
   await jobs?.cancel(({ isCoordinator }) => !isCoordinator);
-  const isThere = existsSync(run.records);
+  const isThere = isInItsFolder(run);
   if (isThere && read(run, "-end") === undefined) {
-    await releaseDead(run.records, read(run, "-state") ?? {});
-    await updateContainer(run.folder, run).catch(() => {});
-    if (request?.thenCommand && (await write(run, "-then", true))) await runThen(request, end);
+    // A full disk or a command that cannot start must not keep the run from ending.
+    await conclude(run, end).catch((error: Error) => {
+      standardError.write(
+        `acme: WARNING: while ending the run in ${run.folder}: ${error.message}\n`,
+      );
+    });
   }
   await jobs?.cancel(({ name }) => name !== ownJob);
-  if (isThere) await write(run, "-end", end);
-  for (const name of await namesIn(clustersFolder())) {
-    if (name.startsWith(run.kept.name)) await remove(join(clustersFolder(), name));
+  try {
+    if (isThere) await write(run, "-end", end);
+  } finally {
+    await removePrivateFiles(run);
   }
-  await remove(run.kept.folder);
+}
+
+/** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
+const isInItsFolder = (run: Submission): boolean =>
+  ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
+
+async function conclude(run: Submission, end: RunEnd): Promise<void> {
+  const request = readJson<Request>(requestPath(run.kept.folder));
+  await releaseDead(run.records, read(run, "-state") ?? {});
+  await updateContainer(run.folder, run).catch(() => {});
+  if (request?.thenCommand && (await write(run, "-then", true))) await runThen(request, end);
+}
+
+/** Removes the stored environment of a run and the credentials of its clusters. */
+export async function removePrivateFiles({ kept }: Submission): Promise<void> {
+  await remove(kept.folder);
+  for (const name of await namesIn(clustersFolder())) {
+    if (name.startsWith(kept.name)) await remove(join(clustersFolder(), name));
+  }
 }
 
 const remove = (folder: string) => rm(folder, { recursive: true, force: true });
@@ -63,7 +91,8 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
     ...{ ACME_CALLS: `${calls}`, ACME_DONE: `${done}`, ACME_FAILED: `${failed}` },
   };
   const head = `${run.folder}: ${state}, ${done} of ${calls} calls done, ${failed} failed`;
-  const log = await open(logOf(run), "a");
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
+  const log = await open(logOf(run), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW);
   const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
     ...{ env, cwd: existsSync(run.cwd) ? run.cwd : run.folder },
     stdio: ["pipe", log.fd, log.fd],
@@ -79,22 +108,36 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
  *
  * @param dir - the run folder, or the map
  * @returns the final state of the run; a run that had already ended is left unchanged
- * @throws NoRunError if the run was not detached; JobClusterError if jobs remain in the queue
+ * @throws NoRunError if the run was not detached; OtherUsersRunError if it is another user's; JobClusterError if jobs
+ *   remain in the queue
  * @example
  * ```ts
  * const { done, calls } = await cancelRun("fits");
  * ```
  */
 export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
-  const { paths } = await findRun(folderOf(dir), which);
-  const run = submissionIn(paths.records);
+  const known = await findRun(folderOf(dir), which);
+  const { paths } = known;
+  const run = submissionIn(paths);
+  const owner = run === undefined ? otherAuthorOf(known) : run.otherOwner;
+  if (owner !== undefined) {
+    throw new OtherUsersRunError(
+      paths.folder,
+      owner,
+      "only they can cancel it; nothing was changed",
+    );
+  }
   if (run === undefined) {
     throw new NoRunError(
       paths.folder,
       "is not detached: stop the process that computes it instead",
     );
   }
-  if (read(run, "-end") !== undefined) return describeRun(dir, which);
+  if (read(run, "-end") !== undefined) {
+    await removePrivateFiles(run);
+    return describeRun(dir, which);
+  }
+  refuseLinks(paths);
   // First, so that a successor that starts now obeys it.
   await write(run, "-cancel", true);
   const jobs = jobsOf(run);
@@ -121,14 +164,16 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
  */
 export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
   const { paths } = await findRun(folderOf(dir), which);
-  const run = submissionIn(paths.records);
+  const run = submissionIn(paths);
   if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
   else await watchUntil(run, () => false);
   return describeRun(dir, which);
 }
 
+export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
+
 /** Returns when the run has ended or `isEnough` says so. It ends a run that has died unnoticed. */
-export async function watchUntil(run: Submission, isEnough: () => boolean): Promise<void> {
+export async function watchUntil(run: FoundSubmission, isEnough: () => boolean): Promise<void> {
   const { lookMs, queueMs } = detachLimits;
   const startMs = performance.now();
   for (let askAtMs = 0; !read(run, "-end") && !isEnough(); await sleep(lookMs)) {
@@ -136,7 +181,8 @@ export async function watchUntil(run: Submission, isEnough: () => boolean): Prom
     if (nowMs < askAtMs) continue;
     askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
     const status = await statusOf(run);
-    if (hasEnded(status))
-      return endRun(run, { state: status.state, cause: status.cause } as RunEnd);
+    if (hasEnded(status) && !read(run, "-end")) return endRun(run, endOf(status));
   }
+  // Whoever recorded the end may have been killed right afterwards.
+  if (read(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
 }

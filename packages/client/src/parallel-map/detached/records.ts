@@ -78,7 +78,8 @@ interface Contents {
 
 type Place = Pick<Submission, "records">;
 
-const pathOf = ({ records }: Place, part: keyof Contents) => join(records, `detached${part}.json`);
+export const pathOf = ({ records }: Place, part: keyof Contents) =>
+  join(records, `detached${part}.json`);
 
 export const logOf = ({ records }: Place): string => join(records, "coordinator.log");
 
@@ -97,8 +98,15 @@ export async function writeJson(path: string, value: unknown, replace = true): P
   return (await publishBytes(path, [Buffer.from(JSON.stringify(value))], { replace })).published;
 }
 
-export const read = <P extends keyof Contents>(place: Place, part: P): Contents[P] | undefined =>
-  readJson(pathOf(place, part));
+/** Undefined also for a damaged record. Its content is unchecked: see `submissionIn`. */
+export function read<P extends keyof Contents>(place: Place, part: P): Contents[P] | undefined {
+  try {
+    return readJson<Contents[P]>(pathOf(place, part)) ?? undefined;
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    throw error;
+  }
+}
 
 /** Only the state is ever replaced. @returns false if another process was first */
 export const write = <P extends keyof Contents>(place: Place, part: P, value: Contents[P]) =>

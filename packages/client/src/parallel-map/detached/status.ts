@@ -1,21 +1,20 @@
-// How a detached run is, from its records and the queue. Changes nothing but the records of one that has
-// ended, when the run is taken up again.
+// How a detached run is, from its records and the queue.
+// Changes nothing.
 import { readFile } from "node:fs/promises";
 import { providerNamed, type RunJob, type RunJobs } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import { detachLimits } from "../../limits.js";
-import { isOwned, releaseDead } from "../folder/run-owner.js";
-import { RunDetachedError } from "../map-errors.js";
+import { isOwned } from "../folder/run-owner.js";
 import {
   type CoordinatorState,
   dashboardPath,
-  forgetDetached,
   logOf,
   type RunEnd,
   read,
   readJson,
   type Submission,
 } from "./records.js";
+import type { FoundSubmission } from "./submission.js";
 
 /** The status of a detached run, as reported by {@link describeRun}. */
 export interface DetachedStatus {
@@ -49,16 +48,9 @@ export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
   throw new NoClusterError(`this run has jobs of ${batchSystem}: import @acme/acme to reach them`);
 }
 
-/** Undefined if the run was not detached, or is a copy of one that had not ended. */
-export function submissionIn(records: string): Submission | undefined {
-  const run = read({ records }, "");
-  if (run === undefined || run.records === records) return run;
-  return read({ records }, "-end") && { ...run, records };
-}
-
 /** @param counts - calls that have ended, and that have not */
 export async function statusOf(
-  run: Submission,
+  run: FoundSubmission,
   counts = { ended: 0, missing: 0 },
 ): Promise<DetachedStatus> {
   const log = logOf(run);
@@ -71,7 +63,14 @@ export async function statusOf(
   }
 }
 
-async function lookAt(run: Submission, { ended, missing }: { ended: number; missing: number }) {
+async function lookAt(
+  run: FoundSubmission,
+  { ended, missing }: { ended: number; missing: number },
+) {
+  if (run.otherOwner !== undefined) {
+    const cause = `it has not recorded an end, and only ${run.otherOwner} can ask about its jobs`;
+    return { state: "unknown", cause } as const;
+  }
   const dashboard = readJson<DetachedStatus["dashboard"]>(dashboardPath(run));
   const all = (await jobsOf(run)?.list()) ?? [];
   const state = read(run, "-state") ?? {};
@@ -79,7 +78,7 @@ async function lookAt(run: Submission, { ended, missing }: { ended: number; miss
   const own = all.filter(({ isCoordinator }) => isCoordinator);
   const alive = own.filter(({ isOver, isHopeless }) => !isOver && !isHopeless);
   const job = alive.find(({ isWaiting }) => !isWaiting) ?? alive[0];
-  const lives = isProcess ? (await isOwned(run.kept.folder)) || (await isOwned(run.records)) : job;
+  const lives = isProcess ? await hasProcess(run) : job;
   if (!lives) {
     const cause = await causeOf(run, state, isProcess ? undefined : own);
     return { state: read(run, "-cancel") ? "cancelled" : "died", cause } as const;
@@ -95,6 +94,12 @@ async function lookAt(run: Submission, { ended, missing }: { ended: number; miss
     pace && ended > pace.ended && (Date.now() - pace.sinceMs) / (ended - pace.ended);
   const secondsLeft = perCallMs ? Math.round((missing * perCallMs) / 1_000) : undefined;
   return { state: "running", coordinator, jobs, secondsLeft, dashboard } as const;
+}
+
+async function hasProcess({ kept, keptElsewhere, records }: FoundSubmission): Promise<boolean> {
+  if ((await isOwned(kept.folder)) || (await isOwned(records))) return true;
+  if (keptElsewhere === undefined) return false;
+  return isOwned(keptElsewhere, { mayWrite: false }).catch(() => false);
 }
 
 /** @param jobs - its coordinator jobs that the queue still knows; undefined: it had a process */
@@ -114,17 +119,4 @@ export async function lastWords(run: Submission, { error }: CoordinatorState): P
   const output = await readFile(logOf(run), "utf8").catch(() => "");
   const words = error ?? output.trimEnd().split("\n").slice(-detachLimits.logLines).join("\n");
   return words === "" ? "" : `; its last output:\n${words}`;
-}
-
-/** Nobody owns the folder between two coordinators, and yet it is in use. @throws RunDetachedError */
-export async function takeOverDetached(records: string): Promise<void> {
-  const run = submissionIn(records);
-  if (run !== undefined) {
-    const status = await statusOf(run);
-    if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
-    // Workers of a run that died may still make calls, with the code of that time.
-    if (read(run, "-end") === undefined) await jobsOf(run)?.cancel(() => true);
-    await releaseDead(records, read(run, "-state") ?? {});
-  }
-  if (read({ records }, "") !== undefined) await forgetDetached({ records });
 }

@@ -5,8 +5,6 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, open, rm } from "node:fs/promises";
 import { hostname } from "node:os";
-import { join } from "node:path";
-import { clustersFolder } from "@acme/credentials";
 import { standardError } from "@acme/runtime";
 import { shellQuote } from "@acme/runtime/text";
 import { provideCluster, providerNamed, startLocalCluster } from "../../cluster-provider.js";
@@ -28,6 +26,7 @@ import {
   writeJson,
 } from "./records.js";
 import { jobsOf } from "./status.js";
+import { keptOf } from "./submission.js";
 
 /** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
 export interface DetachOptions
@@ -131,8 +130,7 @@ async function checkedRequest(
     throw new NoClusterError(`a run on ${batchSystem} cannot be detached: use compute() instead`);
   }
   const id = randomUUID();
-  const name = `run-${id.slice(0, 13)}`;
-  const kept = { name, folder: join(clustersFolder(), "..", "detached", name) };
+  const kept = keptOf(id);
   const { folder, records } = paths;
   const run = { id, kept, folder, records, name: paths.name, batchSystem, host: hostname() };
   const inJob =

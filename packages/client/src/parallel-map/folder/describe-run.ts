@@ -13,7 +13,8 @@ import { nameText } from "../advice.js";
 import { readFrames } from "../calls/frame-files.js";
 import { holdsNothing, type WrittenResult } from "../calls/result-files.js";
 import type { ComputeMapOptions } from "../compute-options.js";
-import { type DetachedStatus, statusOf, submissionIn } from "../detached/status.js";
+import { type DetachedStatus, statusOf } from "../detached/status.js";
+import { submissionIn } from "../detached/submission.js";
 import { plainEntries } from "../given-arguments.js";
 import type { Inputs } from "../inputs.js";
 import { NoRunError, SerializedFileError, systemCodeOf } from "../map-errors.js";
@@ -23,6 +24,7 @@ import { type ContainerFields, fieldsIn, resultsInside } from "./container.js";
 import { earlierOptions } from "./earlier-options.js";
 import { callsIn, currentFiles, resultNames } from "./found-results.js";
 import { Journal } from "./journal.js";
+import { otherAuthorOf } from "./run-author.js";
 import {
   givenArguments,
   isInContainer,
@@ -74,12 +76,15 @@ export interface WhichMap extends WhichRun {
    * with `update`, `plan` or `acceptNewCode`.
    */
   readonly reload?: boolean | undefined;
+  /** Whether to ask on a terminal before the code of another user's run is loaded; default true. */
+  readonly interactive?: boolean | undefined;
 }
 
 export const whichMapNames = Object.keys({
   name: true,
   fn: true,
   reload: true,
+  interactive: true,
 } satisfies All<WhichMap>);
 
 /** @throws NoRunError if there is none, or several and no name */
@@ -200,6 +205,8 @@ export interface RunDescription {
   readonly name: string;
   /** Start time of the run, in ISO 8601 format. */
   readonly created: string;
+  /** Name of the user who owns the run; null if it is your own. */
+  readonly owner: string | null;
   /** How the results are stored. */
   readonly output: "files" | "single" | "serialized";
   /** Total number of calls; null until lazy inputs are exhausted. */
@@ -264,7 +271,8 @@ export async function describeRun(
   const { name, count: calls, created, output = "files" } = run;
   const { files, done, failures, written, usages } = await endedCalls(known);
   const ended = done.size + failures.length;
-  const submitted = submissionIn(paths.records);
+  const submitted = submissionIn(paths);
+  const owner = submitted ? submitted.otherOwner : otherAuthorOf(known);
   const held = await inspectFile(paths.container, ["result_0"]);
   const all = [...files.values()].map((file) => join(paths.payload, file));
   const count = calls ?? Math.max(callsIn(written, files), (failures.at(-1)?.index ?? -1) + 1);
@@ -275,6 +283,7 @@ export async function describeRun(
     function: run.function,
     name,
     created,
+    owner: owner ?? null,
     output,
     calls,
     done: done.size,
@@ -282,8 +291,8 @@ export async function describeRun(
     missing: calls === null ? null : calls - ended,
     notHdf5: output === "files" ? await countApart(files, written) : 0,
     fields: fieldsIn(held) ?? null,
-    // Of a folder that may not be written to, a machine elsewhere cannot be told.
-    computedBy: (await ownerOf(paths.records).catch(() => undefined)) ?? null,
+    // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
+    computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,

@@ -9,6 +9,7 @@ import { CallUsages } from "../call-usages.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { JobSize } from "../core/state.js";
 import { systemCodeOf } from "../map-errors.js";
+import { isFileName } from "./run-trust.js";
 
 /** Where and how one call ran; all that is known of it. */
 export interface CallFacts extends CallUsage {
@@ -229,5 +230,8 @@ function isEntry(value: unknown): value is JournalEntry {
   if (value.state === "failed" || value.state === "outdated" || value.state === "larger")
     return true;
   if (value.state !== "done" || !("file" in value) || !("bytes" in value)) return false;
-  return typeof value.file === "string" && Number.isSafeInteger(value.bytes);
+  // These names are joined to the folder of the results, to be written and deleted.
+  const apart = ("apart" in value && value.apart) || [];
+  if (!Array.isArray(apart) || ![value.file, ...apart].every(isFileName)) return false;
+  return Number.isSafeInteger(value.bytes);
 }

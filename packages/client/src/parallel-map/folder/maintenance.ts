@@ -11,7 +11,7 @@ import { decodeValue } from "@acme/serialize";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import { readFrames } from "../calls/frame-files.js";
-import { RunInUseError, systemCodeOf } from "../map-errors.js";
+import { RunFolderLinkError, RunInUseError, systemCodeOf } from "../map-errors.js";
 import { byPosition } from "../rerun/match-calls.js";
 import { countInside, endContainer, fieldsIn, holdResults, removeCopied } from "./container.js";
 import type { ContainerContent, WrittenResults } from "./container-results.js";
@@ -23,6 +23,7 @@ import { revisionAttributes } from "./provenance.js";
 import { givenArguments, isInContainer, type KnownRun, writeRunFile } from "./run-description.js";
 import { isOwned, OwnerToken } from "./run-owner.js";
 import { isRunFolderName, mainRecords, namesIn } from "./run-paths.js";
+import { refuseLinks } from "./run-trust.js";
 import { promoteLeftOver } from "./staged-results.js";
 
 /**
@@ -63,9 +64,10 @@ export async function contentOf(
   return { paths, layout, kind, attributes, isLinked, ...ofCalls };
 }
 
-/** Has `work` done while this process owns the run. @throws RunInUseError */
+/** Has `work` done while this process owns the run. @throws RunInUseError, RunFolderLinkError */
 async function asOwner<T>(known: KnownRun, work: () => Promise<T>): Promise<T> {
   const { paths } = known;
+  refuseLinks(paths);
   const owner = await OwnerToken.claim(paths.records);
   try {
     if (existsSync(paths.staging)) {
@@ -98,7 +100,8 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
     await asOwner(known, async () => endContainer(await contentOf(known, { copies: false })));
     return true;
   } catch (error) {
-    if (error instanceof RunInUseError || isReadOnly(error)) return false;
+    if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
+    if (isReadOnly(error)) return false;
     throw error;
   }
 }

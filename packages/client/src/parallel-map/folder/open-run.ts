@@ -11,7 +11,7 @@ import { mapLimits } from "../../limits.js";
 import type { WrittenResult } from "../calls/result-files.js";
 import type { StorageRules } from "../calls/result-values.js";
 import { type MapPlan, storageRules } from "../compute-options.js";
-import { takeOverDetached } from "../detached/status.js";
+import { takeOverDetached } from "../detached/take-over.js";
 import { InputsChangedError, OutputExistsError } from "../map-errors.js";
 import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
 import type { HashFiles } from "../rerun/file-records.js";
@@ -48,6 +48,7 @@ import {
   removeTemporaries,
   runPaths,
 } from "./run-paths.js";
+import { refuseLinks } from "./run-trust.js";
 import { promoteLeftOver, stagedResults } from "./staged-results.js";
 import { storedCodeOf } from "./stored-code.js";
 
@@ -88,7 +89,8 @@ export interface OpenRun extends KnownRun, Pick<Comparison, "files" | "products"
 export async function openRun(map: MapOnDisk): Promise<OpenRun> {
   const packed = await pack(map);
   const { paths, isGuest } = await placeInFolder(map);
-  if (map.coordinator === undefined) await takeOverDetached(paths.records);
+  refuseLinks(paths);
+  if (map.coordinator === undefined) await takeOverDetached(paths);
   await mkdir(paths.records, { recursive: true });
   const owner = await OwnerToken.claim(paths.records);
   let journal = new Journal();

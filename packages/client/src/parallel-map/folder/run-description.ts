@@ -27,6 +27,7 @@ import {
   type RunPaths,
   runPaths,
 } from "./run-paths.js";
+import { isCount, isFileName } from "./run-trust.js";
 
 /** What is written; `schema` changes when an older reader would misunderstand. */
 export interface RunFile {
@@ -90,6 +91,10 @@ export async function knownRun(run: RunFile, folder: string, isGuest: boolean): 
     if (revision)
       throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
   }
+  // They become parts of file names.
+  if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isCount)) {
+    throw new NoRunError(paths.calls, "is damaged: the number of a call is not valid");
+  }
   return { run: { ...run, place }, rules: rulesOf(run), paths, calls };
 }
 
@@ -116,7 +121,14 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
     const why = `was written by a newer version (schema ${run.schema}): use that one`;
     throw new NoRunError(path, why);
   }
-  // Paths are made of it, which must not lead out of the folder.
+  // Paths are made of these, which must not lead out of the folder.
+  const isHash = (hash: unknown) => hash === undefined || isFileName(hash);
+  const hasCode =
+    Array.isArray(run.code) &&
+    run.code.every((one) => one && isHash(one.sha256) && isHash(one.stored));
+  if (!isCount(run.revision ?? 0) || !hasCode) {
+    throw new NoRunError(path, "is damaged: its revision or the hash of its code is not valid");
+  }
   if (fileNameOf({ name: String(run.name) }) === run.name) return run;
   throw new NoRunError(
     path,

@@ -2,13 +2,15 @@
 // is made once, by a hard link that succeeds for one process only, and never again, so that of two who
 // find a dead owner one wins.
 
-import { type FileHandle, open, readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { randomUUID } from "node:crypto";
+import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
-import { join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
 import { recordLimits } from "../../limits.js";
 import { RunFolderLostError, RunInUseError, systemCodeOf } from "../map-errors.js";
+import { isLink } from "./run-trust.js";
 
 interface Token {
   readonly host: string;
@@ -118,17 +120,23 @@ export class OwnerToken {
   }
 }
 
+interface Look {
+  /** Whether a temporary file may be made in the folder, to read the clock of its file system. */
+  readonly mayWrite?: boolean;
+}
+
 /** Whether a living process works on the run with these records. */
-export const isOwned = async (folder: string): Promise<boolean> =>
-  (await ownerOf(folder)) !== undefined;
+export const isOwned = async (folder: string, look?: Look): Promise<boolean> =>
+  (await ownerOf(folder, look)) !== undefined;
 
 /** The living process that works on the run with these records. */
 export async function ownerOf(
   folder: string,
+  look?: Look,
 ): Promise<Pick<RunInUseError, "host" | "pid"> | undefined> {
   try {
     const newest = (await numbersIn(folder)).at(-1);
-    if (newest !== undefined) await refuseLiving(folder, newest);
+    if (newest !== undefined) await refuseLiving(folder, newest, look);
     return undefined;
   } catch (error) {
     if (error instanceof RunInUseError) return { host: error.host, pid: error.pid };
@@ -148,7 +156,9 @@ export async function releaseDead(
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid || host === hostname())
     return;
-  await writeFile(path, JSON.stringify({ ...token, released: true }));
+  // Replaced, not written in place: it may be a link.
+  const released = Buffer.from(JSON.stringify({ ...token, released: true }));
+  await publishBytes(path, [released], { replace: true });
 }
 
 async function numbersIn(folder: string): Promise<number[]> {
@@ -160,7 +170,7 @@ async function numbersIn(folder: string): Promise<number[]> {
   return numbers.sort((a, b) => a - b);
 }
 
-async function refuseLiving(folder: string, number: number): Promise<void> {
+async function refuseLiving(folder: string, number: number, look?: Look): Promise<void> {
   const path = tokenPath(folder, number);
   let token: Token;
   try {
@@ -171,7 +181,7 @@ async function refuseLiving(folder: string, number: number): Promise<void> {
   }
   if (token.released) return;
   const lives =
-    token.host === hostname() ? await livesHere(token) : await spokeLately(folder, path);
+    token.host === hostname() ? await livesHere(token) : await spokeLately(folder, path, look);
   if (lives) throw new RunInUseError(folder, token);
 }
 
@@ -182,10 +192,18 @@ async function livesHere({ pid, birth }: Token): Promise<boolean> {
 }
 
 /** Measured by the file system's own clock, which hosts need not agree with. */
-async function spokeLately(folder: string, path: string): Promise<boolean> {
-  const probe = join(folder, `.probe.${process.pid}.0.tmp`);
+async function spokeLately(
+  folder: string,
+  path: string,
+  { mayWrite = true }: Look = {},
+): Promise<boolean> {
+  const isLinked =
+    isLink(folder) || (basename(dirname(folder)) === ".acme" && isLink(dirname(folder)));
+  if (!mayWrite || isLinked) return Date.now() - (await stat(path)).mtimeMs < recordLimits.silentMs;
+  // A new file, so that no link of that name is followed.
+  const probe = join(folder, `.probe.${process.pid}.${randomUUID()}.tmp`);
   try {
-    await (await open(probe, "w")).close();
+    await (await open(probe, "wx")).close();
     const [now, then] = [await stat(probe), await stat(path)];
     return now.mtimeMs - then.mtimeMs < recordLimits.silentMs;
   } catch (error) {

@@ -8,6 +8,7 @@ import { resultNames } from "./found-results.js";
 import type { DoneEntry, Journal } from "./journal.js";
 import type { KnownRun } from "./run-description.js";
 import type { RunPaths } from "./run-paths.js";
+import { isFileName } from "./run-trust.js";
 
 /**
  * Moves one result to its name. The journal is written first: a crash in between leaves the result in
@@ -44,7 +45,9 @@ export async function stagedResults(
     const told = journal.done.get(i);
     // Without flushing, only a checksum in the journal shows that a file is whole.
     const isRight = told === undefined ? run.fsync : told.crc32 === result?.crc32;
-    if (result !== undefined && isRight) found.set(i, result);
+    // The names of its further files come from the file itself, and are moved.
+    const hasOwnParts = (result?.apart ?? []).every(isFileName);
+    if (result !== undefined && isRight && hasOwnParts) found.set(i, result);
   }
   return found;
 }
