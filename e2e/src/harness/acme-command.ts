@@ -1,12 +1,14 @@
 // The command `acme` as a user types it in a folder, and what it says of a detached run.
 // Asserts nothing itself.
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { RunDescription } from "@acme/client";
 import { execa } from "execa";
 
-const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
+export const program = fileURLToPath(
+  new URL("../../../packages/acme/bin/acme.js", import.meta.url),
+);
 
 export class AcmeCommand {
   readonly cwd: string;
@@ -21,6 +23,31 @@ export class AcmeCommand {
   run(...words: string[]) {
     const options = { cwd: this.cwd, env: this.#env, reject: false, detached: true } as const;
     return execa(process.execPath, [program, ...words], options);
+  }
+
+  /** Kills what a command of `run` has left in its session, as a logout does. */
+  endSession({ pid: leader }: { readonly pid?: number | undefined }): void {
+    for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
+      try {
+        const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+        const [, , , session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+        if (Number(session) === leader) process.kill(Number(pid), "SIGKILL");
+      } catch {
+        // It has just ended.
+      }
+    }
+  }
+
+  /** The supervisor of the run in this folder, by the id that it has recorded; undefined if it has left. */
+  supervisorOf(folder: string): number | undefined {
+    const { kept } = JSON.parse(this.lines(`${folder}/.acme/detached.json`).join(""));
+    const { pid } = JSON.parse(readFileSync(join(kept.folder, "owner-1.json"), "utf8"));
+    try {
+      // Another process may have got the id since.
+      return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(kept.folder) ? pid : undefined;
+    } catch {
+      return undefined;
+    }
   }
 
   async describe(folder: string): Promise<RunDescription> {

@@ -1,10 +1,12 @@
 // Detached maps without a batch system: a background process makes the calls, and starts again if it crashes.
-import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
+import { chownSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { AcmeCommand } from "../harness/acme-command.js";
+import { AcmeCommand, program } from "../harness/acme-command.js";
+import { skipWithReason } from "../skip-with-reason.js";
+import { inTerminal, needTerminal } from "../terminal.js";
 
 let acme: AcmeCommand;
 const put = (name: string, text = "") => writeFileSync(join(acme.cwd, name), text);
@@ -30,7 +32,7 @@ afterEach(async () => {
 async function detachAndHold(): Promise<void> {
   const submitting = acme.run(...detach);
   expect((await submitting).stderr).toMatch(/background process/);
-  await execa("pkill", ["-9", "-s", `${submitting.pid}`], { reject: false });
+  acme.endSession(submitting);
   await expect.poll(async () => (await acme.describe("out")).done, soon).toBe(3);
   await expect.poll(() => acme.lines("began"), soon).toHaveLength(4);
 }
@@ -59,6 +61,38 @@ it("keeps finished results when cancelled, and can be resumed", async () => {
   release();
   expect((await acme.run("resume", "out")).exitCode).toBe(0);
   expect(await acme.describe("out")).toMatchObject({ done: 4, detached: null });
+});
+
+it("removes the stored environment of a killed run when it is resumed, and reports its end", async () => {
+  await detachAndHold();
+  const supervisor = acme.supervisorOf("out") as number;
+  process.kill(-supervisor, "SIGKILL");
+  release();
+  await expect.poll(async () => (await acme.describe("out")).detached?.state, soon).toBe("died");
+  expect((await acme.run("resume", "out")).exitCode).toBe(0);
+  expect(readdirSync(join(acme.cwd, "home/detached"))).toEqual([]);
+  expect(acme.lines("then")).toEqual([expect.stringMatching(/^died [34]$/)]);
+});
+
+it("names the owner of another user's run, and asks before it loads their code", async (context) => {
+  await needTerminal(context);
+  if (process.getuid?.() !== 0)
+    skipWithReason(context, "only root can give a file to another user");
+  const loads = 'import fs from "node:fs"; fs.writeFileSync("loaded", "");';
+  put("f.mjs", `${loads} export default (x) => x + fs.constants.F_OK + step; const step = 1;`);
+  await acme.run("map", "f.mjs", ...map.slice(5), "-w", "1");
+  chownSync(join(acme.cwd, "out/.acme/run.json"), 65_534, 65_534);
+  rmSync(join(acme.cwd, "loaded"));
+  const answer = (key: string) =>
+    inTerminal(`${process.execPath} ${program} resume out`, {
+      ...{ columns: 200, cwd: acme.cwd, env: { ACME_HOME: join(acme.cwd, "home") } },
+      answers: [[/execute the code of nobody/, key]],
+    });
+  const declined = await answer("\n");
+  expect(declined).toMatchObject({ exitCode: 1, text: expect.stringContaining("was not resumed") });
+  expect(acme.lines("loaded")).toEqual([]);
+  expect((await answer("y\n")).exitCode).toBe(0);
+  expect(acme.lines("loaded")).toEqual([""]);
 });
 
 it("ends after three crashes without a finished call, and says why", async () => {

@@ -1,5 +1,5 @@
 // Detached maps on SLURM: they outlive their submitter, their coordinators and nodes, and leave no job.
-import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
@@ -49,10 +49,9 @@ it("outlasts two time limits and a node crash of its coordinator", {
   expect((await submitting).exitCode).toBe(0);
   await expect.poll(() => starts().length, long).toBe(1);
   // Neither the session of the submitter nor the process that it left is needed any more.
-  await farm.run("sh", [
-    "-c",
-    `pkill -9 -s ${submitting.pid}; pkill -9 -f 'run-.* [s]upervisor' || true`,
-  ]);
+  acme.endSession(submitting);
+  const supervisor = acme.supervisorOf("out");
+  if (supervisor !== undefined) acme.endSession({ pid: supervisor });
   await expect.poll(() => starts().length, { ...long, timeout: 240_000 }).toBe(3);
   await expect
     .poll(async () => (await acme.describe("out")).detached?.dashboard, long)
@@ -131,9 +130,21 @@ it("says that it died when its jobs were cancelled by hand, and can be resumed",
   const cause = async () => (await acme.describe("out")).detached?.cause;
   await expect.poll(cause, long).toMatch(/job \d+_0, is CANCELLED/);
   rmSync(join(acme.cwd, "holds.1"));
+  const { kept } = JSON.parse(acme.lines("out/.acme/detached.json").join(""));
   await acme.run("resume", "out", "--detach");
+  expect(existsSync(kept.folder)).toBe(false);
   expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual(squares(3));
+});
+
+it("gives jobs the user's locale, and nothing of our queries or of an enclosing job", async () => {
+  const variables = "$LC_ALL$SLURM_TIME_FORMAT$SLURM_BITSTR_LEN$SLURM_MEM_PER_CPU$SLURM_CPU_BIND";
+  put("call.sh", `printf Müller | wc -m > seen; srun echo "[${variables}]" >> seen; echo 0`);
+  const enclosing = { SLURM_JOB_ID: "99999", SLURM_MEM_PER_CPU: "50", SLURM_CPU_BIND: "none" };
+  const env = { ...farm.env, ...enclosing, LANG: "C.UTF-8", LC_ALL: undefined };
+  await new AcmeCommand(acme.cwd, env).run(...map(1, 0));
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
+  expect(acme.lines("seen")).toEqual(["6", "[]"]);
 });
 
 it("is coordinated from the submitting machine where nodes may not submit", async () => {

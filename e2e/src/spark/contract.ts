@@ -114,7 +114,8 @@ export const tellsOfLostDriver: Use = async (cluster, client) => {
   const futures = client.map(slow, [range(100)]);
   const outcome = client.gather(futures).then(String, (error: Error) => error.message);
   await futures[0]?.result();
-  kill(`--parent ${process.pid}`, /SparkSubmit/);
+  // The space keeps it from matching a process of another parent, whose id only begins alike.
+  kill(`--parent ${process.pid} `, /SparkSubmit/);
   expect(await outcome).toMatch(/the Spark driver ended: .*spark\.log/);
   await expectNothingLeft(cluster.applicationId);
 };
