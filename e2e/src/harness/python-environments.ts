@@ -1,6 +1,6 @@
 // The newest releases of what we are compared with, in virtual environments below the user's cache
 // folder, on the Python that the system brings (others may be built without optimisation).
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
@@ -12,6 +12,7 @@ export interface PythonEnvironment {
   readonly versions: Readonly<Record<string, string>>;
 }
 
+const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
 const systemPython = "/usr/bin/python3";
 /** Names of modules are not always those of packages. */
 const importEach = `
@@ -40,7 +41,6 @@ export function install(
   interpreter?: string,
 ): PythonEnvironment {
   const packages = requirements.map((requirement) => requirement.replace(/[<>=].*/, ""));
-  const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), ".cache");
   const version = interpreter === undefined ? "" : `-${versionsOf(interpreter, []).python}`;
   const folder = join(cache, "acme-bench", `${name}${version}`);
   const python = join(folder, "bin", "python");
@@ -63,7 +63,8 @@ export function install(
 
 /** The packages of those environments that tests, soaks and benchmarks share. */
 const shared = {
-  python: ["dask", "distributed", "numpy", "pandas", "pyarrow", "matplotlib"],
+  python: ["dask", "distributed", "numpy", "pandas", "pyarrow", "matplotlib", "joblib"],
+  functions: ["numpy", "pandas", "joblib"],
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
@@ -80,6 +81,26 @@ export type EnvironmentName = keyof typeof shared;
 /** @throws Error with pip's words */
 export const installShared = (name: EnvironmentName, interpreter?: string): PythonEnvironment =>
   install(name, shared[name], interpreter);
+
+/**
+ * An interpreter of one release of Python, such as `"3.9"`: from the PATH, or else from conda-forge.
+ *
+ * @throws Error if there is neither that nor `micromamba`
+ */
+export function interpreterOfRelease(release: string): string {
+  const folder = join(cache, "acme-bench", `interpreter-${release}`);
+  const made = join(folder, "bin", "python");
+  // A shim of pyenv exists also where it does not run.
+  if (spawnSync(`python${release}`, ["-c", "import ensurepip"]).status === 0)
+    return `python${release}`;
+  mkdirSync(join(cache, "acme-bench"), { recursive: true });
+  inTurn(`${folder}.lock`, () => {
+    if (existsSync(made)) return;
+    const channel = ["--override-channels", "--channel", "conda-forge"];
+    run("micromamba", ["create", "--yes", "--prefix", folder, ...channel, `python=${release}`]);
+  });
+  return made;
+}
 
 /** Files of tests that run side by side make one environment once. */
 function inTurn(lock: string, work: () => void): void {

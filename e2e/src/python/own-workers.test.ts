@@ -21,7 +21,7 @@ import {
 } from "@acme/client";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { pythonFor } from "./site.js";
+import { pythonWithPackages, testedPython } from "./tested-python.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "acme-own-python-"));
@@ -30,7 +30,7 @@ const bare = join(folder, "env", "bin", "python");
 let client: Client;
 
 beforeAll(async () => {
-  execFileSync("python3", ["-m", "venv", "--without-pip", join(folder, "env")]);
+  execFileSync(testedPython(), ["-m", "venv", "--without-pip", join(folder, "env")]);
   const cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
   client = await Client.connect(cluster, { closesCluster: true });
 });
@@ -193,7 +193,7 @@ def f(k, base):
     return np.asfortranarray(base.reshape(300, 400)), base[::2].astype("f4"), k`;
   const base = Float64Array.from({ length: 120_000 }, (_, i) => i);
   const outputDir = join(folder, "arrays");
-  const options = { output: "files", outputDir, python: pythonFor(context) } as const;
+  const options = { output: "files", outputDir, python: pythonWithPackages(context) } as const;
   await outcomes(text, [[1, 2, 3], shared(base)], options);
   const plus = base.map((x) => x + 3);
   expect(await (await readResults(outputDir)).value(2)).toEqual([

@@ -303,6 +303,14 @@ export const pythonProcessLimits = Object.freeze({
   /** A process without a call ends after this long; a thread keeps so many, for maps that take turns. */
   idleMs: 10_000,
   idlePerThread: 2,
+  /** A process is replaced once it has grown by this part of a call's memory since its first call, … */
+  grownShare: 0.1,
+  /** … and another call would fill this part, … */
+  fullShare: 0.85,
+  /** … together with the worker itself, which counts for at most this part. */
+  workerShare: 0.4,
+  /** Calls whose random generators are remembered; processes that share a seed do so from the first. */
+  comparedDraws: 1_000,
 });
 
 /** Of the fields of objects, in the container and in the table of a run. */

@@ -29,6 +29,8 @@ export interface CallUsage {
   readonly peakBytes?: number | undefined;
   /** Of a JavaScript function: the CPU time of its thread, and the peak of the whole worker so far. */
   readonly inThread?: true | undefined;
+  /** Of a Python function: digests of the states of generators that it drew from without seeding them. */
+  readonly randomStates?: Readonly<Record<string, string>> | undefined;
 }
 
 /** What programs are told besides; members of an MPI team have none of it. */
@@ -43,6 +45,8 @@ export interface ProgramContext extends TaskContext {
   warn?(text: string): void;
   /** Milliseconds of the call that went into starting a process for many calls, and do not count. */
   setUpMs?: number;
+  /** The call ran out of memory in a process that had made other calls, and is to be started again. */
+  needsNewProcess?: boolean;
   /** What the programs and Python processes of the call have used. */
   usage?: CallUsage | undefined;
   /** A call whose time is over waits for this. */

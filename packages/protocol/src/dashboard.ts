@@ -103,7 +103,7 @@ export interface WorkerStatus {
   readonly processing: number;
   readonly executing: number;
   readonly ready: number;
-  /** Of the worker's processes; null as long as it has not said. */
+  /** Of the worker and the processes that its tasks start; null as long as it has not said. */
   readonly cpuPercent: number | null;
   readonly memoryBytes: number | null;
   readonly memoryLimitBytes: number | null;

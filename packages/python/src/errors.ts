@@ -27,6 +27,7 @@ export class PythonCrashError extends AcmeError {
 function adviceFor(why: string): string {
   if (why.startsWith("cannot")) return "it must have that path on the workers' machines too";
   if (why.includes("SIGKILL")) return "it has probably run out of memory; give workers more";
+  if (why.includes("(143)")) return "it was stopped with SIGTERM";
   return "native code has crashed, or os._exit() was called; see the log of the call";
 }
 

@@ -29,7 +29,7 @@ export {
 } from "./pickle/nodes.js";
 export { readPickle } from "./pickle/read-pickle.js";
 export * from "./pickle/write-pickle.js";
-export { CallProcess, type ServedFunction } from "./processes/call-process.js";
+export { CallProcess, type PackagePlace, type ServedFunction } from "./processes/call-process.js";
 export * from "./processes/function-process.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {

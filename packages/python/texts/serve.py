@@ -9,16 +9,14 @@ from __future__ import annotations
 import contextlib
 import faulthandler
 import functools
+import importlib
 import json
-import linecache
 import os
 import pickle
 import resource
-import signal
 import sys
 import time
 import traceback
-import types
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
@@ -27,57 +25,91 @@ OUT_OF_BAND_BYTES = 65_536
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
-OWN_FILES = (os.path.dirname(sys._getframe().f_code.co_filename), "<_acme_", "<frozen importlib")
+OWN_FILES = (
+    os.path.dirname(sys._getframe().f_code.co_filename),
+    "<_acme_",
+    "<frozen importlib",
+    importlib.__file__,
+)
 
 
-def serve(wire: Any, source: Any, results: Any, fields: Any) -> None:
+def serve(wire: Any, *programs: Any) -> None:
+    source, results, fields, modules, pools, draws, endings = programs
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
-    calls = Calls(source, functools.partial(fields.with_fields, results.stored))
+    ending = endings.Ending()
+    stored = functools.partial(fields.with_fields, results.stored)
+    calls = Calls(source, stored, modules, pools, draws, ending)
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
-    while (request := _next_request(wire)) is not None:
+    request = wire.receive()
+    while request is not None:
         buffers: list[memoryview] = []
+        head: dict[str, Any] = {"outcome": "done"}
         try:
-            outcome = "done", _pickled(step(request), buffers)
+            body = _pickled(step(request), buffers)
             step = calls.call
+            # Those of a failed call wait for the next result, since only results are compared.
+            head["randomStates"] = calls.draws.take() or None
         except BaseException as error:
             buffers.clear()
-            outcome = "failed", json.dumps(_described(error, source)).encode()
+            head["outcome"] = "failed"
+            body = json.dumps(_described(error, source)).encode()
         flush()
         if os.getpid() != pid:
             # The function has forked, and the copy has come back here.
             os._exit(0)
-        head = {"outcome": outcome[0], "buffers": len(buffers), "usage": usage.take()}
-        wire.answer(json.dumps(head).encode(), outcome[1])
-        while buffers:
-            wire.write(buffers.pop(0))
-
-
-def _next_request(wire: Any) -> Sequence[bytes] | None:
-    """Between calls SIGTERM is an ordinary end, at which open files are flushed."""
-    before = signal.signal(signal.SIGTERM, lambda *_: sys.exit(0))
-    request: Sequence[bytes] | None = wire.receive()
-    signal.signal(signal.SIGTERM, signal.SIG_DFL if before is None else before)
-    return request
+        if ending.has_begun:
+            # Whatever the function has made of the interruption is no result.
+            sys.exit(endings.TERMINATED)
+        with ending.between_calls():
+            answer_bytes = len(body) + sum(buffer.nbytes for buffer in buffers)
+            head.update(buffers=len(buffers), usage=usage.take(answer_bytes))
+            wire.answer(json.dumps(head).encode(), body)
+            while buffers:
+                wire.write(buffers.pop(0))
+            request = wire.receive()
+            ending.has_begun = request is None
 
 
 class Calls:
-    def __init__(self, source: Any, stored: Callable[[Any, str], Any]) -> None:
+    def __init__(
+        self,
+        source: Any,
+        stored: Callable[[Any, str], Any],
+        modules: Any,
+        pools: Any,
+        draws: Any,
+        ending: Any,
+    ) -> None:
         self._source = source
         self._stored = stored
+        self._modules = modules
+        self._pools = pools
+        self._draws = draws
+        self._ending = ending
         #: The pickles of the arguments of the call before.
         self._pickles: list[Sequence[bytes]] = []
 
     def load(self, request: Sequence[bytes]) -> None:
         facts = json.loads(request[0])
-        if "text" in facts:
-            facts["module"] = _run_file(facts["text"], facts["filename"], facts.get("path"))
-        else:
-            sys.path.insert(0, os.getcwd())
-        self._function = self._source.Function(None, facts)
-        self._function.find()
+        module, finder = self._modules.prepare(facts)
+        finder.install()
+        self._variables = self._pools.share(finder)
+        self.draws = self._draws.Draws(module)
+        self._function = self._source.Function(None, {**facts, "module": module})
+        try:
+            if "text" in facts:
+                # Without the advice for a missing module, which is to name its file.
+                importlib.import_module(module)
+            self._function.find()
+        except SystemExit as error:
+            message = (
+                f"{facts.get('filename', module)} called sys.exit({error.code!r}) while it was "
+                'imported: put what it does as a script below if __name__ == "__main__":'
+            )
+            raise RuntimeError(message).with_traceback(error.__traceback__) from None
         self._form = facts["form"]
         self._folder = os.getcwd()
 
@@ -91,46 +123,22 @@ class Calls:
         # Made anew each time, so that a call which changes an argument harms no other.
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in self._pickles]
         count = len(values) - len(head["keywords"])
-        os.environ.update(head["environment"])
+        self._variables.publish(head["environment"])
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
-        with _awaiting_signal():
+        with _awaiting_signal(self._ending), self.draws.watching():
             value = self._function.call(*values[:count], **keywords)
         return self._stored(value, self._form)
 
 
 @contextlib.contextmanager
-def _awaiting_signal() -> Iterator[None]:
+def _awaiting_signal(ending: Any) -> Iterator[None]:
     """A signal to the whole job may have cut a call short before our worker has got its own."""
     start = time.perf_counter()
     children = resource.getrusage(resource.RUSAGE_CHILDREN)
     yield
-    has_handler = signal.getsignal(signal.SIGTERM) != signal.SIG_DFL
-    if has_handler or resource.getrusage(resource.RUSAGE_CHILDREN) != children:
+    if ending.has_users_handler or resource.getrusage(resource.RUSAGE_CHILDREN) != children:
         time.sleep(min((time.perf_counter() - start) * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
-
-
-def _run_file(text: str, filename: str, path: str | None) -> str:
-    """Runs the text as the module that ``import`` would make of its file, and gives its name."""
-    sys.path.insert(0, os.path.dirname(path) if path else os.getcwd())
-    sys.argv = [path or filename]
-    # Under its own name, so that multiprocessing and pickles can find its functions and classes.
-    name = os.path.splitext(filename)[0].strip("<>").replace(".", "_")
-    while name in sys.modules or name in getattr(sys, "stdlib_module_names", ()):
-        name += "_"
-    module = sys.modules[name] = types.ModuleType(name)
-    module.__file__ = path or filename
-    # The file may have been edited since the map began.
-    linecache.cache[module.__file__] = (len(text), None, text.splitlines(True), module.__file__)
-    try:
-        exec(compile(text, module.__file__, "exec", dont_inherit=True), module.__dict__)
-    except SystemExit as error:
-        message = (
-            f"{filename} called sys.exit({error.code!r}) while it was imported: "
-            'put what it does as a script below if __name__ == "__main__":'
-        )
-        raise RuntimeError(message).with_traceback(error.__traceback__) from None
-    return name
 
 
 def _pickled(value: Any, buffers: list[memoryview]) -> bytes:
@@ -200,16 +208,20 @@ class Usage:
             self._status = os.open("/proc/self/status", os.O_RDONLY)
             self._reset = os.open("/proc/self/clear_refs", os.O_WRONLY)
 
-    def take(self) -> dict[str, float]:
+    def take(self, answer_bytes: int) -> dict[str, float]:
+        """The answer is still in memory, but is not among what the process keeps."""
         own = resource.getrusage(resource.RUSAGE_SELF)
         children = resource.getrusage(resource.RUSAGE_CHILDREN)
-        peak = own.ru_maxrss
+        peak = resident = own.ru_maxrss
         with contextlib.suppress(OSError, IndexError):
-            peak = int(os.pread(self._status, 4096, 0).split(b"VmHWM:")[1].split(None, 1)[0])
+            status = os.pread(self._status, 4096, 0)
+            peak = int(status.split(b"VmHWM:")[1].split(None, 1)[0])
+            resident = int(status.split(b"VmRSS:")[1].split(None, 1)[0])
             os.write(self._reset, b"5")
         if children.ru_maxrss > self._children_peak:
             self._children_peak = children.ru_maxrss
             peak = max(peak, children.ru_maxrss)
         seconds = own.ru_utime + own.ru_stime + children.ru_utime + children.ru_stime
         unit = 1 if sys.platform == "darwin" else 1024
-        return {"cpuMs": seconds * 1000, "peakBytes": peak * unit}
+        kept = max(0, resident * unit - answer_bytes)
+        return {"cpuMs": seconds * 1000, "peakBytes": peak * unit, "keptBytes": kept}

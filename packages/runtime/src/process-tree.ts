@@ -21,6 +21,8 @@ export interface DescendantMemory {
 
 interface TreeMemory {
   readonly treeBytes: number;
+  /** The part of it that the process itself has. */
+  readonly ownBytes: number;
   readonly largest?: DescendantMemory | undefined;
 }
 
@@ -68,7 +70,8 @@ export class ProcessTree {
     const startMs = performance.now();
     const treeBytes = Math.max(0, resident.treeBytes - this.#sharedBytes);
     // Not for good: a shared page that is written to becomes two, and resident memory stays the same.
-    if (treeBytes <= exactAboveBytes && startMs < this.#sharedUntilMs) return { treeBytes };
+    if (treeBytes <= exactAboveBytes && startMs < this.#sharedUntilMs)
+      return { treeBytes, ownBytes: resident.ownBytes };
     let exact = await this.#sum(proportionalBytes);
     // A process that ends between two reads leaves its share to one that is counted after it.
     if (exact.treeBytes > exactAboveBytes) exact = await this.#sum(proportionalBytes);
@@ -79,7 +82,7 @@ export class ProcessTree {
 
   /** Without /proc, as on macOS. Starts a program, so it looks only now and then, and gives 0 between. */
   async measureByPs(): Promise<TreeMemory> {
-    if (this.#measurements++ % measurementsPerSearch > 0) return { treeBytes: 0 };
+    if (this.#measurements++ % measurementsPerSearch > 0) return { treeBytes: 0, ownBytes: 0 };
     const listing = promisify(execFile)("ps", ["-A", "-o", "pid=", "-o", "ppid=", "-o", "rss="]);
     const { stdout } = await listing.catch(() => ({ stdout: "" }));
     const rows = stdout.split("\n").map((line) => line.trim().split(/\s+/).map(Number));
@@ -90,7 +93,11 @@ export class ProcessTree {
     }
     const [own, ...others] = tree.map((pid) => ({ pid, bytes: bytesOf.get(pid) ?? 0 }));
     const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, own?.bytes ?? 0);
-    return { treeBytes, largest: others.sort((a, b) => b.bytes - a.bytes)[0] };
+    return {
+      treeBytes,
+      ownBytes: own?.bytes ?? 0,
+      largest: others.sort((a, b) => b.bytes - a.bytes)[0],
+    };
   }
 
   async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {
@@ -115,7 +122,7 @@ export class ProcessTree {
       }
     }
     const largest = [...programs.values()].sort((a, b) => b.bytes - a.bytes)[0];
-    return { treeBytes, largest };
+    return { treeBytes, ownBytes: own, largest };
   }
 }
 

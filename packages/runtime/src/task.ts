@@ -27,6 +27,13 @@ export interface RunningTask {
   interruption?(): Promise<string | undefined> | string | undefined;
   /** Once it is cancelled: its executor is not killed for this long, so that its programs can stop. */
   cleansUp?(ms: number): void;
+  /**
+   * For a process that outlives the task: before the executor ends in good order, it calls `end` and
+   * waits up to `ms` for the returned function to be called.
+   *
+   * @returns to be called when the process is gone, for whatever reason
+   */
+  beforeExecutorEnds?(end: () => unknown, ms: number): () => void;
   /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
   secede(): void;
   /**

@@ -243,6 +243,8 @@ export const shellLimits = Object.freeze({
   logLines: 1_000,
   /** Over how much time it is measured how busy it was. */
   processorMs: 1_000,
+  /** Pages that its child processes share are counted again when their memory grows by this factor. */
+  exactGrowthFactor: 1.1,
   /** How often dask's `keep-alive` goes to the scheduler. */
   keepAliveMs: 60_000,
   /** After SIGTERM: for running tasks to finish and unique results to be handed over. */

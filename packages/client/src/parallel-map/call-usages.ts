@@ -4,6 +4,7 @@ import { spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../limits.js";
 import type { CallUsage } from "../task-context.js";
 import { type SizedOptions, taskNeeds } from "./cluster-options.js";
+import { RepeatedDraws } from "./repeated-draws.js";
 
 interface MeasuredCall extends CallUsage {
   readonly ms?: number | undefined;
@@ -16,10 +17,13 @@ export class CallUsages {
   readonly ms: number[] = [];
   readonly cpuMs: number[] = [];
   readonly peakBytes: number[] = [];
+  readonly draws = new RepeatedDraws();
   inThread = false;
   #inJobs = false;
 
-  set(id: number, { ms, cpuMs, peakBytes, inThread, job }: MeasuredCall = {}): void {
+  set(id: number, call: MeasuredCall = {}): void {
+    const { ms, cpuMs, peakBytes, inThread, job, randomStates } = call;
+    this.draws.set(id, randomStates);
     // An endless stream of calls is judged by its beginning.
     if (id > mapLimits.callsOnDisk) return;
     this.ms[id] = ms ?? Number.NaN;

@@ -39,7 +39,7 @@ import { checkLogfile, LogFile, logPath } from "./log-file.js";
 import { localRules, withClient } from "./map-cluster.js";
 import { ClosedRunError } from "./map-errors.js";
 import { MapReporter } from "./map-reporter.js";
-import { interpreterOf } from "./python-route.js";
+import { checkCallsPerProcess, interpreterOf } from "./python-route.js";
 import { refuseMissingNeeds } from "./rerun/call-files.js";
 import type { HashFiles } from "./rerun/file-records.js";
 import { hashHere, hashOnWorkers } from "./rerun/file-watch.js";
@@ -102,6 +102,7 @@ export class MapRun<R, O extends Output = "files">
     this.#name = fn.name || "anonymous";
     try {
       this.#storage = storageRules(options);
+      checkCallsPerProcess(plan);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
       if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });

@@ -2,17 +2,21 @@
 // workers. Gives the function that a task calls in each case.
 import { randomUUID } from "node:crypto";
 import { type PythonCallRules, readPythonPickle } from "@acme/python";
+import { commandSpec } from "../command/command.js";
 import { currentClient } from "../current-client.js";
+import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { isInTask } from "../in-task.js";
 import { mapLimits } from "../limits.js";
 import { findInterpreter } from "../python/interpreter.js";
-import { namedIn, type PythonFacts } from "../python/python-facts.js";
-import { calledByMap, pythonFacts, sourceFile } from "../python/python-function.js";
+import { packagePlace } from "../python/package-place.js";
+import { namedIn, type PythonFacts, type PythonTarget } from "../python/python-facts.js";
+import { calledByMap, moduleFileOf, pythonFacts, sourceFile } from "../python/python-function.js";
 import { callPython, type PythonSpec, startPython } from "../python/run-python.js";
 import { checkShellInputs } from "../python/shell-inputs.js";
 import type { ContextRules } from "./calls/current-call.js";
 import type { CallJob, PythonResult } from "./calls/make-calls.js";
+import { taskNeeds } from "./cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "./compute-options.js";
 import { callArguments } from "./inputs.js";
 
@@ -26,16 +30,37 @@ import { callArguments } from "./inputs.js";
 export async function interpreterOf(
   plan: Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">,
 ): Promise<string | undefined> {
-  const { fn, inputs, cwd, options, isHere } = plan;
+  const { fn, inputs, options, isHere, cwd = process.cwd() } = plan;
   const facts = pythonFacts(fn);
   if (facts === undefined) return undefined;
-  if (!isHere && options.python === undefined && (await goesToDask(options))) return undefined;
-  const hasWorkers = !isHere && options.client !== undefined;
-  const executable = await findInterpreter(options.python ?? true, facts.target, hasWorkers);
+  if (!isHere && options.python === undefined && (await goesToDask(options))) {
+    if (options.callsPerProcess === undefined) return undefined;
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("callsPerProcess")} cannot replace the processes of Dask's workers: with ` +
+        `${spell("python: true", "--python python3")} acme's own workers make the calls`,
+    );
+  }
+  const mayBeElsewhere = !isHere && options.client !== undefined;
+  // A prologue may set PYTHONPATH; so may the configured one, for programs and for resumed runs.
+  const isTyped = options.advice === "shell" && plan.cwd === undefined;
+  const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
+  const search = { mayBeElsewhere, needsModule, cwd };
+  const executable = await findInterpreter(options.python ?? true, facts.target, search);
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
   await checkShellInputs(executable, facts, { count, argumentsOf, cwd });
   return executable;
+}
+
+/** @throws ArgumentError for a JavaScript function, which shares its process with the worker */
+export function checkCallsPerProcess({ fn, options }: Pick<MapPlan, "fn" | "options">): void {
+  if (options.callsPerProcess === undefined || pythonFacts(fn) || commandSpec(fn)) return;
+  throw new ArgumentError(
+    (spell) =>
+      `${spell("callsPerProcess")} is for Python functions: leave it out, or run the JavaScript ` +
+      `as a program with ${spell("command()", "--command")}, which starts a process for each call`,
+  );
 }
 
 /** On a cluster that is there, unless it is the current one and known to be without Dask's workers. */
@@ -63,14 +88,28 @@ export function jobInProcess(
   executable: string,
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
   const facts = pythonFacts(fn) as PythonFacts;
-  const path = sourceFile(facts.target);
-  const served = { ...namedIn(facts), ...(path && { path }), form: formOf(options) };
-  const spec: PythonSpec = { id: randomUUID(), executable, cwd, served, keywords: facts.keywords };
+  const served = { ...namedIn(facts), ...filesOf(facts.target, cwd), form: formOf(options) };
+  const { slots, memoryBytes } = taskNeeds(options);
+  const spec: PythonSpec = {
+    ...{ id: randomUUID(), executable, cwd, served, keywords: facts.keywords },
+    ...{ callsPerProcess: options.callsPerProcess, slots, memoryBytes },
+  };
   return {
     fn: callPython.bind(null, spec),
     prepare: startPython.bind(null, spec),
     python: "process",
   };
+}
+
+/** Where the text of a function belongs. */
+function filesOf(target: PythonTarget, cwd: string) {
+  if (target.type === "module") {
+    const file = moduleFileOf.get(target);
+    return file && { texts: { [file.path]: file.text } };
+  }
+  const path = sourceFile(target);
+  if (path === undefined) return undefined;
+  return { path, package: packagePlace(path, target.source.text, cwd) };
 }
 
 /** The job of a map whose calls give what they get: the value that one of Dask's workers made. */

@@ -5,6 +5,7 @@ import { mapOfKey } from "@acme/protocol";
 import { formatWalltime, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../client.js";
 import type { BatchJobs } from "../target.js";
+import type { CallUsage } from "../task-context.js";
 import { adviseReader } from "./advice.js";
 import type { InputChunk, OwnArgs } from "./call-source.js";
 import { CallUsages, sizeText } from "./call-usages.js";
@@ -63,7 +64,7 @@ export class RunCalls {
   /** The batch jobs that were started for this map and end with it. */
   ownJobs: BatchJobs | undefined;
   readonly usages: CallUsages;
-  /** Of the limits at which calls were killed, those that have been reported. */
+  /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
   readonly #told = new Set<string>();
   readonly #plan: MapPlan;
   readonly #rules: MapRules;
@@ -208,6 +209,16 @@ export class RunCalls {
     }
   }
 
+  /** At once, too: the remaining calls would repeat each other as well. */
+  #tellOfDraws(index: number, { randomStates }: CallUsage): void {
+    if (randomStates === undefined || this.#told.has("draws")) return;
+    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
+    const text = this.usages.draws.warning(id, randomStates);
+    if (text === undefined) return;
+    this.#told.add("draws");
+    this.#printer.say(text, "WARNING");
+  }
+
   /** Calls were read from the inputs; some of them may be done since an earlier session. */
   readonly #arrived = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
     const first = this.#nextIndex;
@@ -277,6 +288,7 @@ export class RunCalls {
     this.#letGo(index);
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
+    if (usage && usage !== "found") this.#tellOfDraws(index, usage);
     const facts = { index, status: "done", attempts, durationMs };
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;

@@ -3,11 +3,12 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
+import { readPythonFile } from "@acme/config";
 import { PythonError, pythonText } from "@acme/python";
 import { ArgumentError } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import type { PythonTarget } from "./python-facts.js";
-import { placeOf } from "./python-function.js";
+import { moduleFileOf, placeOf } from "./python-function.js";
 
 /** What check.py prints. */
 interface Checked {
@@ -16,17 +17,32 @@ interface Checked {
   readonly problem: string;
 }
 
+/** What locate.py prints. */
+interface Located {
+  readonly exists: boolean;
+  readonly path: string | null;
+}
+
+interface Search {
+  /** The workers were started by others, and may have an interpreter that is not here. */
+  readonly mayBeElsewhere: boolean;
+  /** A module that is not found here is an error; otherwise the workers may still have it. */
+  readonly needsModule: boolean;
+  /** The working directory of the calls. */
+  readonly cwd: string;
+}
+
 /**
- * The absolute path of an interpreter, under which workers on other machines find it too.
+ * The absolute path of an interpreter, under which workers on other machines find it too. For a function
+ * that is named by its module, it also enters the file in `moduleFileOf`.
  *
  * @param given - a path or a command; true: that of the active environment
- * @param mayBeElsewhere - the workers were started by others, and may have one that is not here
  * @throws ArgumentError if there is none, it is too old, or the file cannot define the function
  */
 export async function findInterpreter(
   given: string | true,
   target: PythonTarget,
-  mayBeElsewhere: boolean,
+  { mayBeElsewhere, needsModule, cwd }: Search,
 ): Promise<string> {
   const { VIRTUAL_ENV } = process.env;
   const usual = [...(VIRTUAL_ENV ? [join(VIRTUAL_ENV, "bin", "python")] : []), "python3", "python"];
@@ -40,11 +56,18 @@ export async function findInterpreter(
       { cause },
     );
   if (path === undefined) throw refuse(`there is no ${given === true ? "python3" : given}`);
+  const isMissing = target.type === "module" && !(await locateModule(path, target, cwd));
   const { executable, version, problem } = await check(path, target).catch((error: Error) => {
     throw refuse(`${path} does not run as Python 3 (${error.message})`, error);
   });
   if (version[1] < oldestMinor) throw refuse(`${path} is Python ${version.join(".")}`);
   if (problem !== "") throw new ArgumentError(problem);
+  if (isMissing && needsModule) {
+    throw new ArgumentError(
+      `${path} finds no module ${target.module} from ${cwd}: run acme in the folder that holds ` +
+        "its package, set PYTHONPATH, or name its file, as ./analysis.py#compute",
+    );
+  }
   // A shim of pyenv is slow and depends on the folder; a script that was named may start a container.
   return given === true ? executable : path;
 }
@@ -57,18 +80,52 @@ function placesOf(command: string): string[] {
   return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder, command));
 }
 
+/** @returns false if there is certainly no such module */
+async function locateModule(
+  executable: string,
+  target: Extract<PythonTarget, { type: "module" }>,
+  cwd: string,
+): Promise<boolean> {
+  moduleFileOf.delete(target);
+  try {
+    const args = ["-c", pythonText("locate"), target.module];
+    const { exists, path } = await ask<Located>(executable, args, { cwd });
+    if (path !== null) moduleFileOf.set(target, { path, text: readPythonFile(path) });
+    return exists;
+  } catch {
+    // The check reports a broken interpreter, and the first call a module that cannot be imported.
+    return true;
+  }
+}
+
 function check(executable: string, target: PythonTarget): Promise<Checked> {
-  const source = target.type === "source" ? target.source : undefined;
-  const names = source ? [placeOf(target) ?? source.filename, source.name.replace(/\..*/, "")] : [];
-  const args = ["-c", pythonText("check"), ...names];
+  const source = checkedSource(target);
+  const names = source ? [source.place, source.name.replace(/\..*/, "")] : [];
+  return ask(executable, ["-c", pythonText("check"), ...names], { input: source?.text });
+}
+
+function checkedSource(target: PythonTarget) {
+  if (target.type === "source") {
+    return { ...target.source, place: placeOf(target) ?? target.source.filename };
+  }
+  const file = moduleFileOf.get(target);
+  return file && { text: file.text, name: target.name, place: file.path };
+}
+
+/** Runs a program that prints one line of JSON, perhaps among the output of a wrapper script. */
+function ask<Answer>(
+  executable: string,
+  args: readonly string[],
+  { input, cwd }: { readonly input?: string | undefined; readonly cwd?: string },
+): Promise<Answer> {
   return new Promise((done, fail) => {
-    const options = { timeout: pythonProcessLimits.checkMs };
+    const options = { timeout: pythonProcessLimits.checkMs, cwd };
     const child = execFile(executable, args, options, (error, stdout, stderr) => {
-      const line = /^\{"executable".*/m.exec(stdout)?.[0];
+      const line = /^\{"(?:executable|exists)".*/m.exec(stdout)?.[0];
       const said = stderr.trim().split("\n").at(-1) || `${error?.code ?? "it did not answer"}`;
       if (line === undefined) fail(new PythonError("PYTHON_UNAVAILABLE", said, { cause: error }));
       else done(JSON.parse(line));
     });
-    child.stdin?.on("error", () => {}).end(source?.text);
+    child.stdin?.on("error", () => {}).end(input);
   });
 }

@@ -40,6 +40,15 @@ const files = new WeakMap<PythonTarget, string>();
 /** The absolute path of the file that the text of a function came from, if it did. */
 export const sourceFile = (target: PythonTarget): string | undefined => files.get(target);
 
+/** A module of the user's, as the interpreter of a map has found it. */
+export interface ModuleFile {
+  readonly path: string;
+  readonly text: string;
+}
+
+/** Renewed at the start of each run; an installed module has no entry. */
+export const moduleFileOf = new WeakMap<PythonTarget, ModuleFile>();
+
 /** @param path - absolute, of the file that the text was read from @param place - as the user wrote it */
 export function pythonFromText<F extends AnyFunction = Untyped>(
   source: PythonSource,

@@ -1,7 +1,7 @@
 // Makes the calls of a Python function where tasks run: each thread keeps a Python process for each map that
 // it works on, and stops it as it stops a program. Sent by reference: workers import this module.
 import { existsSync } from "node:fs";
-import { CallProcess, KeywordArguments, type ServedFunction } from "@acme/python";
+import { CallProcess, KeywordArguments, PythonException, type ServedFunction } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
@@ -10,7 +10,9 @@ import { GroupGuard, ProcessGroup } from "../command/process-group.js";
 import { UsageMeter } from "../command/usage-meter.js";
 import { pythonProcessLimits } from "../limits.js";
 import type { PythonReport, PythonResult } from "../parallel-map/calls/make-calls.js";
+import { isOutOfMemory } from "../parallel-map/map-errors.js";
 import { type ProgramContext, programContext } from "../task-context.js";
+import { ProcessGrowth } from "./process-growth.js";
 
 /** A Python function as it travels to our workers. */
 export interface PythonSpec {
@@ -20,6 +22,11 @@ export interface PythonSpec {
   readonly cwd: string;
   readonly served: ServedFunction;
   readonly keywords: Readonly<Record<string, unknown>>;
+  /** Undefined: any number. */
+  readonly callsPerProcess?: number | undefined;
+  /** What the map has asked for each call. */
+  readonly slots?: number | undefined;
+  readonly memoryBytes?: number | undefined;
 }
 
 /** Imports the function, unless that was done. @throws PythonException, PythonCrashError */
@@ -32,7 +39,8 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
   const last = inputs.at(-1);
   const own = last instanceof KeywordArguments ? last.entries : undefined;
   const args = own === undefined ? inputs : inputs.slice(0, -1);
-  return withProcess(spec, async (python, { taskId, seed, seed31, attempt, outputDir = "" }) => {
+  return withProcess(spec, async (process, context) => {
+    const { taskId, seed, seed31, attempt, outputDir = "" } = context;
     const environment = {
       ACME_TASK_ID: `${taskId}`,
       ACME_SEED: `${seed}`,
@@ -41,27 +49,41 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
       ACME_OUTPUT_DIR: outputDir,
     };
     const keywords = { ...spec.keywords, ...own };
-    return [...((await python.call({ args, keywords, environment })) as PythonResult), ""];
+    return [...((await process.call({ args, keywords, environment })) as PythonResult), ""];
   });
 }
 
-type Use<T> = (python: CallProcess, context: ProgramContext) => Promise<T>;
+type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
 /** Those that make no call now, by the id of their run, the longest idle first. */
 const idle = new Map<string, SlotProcess>();
+
+/** The ends of those that are being replaced, by the id of their run. */
+const retiring = new Map<string, Promise<void>>();
 
 function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
   const known = idle.get(spec.id);
-  const process = known?.take() ? known : new SlotProcess(spec, context);
-  const result = process.use(context, use);
+  const result = known?.take() ? known.use(context, use) : withNewProcess(spec, context, use);
   context.stopsWith?.(result);
   return result;
 }
 
+async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use: Use<T>) {
+  const startMs = performance.now();
+  // The one before still has its memory, its GPU and its open files.
+  await retiring.get(spec.id);
+  context.signal.throwIfAborted();
+  return new SlotProcess(spec, context, startMs).use(context, use);
+}
+
+/** With a limit on its address space, or on a GPU, a process gets an exception and is not killed. */
+const lacksMemory = (error: Error): boolean =>
+  isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
+
 class SlotProcess {
-  readonly #startMs = performance.now();
+  readonly #startMs: number;
   readonly #spec: PythonSpec;
   readonly #python: CallProcess;
   readonly #guard = GroupGuard.take();
@@ -70,10 +92,18 @@ class SlotProcess {
   readonly #graceMs: number;
   /** Of the call that runs or ran last, whose log gets what is printed. */
   #context: ProgramContext;
+  readonly #growth = new ProcessGrowth();
+  /** Tells the executor that it need not wait for this process any more. */
+  readonly #release: (() => void) | undefined;
   #isLoaded = false;
+  #calls = 0;
+  /** It is to make no further call. */
+  #isSpent = false;
+  #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(spec: PythonSpec, context: ProgramContext) {
+  constructor(spec: PythonSpec, context: ProgramContext, startMs: number) {
+    this.#startMs = startMs;
     this.#spec = spec;
     this.#context = context;
     this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
@@ -88,6 +118,8 @@ class SlotProcess {
     const { pid } = this.#python;
     this.#meter = new UsageMeter(pid ?? 0);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
+    // One grace period for the process, and one for what it leaves running.
+    this.#release = runningTask()?.beforeExecutorEnds?.(() => this.#close(), 2 * this.#graceMs);
   }
 
   /** Ends its rest. @returns false if it has died meanwhile, which is no fault of the next call */
@@ -110,35 +142,102 @@ class SlotProcess {
       if (!this.#isLoaded) {
         await this.#python.load(this.#spec.served);
         this.#isLoaded = true;
-        context.setUpMs = performance.now() - this.#startMs;
+        context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
         await this.#meter.stop(this.#python.usage);
       }
       this.#meter.start();
-      return await use(this.#python, context);
+      return await use(this, context);
     } finally {
-      context.usage = await this.#meter.stop(this.#python.usage);
+      const { usage, randomStates } = this.#python;
+      context.usage = { ...(await this.#meter.stop(usage)), ...(randomStates && { randomStates }) };
       for (const stopListening of listening) stopListening?.();
-      if (this.#isLoaded && !this.#python.hasEnded && !signal.aborted) this.#rest();
-      else await this.#end();
+      if (!this.#isLoaded || this.#python.hasEnded || signal.aborted) await this.#end();
+      else if (this.#isSpent) this.#retire();
+      else this.#rest();
       signal.throwIfAborted();
     }
   }
 
-  #rest(): void {
-    const { idleMs, idlePerThread } = pythonProcessLimits;
-    const close = (one: SlotProcess) => one.take() && one.#end({ isInOrder: true });
-    // Calls of one run that are made side by side, outside of a worker, have a process each.
-    const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
-    for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void close(other);
-    idle.set(this.#spec.id, this);
-    this.#timer = setTimeout(() => void close(this), idleMs).unref();
+  /** Makes one call, during `use`, and decides whether the process makes another. */
+  async call(call: Parameters<CallProcess["call"]>[0]): Promise<unknown> {
+    const context = this.#context;
+    this.#calls += 1;
+    this.#isSpent = this.#calls === this.#spec.callsPerProcess;
+    try {
+      return await this.#python.call(call);
+    } catch (error) {
+      if (this.#calls > 1 && !context.signal.aborted && lacksMemory(error as Error)) {
+        this.#isSpent = true;
+        context.needsNewProcess = true;
+        context.warn?.(
+          "it ran out of memory in a Python process that had made earlier calls, and was started " +
+            "again in a new one",
+        );
+      }
+      throw error;
+    } finally {
+      if (!this.#isSpent && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
+        this.#isSpent = true;
+        context.warn?.(
+          "the Python process was replaced afterwards, because earlier calls had left much memory " +
+            "in use; global variables begin anew",
+        );
+      }
+    }
   }
 
-  /** With all that it has started. @param how - `isInOrder`: it may first end by itself */
-  async #end({ isInOrder = false } = {}): Promise<void> {
-    this.#python.close();
-    await (isInOrder ? this.#group?.finish() : this.#group?.stop());
-    this.#guard.release();
+  #hasGrownTooLarge(): boolean {
+    const { usage } = this.#python;
+    const slotBytes = runningTask()?.slotBytes;
+    if (usage === undefined || slotBytes === undefined) return false;
+    this.#growth.add(usage);
+    const { slots = 1, memoryBytes = 0 } = this.#spec;
+    const shareBytes = Math.max(slots * slotBytes, memoryBytes);
+    return this.#growth.isTooLarge(shareBytes, () => process.memoryUsage.rss());
+  }
+
+  #rest(): void {
+    const { idleMs, idlePerThread } = pythonProcessLimits;
+    // Calls of one run that are made side by side, outside of a worker, have a process each.
+    const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
+    for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void other.#close();
+    idle.set(this.#spec.id, this);
+    this.#timer = setTimeout(() => void this.#close(), idleMs).unref();
+  }
+
+  /** The call's result does not wait for the end, and its time limit does not cover it. */
+  #retire(): void {
+    const { id } = this.#spec;
+    const ended = this.#close().then(() => {
+      if (retiring.get(id) === ended) retiring.delete(id);
+    });
+    retiring.set(id, ended);
+  }
+
+  /** Lets it end as a script ends. */
+  #close(): Promise<void> {
+    clearTimeout(this.#timer);
+    if (idle.get(this.#spec.id) === this) idle.delete(this.#spec.id);
+    return this.#end(async () => {
+      const late = setTimeout(() => {
+        if (this.#python.hasEnded) return;
+        this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
+        this.#python.kill();
+      }, this.#graceMs);
+      await this.#group?.finish();
+      clearTimeout(late);
+    });
+  }
+
+  /** With all that it has started; only once. */
+  #end(stop = async () => await this.#group?.stop()): Promise<void> {
+    this.#ended ??= (async () => {
+      this.#python.close();
+      await stop();
+      this.#guard.release();
+      this.#release?.();
+    })();
+    return this.#ended;
   }
 }
 

@@ -16,9 +16,33 @@ import { readPython } from "../values/read-value.js";
 import { valueWriting } from "../values/write-value.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
+/** The package around a Python file. */
+export interface PackagePlace {
+  /** The folder that holds the outermost package. */
+  readonly root: string;
+  /** The file is imported as a module of the package, and not as a script. */
+  readonly isMember: boolean;
+}
+
+interface ServedFile extends PythonSource {
+  readonly path?: string | undefined;
+  readonly package?: PackagePlace | undefined;
+}
+
 /** The function of a process, and the form in which it gives its results. */
-export type ServedFunction = (PythonImport | (PythonSource & { readonly path?: string })) &
-  Pick<PythonCallRules, "form">;
+export type ServedFunction = (PythonImport | ServedFile) &
+  Pick<PythonCallRules, "form"> & {
+    /** By absolute path: texts that are imported in place of these files, also in child processes. */
+    readonly texts?: Readonly<Record<string, string>> | undefined;
+  };
+
+interface ProcessUsage {
+  /** Since the process started. */
+  readonly cpuMs: number;
+  /** During the request, and after it. */
+  readonly peakBytes: number;
+  readonly keptBytes: number;
+}
 
 interface CallProcessOptions {
   readonly executable: string;
@@ -46,8 +70,10 @@ export class CallProcess {
   #wake = (): void => {};
   /** Why it has ended. */
   #end: string | undefined;
-  /** As of the last answer: the CPU time since the process started, and the peak during that request. */
-  usage: { readonly cpuMs: number; readonly peakBytes: number } | undefined;
+  /** As of the last answer. */
+  usage: ProcessUsage | undefined;
+  /** With the last answer: digests of the states from which calls drew random numbers, by generator. */
+  randomStates: Readonly<Record<string, string>> | undefined;
   /** The arguments of the call before, which Python still has. */
   #sent: readonly unknown[] = [];
 
@@ -55,7 +81,7 @@ export class CallProcess {
     this.#executable = executable;
     this.#child = new PythonChild({
       ...{ executable, env, onSaid: onOutput, group: { cwd } },
-      programs: ["serve", "source", "results", "fields"],
+      programs: ["serve", "source", "results", "fields", "modules", "pools", "draws", "ending"],
       onAnswer: (answer) => {
         this.#answers.push(answer);
         this.#wake();
@@ -102,13 +128,18 @@ export class CallProcess {
     this.#child.end();
   }
 
+  kill(): void {
+    this.#child.kill();
+  }
+
   async #ask(request: readonly Uint8Array[]): Promise<unknown> {
     this.#child.keepAlive(true);
     try {
       this.#child.write(request);
       const [head, body] = splitPieces(await this.#next());
-      const { outcome, buffers, usage } = parsed(head);
+      const { outcome, buffers, usage, randomStates } = parsed(head);
       this.usage = usage;
+      this.randomStates = randomStates ?? undefined;
       const frames = [body as Uint8Array];
       while (frames.length <= buffers) frames.push(await this.#next());
       // What it printed before it answered comes through another pipe, in the same turn at the latest.

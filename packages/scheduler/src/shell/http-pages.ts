@@ -107,6 +107,10 @@ function metricsText({ state, counters }: ShellContext): string {
     tasks(count, label("state", name));
   }
   metric("acme_scheduler_threads", "gauge", "Slots of all workers")(state.totalThreads);
+  const { memoryBytes, cpus } = usageOfWorkers(state);
+  const withChildren = "of all workers, with their child processes";
+  metric("acme_workers_memory_bytes", "gauge", `Real memory ${withChildren}`)(memoryBytes);
+  metric("acme_workers_busy_cpus", "gauge", `Processors in use ${withChildren}`)(cpus);
   metric("acme_scheduler_steps_total", "counter", "Steps of the core")(counters.steps);
   metric("acme_scheduler_events_total", "counter", "Events of the core")(counters.events);
   metric(
@@ -139,6 +143,14 @@ function metricsText({ state, counters }: ShellContext): string {
 function label(name: string, value: string): string {
   const escaped = value.replace(/[\\"]/g, "\\$&").replaceAll("\n", "\\n");
   return `{${name}="${escaped}"}`;
+}
+
+function usageOfWorkers(state: SchedulerState) {
+  const { workers } = view.allWorkers(state);
+  return {
+    memoryBytes: workers.reduce((sum, one) => sum + (one.memoryBytes ?? 0), 0),
+    cpus: workers.reduce((sum, one) => sum + (one.cpuPercent ?? 0), 0) / 100,
+  };
 }
 
 function countByStatus(state: SchedulerState): Map<string, number> {

@@ -54,6 +54,7 @@ it("answers /health, and metrics in Prometheus' form", async () => {
     const wrong = lines.filter((line) => !sample.test(line) && !/^# (HELP|TYPE) /.test(line));
     expect(wrong).toEqual([]);
     expect(lines).toContain('dask_scheduler_tasks{state="memory"} 0');
+    expect(lines).toContain("acme_workers_memory_bytes 0");
     expect(lines.join("\n")).toMatch(/^process_resident_memory_bytes [1-9]\d{7,}$/m);
   });
 });

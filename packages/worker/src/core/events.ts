@@ -121,8 +121,8 @@ export type WorkerEvent =
     }
   /** A `serve` is over: acknowledged, or the peer is gone. */
   | { type: "served"; requestId: RequestId }
-  /** Real memory of this process, measured now and then; and how busy it was, 100 for one processor. */
-  | { type: "memory"; processBytes: number; cpuPercent?: number }
+  /** Real memory of this process and of its descendants; and how busy all were, 100 for one processor. */
+  | { type: "memory"; processBytes: number; childrenBytes?: number; cpuPercent?: number }
   /** In place of that, while the process can open no file. */
   | { type: "out-of-files" }
   /** `get_data`, `update_data`, `gather`, `free_keys` and `terminate`; reads use the view. */

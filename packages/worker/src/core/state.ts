@@ -139,6 +139,8 @@ export class WorkerState {
   /** Why it took none, for people. */
   spillProblem: string | null = null;
   processBytes = 0;
+  /** Of the processes that its tasks have started; only reported. */
+  childrenBytes = 0;
   /** Null until it is measured. */
   cpuPercent: number | null = null;
   /** What real memory still has to lose by spilling. */

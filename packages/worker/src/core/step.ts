@@ -92,7 +92,8 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
   served: (core, { requestId }) => servingEnded(core, requestId),
   loaded: spill.loadEnded,
   spilled: spill.spillEnded,
-  memory(core, { processBytes, cpuPercent = null }) {
+  memory(core, { processBytes, childrenBytes = 0, cpuPercent = null }) {
+    core.state.childrenBytes = childrenBytes;
     core.state.cpuPercent = cpuPercent;
     core.state.pausedFor.delete("files");
     spill.memoryMeasured(core, processBytes);

@@ -66,6 +66,8 @@ export function metrics(state: WorkerState): Map<string, unknown> {
     bandwidth: mapOf({ total: 100_000_000, workers: mapOf({}), types: mapOf({}) }),
     digests_total_since_heartbeat: mapOf({}),
     memory: state.processBytes,
+    // Apart, since schedulers move results between workers by `memory`.
+    ...(state.childrenBytes === 0 ? {} : { children_memory: state.childrenBytes }),
     ...(state.cpuPercent === null ? {} : { cpu: state.cpuPercent }),
     managed_bytes: state.memoryBytes,
     spilled_bytes: mapOf({ memory: state.spilledBytes, disk: state.diskBytes }),

@@ -103,6 +103,10 @@ export abstract class Executor {
   #inputCount = 0;
   #killTimer: NodeJS.Timeout | undefined;
   #lookTimer: NodeJS.Timeout | undefined;
+  /** What the processes that it keeps need to end; null: it keeps none. */
+  #keptMs: number | null = null;
+  /** It was closed, and waits for those. */
+  #isEndingProcesses = false;
 
   /** @param cells - states of its runs that both sides see; null: it takes one run at a time */
   constructor(context: ExecContext, share: Share, cells: Cells | null) {
@@ -129,6 +133,11 @@ export abstract class Executor {
 
   get isReady(): boolean {
     return this.#hasStarted && !this.#isKilled;
+  }
+
+  /** How long `close` may wait for processes that it keeps; null: it keeps none. */
+  get keptMs(): number | null {
+    return this.#keptMs;
   }
 
   /** True if it can take one more run. */
@@ -217,11 +226,27 @@ export abstract class Executor {
     this.terminate();
   }
 
-  /** Ends an executor that has nothing to do. */
+  /** Ends an executor that has nothing to do, after the processes that it keeps. */
   close(): void {
     assert(this.executions.size === 0, "an executor with executions was closed");
     if (this.#isKilled) return;
     this.#isKilled = true;
+    if (this.#keptMs === null) {
+      this.finish();
+      return;
+    }
+    const waitMs = this.#keptMs + this.context.limits.cancelGraceMs;
+    this.#isEndingProcesses = true;
+    this.context.cleansUp(waitMs);
+    this.#writer.add({ type: "end-processes" });
+    this.flush();
+    this.#killTimer = setTimeout(() => this.#processesEnded(), waitMs);
+  }
+
+  #processesEnded(): void {
+    if (!this.#isEndingProcesses) return;
+    this.#isEndingProcesses = false;
+    clearTimeout(this.#killTimer);
     this.finish();
   }
 
@@ -292,6 +317,10 @@ export abstract class Executor {
           this.#writer.add({ type: "signal", signal: this.context.signal() });
           this.flush();
         });
+        return;
+      case "keeps-processes":
+        this.#keptMs = report.ms;
+        if (report.ms === null) this.#processesEnded();
         return;
       case "stray":
         this.context.logger?.error(

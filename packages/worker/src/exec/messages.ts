@@ -95,6 +95,8 @@ export type Command =
   | { type: "cancel"; executionId: ExecutionId }
   /** It has a slot again after a task has seceded; the runs before this were all taken back. */
   | { type: "rejoin" }
+  /** The executor is about to be ended: it is to end the processes that it keeps. */
+  | { type: "end-processes" }
   /** The answer to a report that asks for it. */
   | { type: "cluster"; contact: ClusterContact }
   /** Likewise: the latest signal that the worker got. */
@@ -128,6 +130,8 @@ export type Report =
   | { type: "asks-signal" }
   /** A cancelled task needs this long to stop its programs. */
   | { type: "cleans-up"; executionId: ExecutionId; ms: number }
+  /** It keeps processes between tasks that need this long to end; null: none any more. */
+  | { type: "keeps-processes"; ms: number | null }
   /** Something failed outside of any task; told once, the executor is replaced after it. */
   | { type: "stray"; text: string }
   /** Not to be given further executions: its state is doubtful. Nothing runs in it any more. */

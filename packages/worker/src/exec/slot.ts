@@ -99,8 +99,12 @@ export class Slot implements ExecutorOwner {
     await this.#until(() =>
       this.executors.every((one) => one.executions.size === 0 || !one.isReady),
     );
-    for (const executor of this.#executors) executor.kill();
-    await this.#until(() => this.#executors.size === 0, this.#context.limits.stuckMs);
+    const keptMs = Math.max(0, ...this.executors.map((one) => one.keptMs ?? 0));
+    for (const executor of this.#executors) {
+      if (executor.keptMs !== null && executor.isReady) executor.close();
+      else executor.kill();
+    }
+    await this.#until(() => this.#executors.size === 0, keptMs + this.#context.limits.stuckMs);
   }
 
   onReady(executor: Executor): void {

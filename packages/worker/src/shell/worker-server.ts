@@ -27,6 +27,7 @@ import { claimWorkFolder } from "./machine.js";
 import { fetchValues, PeerServer, type ProfileRequest } from "./peers.js";
 import { ProcessMemory } from "./process-memory.js";
 import { SchedulerLink } from "./scheduler-link.js";
+import { UsageMeter } from "./usage-meter.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
 /** Why a worker ended; `exitCode` 0 means that it was asked to. */
@@ -107,7 +108,7 @@ class RunningWorker implements WorkerServer {
   #peers!: PeerServer;
   #link!: SchedulerLink;
   #memoryProbe: NodeJS.Timeout | undefined;
-  readonly #processor = new ProcessorMeter();
+  readonly #usage = new UsageMeter();
   /** What a scheduler of dask's compares. */
   #comparedPackages: unknown;
   #ending = false;
@@ -166,10 +167,11 @@ class RunningWorker implements WorkerServer {
   };
 
   #measureMemory(): void {
-    const cpuPercent = this.#processor.percent();
+    this.#usage.refresh();
+    const { cpuPercent, childrenBytes } = this.#usage;
     const processBytes = this.#memory.measure();
     if (processBytes === null) this.#post({ type: "out-of-files" });
-    else this.#post({ type: "memory", processBytes, cpuPercent });
+    else this.#post({ type: "memory", processBytes, childrenBytes, cpuPercent });
   }
 
   async #listen(): Promise<string> {
@@ -382,23 +384,6 @@ class RunningWorker implements WorkerServer {
     await this.#store?.close();
     await this.#translator.close();
     this.#end.resolve({ exitCode, message, ...(schedulerEnded && { schedulerEnded }) });
-  }
-}
-
-/** How busy all threads of this process were, 100 for one processor: on average over a second. */
-class ProcessorMeter {
-  #atMs = performance.now();
-  #used = process.cpuUsage();
-  #percent = 0;
-
-  percent(): number {
-    const passedMs = performance.now() - this.#atMs;
-    if (passedMs < shellLimits.processorMs) return this.#percent;
-    const { user, system } = process.cpuUsage(this.#used);
-    this.#percent = Math.round((user + system) / (10 * passedMs));
-    this.#atMs += passedMs;
-    this.#used = process.cpuUsage();
-    return this.#percent;
   }
 }
 

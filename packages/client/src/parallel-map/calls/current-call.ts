@@ -35,6 +35,7 @@ export class CurrentCall implements ProgramContext {
   /** The first one; all are in its log. */
   warning: string | undefined;
   setUpMs = 0;
+  needsNewProcess = false;
   usage: CallUsage | undefined;
   readonly #rules: ContextRules;
   readonly #timeUp: AbortController | undefined;

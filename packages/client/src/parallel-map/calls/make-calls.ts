@@ -5,7 +5,7 @@
 import { hostname } from "node:os";
 import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
-import { collectGenerator, runningTask } from "@acme/runtime/task";
+import { runningTask } from "@acme/runtime/task";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import {
   checkProducts,
@@ -14,15 +14,14 @@ import {
   watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
-import { pythonProcessLimits } from "../../limits.js";
 import type { CallUsage } from "../../task-context.js";
 import { ResultValueError } from "../map-errors.js";
+import { type Callable, callOnce } from "./call-once.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { type FileStamp, refuseEdited } from "./file-stamp.js";
 import { markPythonTuple, type ResultLayout, resultArrays, tuple } from "./result-values.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
-import { withTimeLimit } from "./time-limit.js";
 
 /** Where one argument of the mapped function comes from. */
 export type ArgumentSource =
@@ -53,11 +52,8 @@ export function assembleArguments(layout: CallLayout, values: readonly unknown[]
 }
 
 /** What all calls of a run have in common where they run. */
-export interface CallJob {
-  readonly fn: (...args: never[]) => unknown;
+export interface CallJob extends Callable {
   readonly calls: CallLayout;
-  /** Milliseconds that one call may take; undefined: any. */
-  readonly timeLimitMs?: number | undefined;
   /** A task makes no further call once its calls have taken this long; undefined: it makes all. */
   readonly handBackMs?: number | undefined;
   /** The same once what goes back takes this share of the memory of its slot. */
@@ -78,8 +74,6 @@ export interface CallJob {
   readonly measures?: "thread" | "process" | undefined;
   /** The files of the code as they were submitted; a call fails if one has changed. */
   readonly scripts?: readonly (readonly [path: string, FileStamp])[] | undefined;
-  /** Gets ready for a call, outside of its time limit. */
-  readonly prepare?: (() => Promise<void>) | undefined;
 }
 
 /** The calls of one task: the number of each, then its own values. */
@@ -228,7 +222,7 @@ class TaskCalls {
           throwIfCancelled();
           refuseEdited(this.#job.scripts);
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
-          else if (measures) usage = call.usage;
+          else if (measures || call.usage?.randomStates) usage = call.usage;
           value = this.#keep(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
@@ -345,16 +339,6 @@ function throwIfCancelled(): void {
 /** For calls that were sent without a word about their run. */
 const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, isShown: false };
 
-function callOnce(job: CallJob, call: CurrentCall, args: readonly unknown[]): unknown {
-  const fn = job.fn as (...args: readonly unknown[]) => unknown;
-  const { timeLimitMs, prepare } = job;
-  if (timeLimitMs === undefined) return awaitResult(fn(...args));
-  const timed = () => withTimeLimit(timeLimitMs, call, () => awaitResult(fn(...args)));
-  if (prepare === undefined) return timed();
-  const readyMs = Math.max(timeLimitMs, pythonProcessLimits.importMs);
-  return withTimeLimit(readyMs, call, prepare).then(timed);
-}
-
 /**
  * For what waits in the report while further calls are made: they may fill the same memory again, as functions
  * do that keep an array to work in, and those of WebAssembly. The `slice` of a Buffer would not copy.
@@ -375,15 +359,6 @@ function whereabouts(): Whereabouts {
     host: hostname(),
     jobId: SLURM_JOB_ID ?? PBS_JOBID ?? JOB_ID ?? "",
   };
-}
-
-/** The value itself, or a promise of it. */
-export function awaitResult(returned: unknown): unknown {
-  if (typeof returned !== "object" || returned === null) return returned;
-  if (typeof (returned as { then?: unknown }).then === "function") {
-    return Promise.resolve(returned).then(collectGenerator);
-  }
-  return collectGenerator(returned);
 }
 
 /**

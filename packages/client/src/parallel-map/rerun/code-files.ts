@@ -2,14 +2,15 @@
 // words name, Python modules, and JSON that a module has loaded.
 import { closeSync, openSync, readSync } from "node:fs";
 import { createRequire } from "node:module";
-import { basename, dirname, resolve } from "node:path";
+import { basename, dirname, relative, resolve, sep } from "node:path";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { CommandSpec } from "../../command/program-result.js";
 import type { Template } from "../../command/template.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
+import { packagePlace } from "../../python/package-place.js";
 import type { PythonTarget } from "../../python/python-facts.js";
-import { pythonFacts, sourceFile } from "../../python/python-function.js";
+import { moduleFileOf, pythonFacts, sourceFile } from "../../python/python-function.js";
 import { stampOf } from "../calls/file-stamp.js";
 import { importedBy, moduleFiles, pythonPath, withImports } from "./python-imports.js";
 
@@ -60,11 +61,32 @@ export function pathsIn(program: string, words: readonly string[]): string[] {
 
 function pythonFiles(target: PythonTarget, cwd: string): string[] {
   const folders = pythonPath(cwd);
-  if (target.type === "module") return withImports(moduleFiles(target.module, folders), folders);
+  if (target.type === "module") {
+    const path = moduleFileOf.get(target)?.path;
+    // An editable install is found by the interpreter alone.
+    const all = path === undefined ? folders : [...folders, rootOf(path, target.module)];
+    return withImports([...(path ? [path] : []), ...moduleFiles(target.module, all)], all);
+  }
   // The text itself is in the packed function.
-  const folder = dirname(sourceFile(target) ?? resolve(cwd, target.source.filename));
-  const all = [folder, ...folders];
-  return withImports(importedBy(target.source.text, folder, all), all);
+  const { text, filename } = target.source;
+  const path = sourceFile(target) ?? resolve(cwd, filename);
+  const folder = dirname(path);
+  const { root, isMember } = packagePlace(path, text, cwd) ?? {};
+  if (root === undefined || !isMember) {
+    const all = [folder, ...folders, ...(root === undefined ? [] : [root])];
+    return withImports(importedBy(text, folder, all), all);
+  }
+  const all = [root, ...folders, folder];
+  const packages = moduleFiles(relative(root, folder).replaceAll(sep, "."), [root]);
+  // Its package may import it, but an edit of the file changes only the packed function.
+  const files = withImports([...packages, ...importedBy(text, folder, all)], all);
+  return files.filter((file) => file !== path);
+}
+
+/** The folder from which a module's file is imported under that name. */
+function rootOf(path: string, module: string): string {
+  const depth = module.split(".").length + (basename(path) === "__init__.py" ? 1 : 0);
+  return resolve(path, "../".repeat(depth));
 }
 
 /** `require` with a computed name, or under another name, leaves no trace in a module's text. */

@@ -98,6 +98,8 @@ export class TaskRunner {
   #isAway = false;
   /** What tasks have opened and only the end of this executor would close. */
   #held = 0;
+  /** Processes that outlive the tasks which started them. */
+  readonly #kept = new Set<{ readonly end: () => unknown; readonly ms: number }>();
   #clockMs = 0;
   #rungMs = 0;
 
@@ -165,6 +167,9 @@ export class TaskRunner {
         return;
       case "signal":
         this.signals.answered(command.signal);
+        return;
+      case "end-processes":
+        for (const { end } of this.#kept) end();
         return;
       case "rejoin":
         this.#isAway = false;
@@ -350,6 +355,7 @@ export class TaskRunner {
       },
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.tell({ type: "cleans-up", executionId, ms }),
+      beforeExecutorEnds: (end, ms) => this.#keep({ end, ms }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {
@@ -373,6 +379,18 @@ export class TaskRunner {
           "this task asked to be run elsewhere: let the error of reschedule() pass",
         );
       },
+    };
+  }
+
+  #keep(process: { readonly end: () => unknown; readonly ms: number }): () => void {
+    const tell = () => {
+      const times = [...this.#kept].map(({ ms }) => ms);
+      this.#port.tell({ type: "keeps-processes", ms: times.length ? Math.max(...times) : null });
+    };
+    this.#kept.add(process);
+    tell();
+    return () => {
+      if (this.#kept.delete(process)) tell();
     };
   }
 

@@ -2,6 +2,7 @@
 // Anybody may log anything, so each field is looked at, and what is none of ours is ignored.
 import { keySplit, plainNumber, taskKey } from "@acme/protocol";
 import type { FailedCall, JobStatus, MapStatus } from "@acme/protocol/dashboard";
+import type { WorkerState } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { shortened } from "./failures.js";
@@ -183,4 +184,10 @@ function textIn(map: Said, name: string, length: number = coreLimits.failureText
 export function numberIn(map: unknown, name: string): number | null {
   const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
   return typeof value === "number" && Number.isFinite(value) ? value : null;
+}
+
+/** The real memory of a worker with its child processes; null as long as it has not said. */
+export function usedBytesOf({ metrics }: Pick<WorkerState, "metrics">): number | null {
+  const own = numberIn(metrics, "memory");
+  return own === null ? null : own + (numberIn(metrics, "children_memory") ?? 0);
 }

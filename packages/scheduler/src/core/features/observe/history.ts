@@ -7,7 +7,7 @@ import type { WorkerState } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { numberIn } from "./activities.js";
+import { numberIn, usedBytesOf } from "./activities.js";
 
 /** Samples of a few numbers, a column for each. */
 export class Samples<Name extends string> {
@@ -127,7 +127,7 @@ function sampleCluster({ state, nowMs }: Turn, samples: NonNullable<Histories["c
 
 const numbersOf = (worker: WorkerState) => ({
   cpuPercent: numberIn(worker.metrics, "cpu") ?? 0,
-  memoryBytes: numberIn(worker.metrics, "memory") ?? 0,
+  memoryBytes: usedBytesOf(worker) ?? 0,
   busyThreads: Math.min(worker.nthreads, worker.busySlots),
 });
 

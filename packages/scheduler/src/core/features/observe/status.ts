@@ -9,7 +9,7 @@ import { byName, type EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { listShuffles, type ShuffleStatus } from "../python/shuffle-runs.js";
-import { type Activities, numberIn, openCalls } from "./activities.js";
+import { type Activities, numberIn, openCalls, usedBytesOf } from "./activities.js";
 import type { Outcomes } from "./outcomes.js";
 import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
@@ -179,7 +179,7 @@ export function workerStatus(worker: WorkerState): WorkerStatus {
     executing: numberIn(counts, "executing") ?? 0,
     ready: numberIn(counts, "ready") ?? 0,
     cpuPercent: numberIn(metrics, "cpu"),
-    memoryBytes: numberIn(metrics, "memory"),
+    memoryBytes: usedBytesOf(worker),
     memoryLimitBytes: worker.memoryLimitBytes === 0 ? null : worker.memoryLimitBytes,
     heldBytes: worker.heldBytes,
     spilledBytes: numberIn(metrics.get("spilled_bytes"), "disk") ?? 0,

@@ -1,0 +1,5 @@
+// The tests of Python functions, on Python 3.9.
+// The interpreter comes from the PATH or from conda-forge.
+import { testFunctionsOn } from "./python-release.js";
+
+await testFunctionsOn("3.9");

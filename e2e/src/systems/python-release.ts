@@ -1,0 +1,21 @@
+// Declares the tests of Python functions once more, for one release of Python. A file that takes its
+// interpreter from `../python/tested-python.ts` belongs in this list.
+import { execFileSync } from "node:child_process";
+import { describe, expect, it } from "vitest";
+import { testedPython } from "../python/tested-python.js";
+
+const files = ["own-workers", "own-script", "process-life"];
+
+export async function testFunctionsOn(release: string): Promise<void> {
+  process.env.ACME_TEST_PYTHON = release;
+  // Before any test, whose time limit is too short for a download.
+  const python = testedPython();
+  it(`the interpreter is Python ${release}`, () => {
+    expect(execFileSync(python, ["--version"], { encoding: "utf8" })).toContain(` ${release}.`);
+  });
+  for (const file of files) {
+    describe(file, async () => {
+      await import(`../python/${file}.test.ts`);
+    });
+  }
+}

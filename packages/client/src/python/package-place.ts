@@ -1,0 +1,34 @@
+// Finds the package that a Python file belongs to, from its text and the folders around it. No
+// interpreter is needed; `modules.py` imports the file accordingly.
+import { existsSync } from "node:fs";
+import { dirname, join, sep } from "node:path";
+import type { PackagePlace } from "@acme/python";
+
+const tripleQuoted = /("""|''')[\s\S]*?\1/g;
+const relativeImport = /(?:^|[;:])[ \t]*from[ \t]*(\.+)[\p{ID_Continue}. \t]*\bimport\b/gmu;
+
+/** How many folders the relative imports of a text need: 1 for `from .a`, 2 for `from ..a`. */
+function relativeDepth(text: string): number {
+  const code = text.replaceAll(tripleQuoted, "").replaceAll(/\\\r?\n|#.*/g, " ");
+  return Math.max(0, ...[...code.matchAll(relativeImport)].map(([, dots = ""]) => dots.length));
+}
+
+const hasInit = (folder: string): boolean => existsSync(join(folder, "__init__.py"));
+
+/**
+ * A file without relative imports stays a script, so that its package's `__init__.py` does not run
+ * and its neighbours are imported by their plain names.
+ *
+ * @param path - absolute
+ * @returns undefined for a file outside of any package
+ */
+export function packagePlace(path: string, text: string, cwd: string): PackagePlace | undefined {
+  const depth = relativeDepth(text);
+  let top = dirname(path);
+  if (depth === 0 && !hasInit(top)) return undefined;
+  for (let level = 1; level < depth; level++) top = dirname(top);
+  while (top !== dirname(top) && hasInit(dirname(top))) top = dirname(top);
+  // Nothing marks the top of a namespace package; `python -m` would begin in the working folder.
+  const isNamespace = !hasInit(top) && top.startsWith(cwd + sep);
+  return { root: isNamespace ? cwd : dirname(top), isMember: depth > 0 };
+}

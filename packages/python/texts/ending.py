@@ -1,0 +1,63 @@
+"""Lets the process of a function end as a script ends, also after SIGTERM.
+
+Its open files hold the output of calls that are already done. So threads are joined, exit handlers
+run and buffers are flushed, and no further SIGTERM interrupts that: only SIGKILL does, after the
+grace period.
+"""
+
+from __future__ import annotations
+
+import atexit
+import contextlib
+import os
+import signal
+import sys
+import threading
+from collections.abc import Iterator
+
+#: The exit code after SIGTERM, as a shell reports it.
+TERMINATED = 128 + signal.SIGTERM
+
+
+class Ending:
+    """To be made before the user's code is imported, which may set a handler of its own."""
+
+    def __init__(self) -> None:
+        self.has_begun = False
+        self._forking = threading.local()
+        signal.signal(signal.SIGTERM, self._on_signal)
+        # Runs last. Python removes its handlers before it flushes files, but leaves SIG_IGN.
+        atexit.register(signal.signal, signal.SIGTERM, signal.SIG_IGN)
+        os.register_at_fork(
+            before=self._block, after_in_parent=self._unblock, after_in_child=self._leave_child
+        )
+
+    @property
+    def has_users_handler(self) -> bool:
+        return signal.getsignal(signal.SIGTERM) not in (signal.SIG_DFL, self._on_signal)
+
+    @contextlib.contextmanager
+    def between_calls(self) -> Iterator[None]:
+        """The user's handler is meant for calls, and might keep an idle process from ending."""
+        before = signal.signal(signal.SIGTERM, self._on_signal)
+        yield
+        if not self.has_begun:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL if before is None else before)
+
+    def _on_signal(self, _number: int, _frame: object) -> None:
+        if not self.has_begun:
+            self.has_begun = True
+            sys.exit(TERMINATED)
+
+    def _block(self) -> None:
+        """Python drops a signal that reaches a new child early, and its pool would wait forever."""
+        self._forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+
+    def _unblock(self) -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, self._forking.mask)
+
+    def _leave_child(self) -> None:
+        """Pools end their processes with SIGTERM, and expect that to work at once."""
+        if signal.getsignal(signal.SIGTERM) == self._on_signal:
+            signal.signal(signal.SIGTERM, signal.SIG_DFL)
+        self._unblock()
