@@ -180,8 +180,9 @@ describe("installed from the tarballs alone", () => {
       writeFileSync(join(project, "main.ts"), lines.join("\n"));
       writeFileSync(join(project, "package.json"), JSON.stringify({ type }));
       const compilerOptions = { ...resolution, target: "es2022", types: ["node"], noEmit: true };
-      // Without skipLibCheck, so that our declarations and all that they import are checked.
-      const config = { compilerOptions: { ...compilerOptions, strict: true } };
+      // Our declarations and all that they import are checked too; by 5.9 only once, since it is slow.
+      const skipLibCheck = typescript === "5.9" && resolution.module !== "esnext";
+      const config = { compilerOptions: { ...compilerOptions, strict: true, skipLibCheck } };
       writeFileSync(join(project, "tsconfig.json"), JSON.stringify(config));
       const tsc = join(typescripts[typescript](), "bin/tsc");
       const { stdout } = await execa(process.execPath, [tsc, "-p", project], { reject: false });
