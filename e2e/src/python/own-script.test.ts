@@ -3,7 +3,7 @@
 import { Client, LocalCluster, readResults } from "@acme/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { FunctionProject } from "./function-project.js";
-import { pythonWithPackages } from "./tested-python.js";
+import { pythonFor } from "./site.js";
 
 let client: Client;
 
@@ -99,7 +99,7 @@ def f(x):
     answers["subclass"] = child.queue.get()
     return {name: answer for name, answer in answers.items() if answer != seen()}`,
   });
-  const options = { client, python: pythonWithPackages(context), timeLimitMs: 60_000 };
+  const options = { client, python: pythonFor(context), timeLimitMs: 60_000 };
   expect(await project.values("fit.v2.py", [0, 1], options)).toEqual([{}, {}]);
 });
 
@@ -120,7 +120,7 @@ def f(seeds):
     rng.random(); model.rng.random(); unseeded.random()
     return [random.gauss(0, 1), np.random.normal(), legacy.rand(), plain.random()]`,
   });
-  const python = pythonWithPackages(context);
+  const python = pythonFor(context);
   const outputDir = project.path("out");
   const options = { client, python, output: "files", outputDir, callsPerProcess: 1 } as const;
   await project.values("draws.py", [false, false, true], options);

@@ -21,7 +21,8 @@ import {
 } from "@acme/client";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { pythonWithPackages, testedPython } from "./tested-python.js";
+import { pythonFor } from "./site.js";
+import { testedPython } from "./tested-python.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "acme-own-python-"));
@@ -193,7 +194,7 @@ def f(k, base):
     return np.asfortranarray(base.reshape(300, 400)), base[::2].astype("f4"), k`;
   const base = Float64Array.from({ length: 120_000 }, (_, i) => i);
   const outputDir = join(folder, "arrays");
-  const options = { output: "files", outputDir, python: pythonWithPackages(context) } as const;
+  const options = { output: "files", outputDir, python: pythonFor(context) } as const;
   await outcomes(text, [[1, 2, 3], shared(base)], options);
   const plus = base.map((x) => x + 3);
   expect(await (await readResults(outputDir)).value(2)).toEqual([

@@ -17,6 +17,7 @@ import {
 } from "../commands/processes.js";
 import { installShared } from "../harness/python-environments.js";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { testedPython } from "./tested-python.js";
 
 export interface SiteOptions {
   /** Plaintext instead of TLS. */
@@ -44,7 +45,11 @@ let interpreter: string | undefined;
 /** The interpreter that all tests with Python share; skips the test where it cannot be installed. */
 export function pythonFor(context: SkippableContext): string {
   try {
-    interpreter ??= installShared("python").python;
+    // Only the tests of Python functions run on a chosen release, and they need no Dask.
+    interpreter ??=
+      process.env.ACME_TEST_PYTHON === undefined
+        ? installShared("python").python
+        : installShared("functions", testedPython()).python;
     return interpreter;
   } catch (error) {
     skipWithReason(context, "dask cannot be installed here", error);

@@ -1,10 +1,17 @@
-// Declares the tests of Python functions once more, for one release of Python. A file that takes its
-// interpreter from `../python/tested-python.ts` belongs in this list.
+// Declares the tests of Python functions once more, for one release of Python. A file belongs in the
+// list if it takes its interpreter from `testedPython` or `pythonFor`, and needs no Dask.
 import { execFileSync } from "node:child_process";
 import { describe, expect, it } from "vitest";
 import { testedPython } from "../python/tested-python.js";
 
-const files = ["own-workers", "own-script", "process-life"];
+const files = [
+  "own-workers",
+  "own-script",
+  "process-life",
+  "named-inputs",
+  "result-columns",
+  "typed-values",
+];
 
 export async function testFunctionsOn(release: string): Promise<void> {
   process.env.ACME_TEST_PYTHON = release;
