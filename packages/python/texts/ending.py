@@ -7,6 +7,7 @@ grace period.
 
 from __future__ import annotations
 
+import _signal  # type: ignore[import-not-found]
 import atexit
 import contextlib
 import os
@@ -34,11 +35,18 @@ class Ending:
 
     @property
     def has_users_handler(self) -> bool:
-        return signal.getsignal(signal.SIGTERM) not in (signal.SIG_DFL, self._on_signal)
+        return self._handler() not in (signal.SIG_DFL, self._on_signal)
+
+    def _handler(self) -> object:
+        """Asked for each call; signal.getsignal is slow, because it tries to make an enum."""
+        return _signal.getsignal(signal.SIGTERM)
 
     @contextlib.contextmanager
     def between_calls(self) -> Iterator[None]:
         """The user's handler is meant for calls, and might keep an idle process from ending."""
+        if self._handler() == self._on_signal:
+            yield
+            return
         before = signal.signal(signal.SIGTERM, self._on_signal)
         yield
         if not self.has_begun:
@@ -58,6 +66,6 @@ class Ending:
 
     def _leave_child(self) -> None:
         """Pools end their processes with SIGTERM, and expect that to work at once."""
-        if signal.getsignal(signal.SIGTERM) == self._on_signal:
+        if self._handler() == self._on_signal:
             signal.signal(signal.SIGTERM, signal.SIG_DFL)
         self._unblock()

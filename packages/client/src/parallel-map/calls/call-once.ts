@@ -22,12 +22,12 @@ export function callOnce(job: Callable, call: CurrentCall, args: readonly unknow
   const timed = () =>
     timeLimitMs === undefined ? untimed() : withTimeLimit(timeLimitMs, call, untimed);
   if (prepare === undefined) return timed();
-  const prepared = async () => {
-    if (timeLimitMs !== undefined) {
-      await withTimeLimit(Math.max(timeLimitMs, pythonProcessLimits.importMs), call, prepare);
-    }
-    return timed();
-  };
+  const prepared = () =>
+    timeLimitMs === undefined
+      ? Promise.resolve(fn(...args))
+      : withTimeLimit(Math.max(timeLimitMs, pythonProcessLimits.importMs), call, prepare).then(
+          timed,
+        );
   const startMs = performance.now();
   return prepared().catch((error: unknown) => {
     if (!call.needsNewProcess) throw error;
