@@ -7,7 +7,7 @@ grace period.
 
 from __future__ import annotations
 
-import _signal  # type: ignore[import-not-found]
+import _signal
 import atexit
 import contextlib
 import os
