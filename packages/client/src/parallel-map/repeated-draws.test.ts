@@ -1,3 +1,4 @@
+// Which generator states count as repeated draws, and what the warning says.
 import { expect, it } from "vitest";
 import { RepeatedDraws } from "./repeated-draws.js";
 

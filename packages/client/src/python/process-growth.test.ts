@@ -1,3 +1,4 @@
+// When a Python process counts as grown too large, for typical courses of its memory.
 import { expect, it } from "vitest";
 import { ProcessGrowth } from "./process-growth.js";
 
