@@ -18,6 +18,9 @@ catalogs:
     '@types/node':
       specifier: 20.19.43
       version: 20.19.43
+    '@types/picomatch':
+      specifier: 4.0.3
+      version: 4.0.3
     '@types/tar-stream':
       specifier: 3.1.5
       version: 3.1.5
@@ -72,6 +75,9 @@ catalogs:
     msgpackr:
       specifier: 2.1.4
       version: 2.1.4
+    picomatch:
+      specifier: 4.0.7
+      version: 4.0.7
     pino:
       specifier: 10.4.0
       version: 10.4.0
@@ -343,6 +349,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../python
+      '@acme/runs':
+        specifier: workspace:^
+        version: link:../runs
       '@acme/runtime':
         specifier: workspace:^
         version: link:../runtime
@@ -355,12 +364,19 @@ importers:
       fflate:
         specifier: 'catalog:'
         version: 0.8.4
+      picomatch:
+        specifier: 'catalog:'
+        version: 4.0.7
       saxen:
         specifier: 'catalog:'
         version: 11.2.0
       tinyglobby:
         specifier: 'catalog:'
         version: 0.2.17
+    devDependencies:
+      '@types/picomatch':
+        specifier: 'catalog:'
+        version: 4.0.3
     optionalDependencies:
       koffi:
         specifier: 'catalog:'
@@ -575,6 +591,30 @@ importers:
       fast-check:
         specifier: 'catalog:'
         version: 4.10.2
+
+  packages/runs:
+    dependencies:
+      '@acme/config':
+        specifier: workspace:^
+        version: link:../config
+      '@acme/credentials':
+        specifier: workspace:^
+        version: link:../credentials
+      '@acme/hdf5':
+        specifier: workspace:^
+        version: link:../hdf5
+      '@acme/protocol':
+        specifier: workspace:^
+        version: link:../protocol
+      '@acme/python':
+        specifier: workspace:^
+        version: link:../python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../runtime
+      '@acme/serialize':
+        specifier: workspace:^
+        version: link:../serialize
 
   packages/runtime:
     optionalDependencies:
@@ -1639,6 +1679,9 @@ packages:
 
   '@types/node@26.6.6':
     resolution: {integrity: sha512-MzQj+8Kx3XI40OmUAE6Qoh58ZMNstNNMwn2nfd3qWsfe7nDNSqJNzes4njhz6AHwrSHOffSLwXU6yb474Q4aog==}
+
+  '@types/picomatch@4.0.3':
+    resolution: {integrity: sha512-iG0T6+nYJ9FAPmx9SsUlnwcq1ZVRuCXcVEvWnntoPlrOpwtSTKNDC9uVAxTsC3PUvJ+99n4RpAcNgBbHX3JSnQ==}
 
   '@types/tar-stream@3.1.5':
     resolution: {integrity: sha512-zCUA6CSDw0t2cpQiZixpyzfubpeuVZmBr5wztvuCG4bhy7reX/9wGXdZxEzz2CjMFLQ32UPR/01jzUUSRJeCeQ==}
@@ -3335,6 +3378,8 @@ snapshots:
   '@types/node@26.6.6':
     dependencies:
       undici-types: 8.9.0
+
+  '@types/picomatch@4.0.3': {}
 
   '@types/tar-stream@3.1.5':
     dependencies:

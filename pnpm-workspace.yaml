@@ -28,6 +28,7 @@ catalog:
   "@dagrejs/dagre": 3.1.5
   "@rgrove/parse-xml": 4.2.3
   "@types/node": 20.19.43
+  "@types/picomatch": 4.0.3
   "@types/tar-stream": 3.1.5
   "@types/ws": 8.18.2
   acorn: 8.19.2
@@ -47,6 +48,7 @@ catalog:
   koffi: 3.3.6
   ml-matrix: 6.15.1
   msgpackr: 2.1.4
+  picomatch: 4.0.7
   pino: 10.4.0
   piscina: 5.4.0
   playwright-core: 1.66.1

@@ -55,9 +55,9 @@ const carried = { worker: ["commander", "pino"] };
 const shipped = {
   backend: ["src/call-model.ts"],
   client: [
-    "src/parallel-map/calls/result-files.ts",
+    "src/parallel-map/calls/write-results.ts",
     "src/parallel-map/calls/make-calls.ts",
-    "src/parallel-map/calls/file-stamp.ts",
+    "src/parallel-map/calls/hash-file.ts",
     "src/command/run-command.ts",
     "src/python/run-python.ts",
   ],

@@ -33,8 +33,10 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   ],
   // Knows no clients: they hand it functions for teams.
   mpi: ["protocol", "config", "comm", "serialize", "credentials", "scheduler", "worker", "cluster"],
+  // Run folders. Knows no cluster, and no function but as stored bytes.
+  runs: [...foundations, "serialize", "credentials", "python"],
   // Starts schedulers and workers only through `cluster`, which loads them lazily.
-  client: [...foundations, "comm", "serialize", "credentials", "python", "cluster", "mpi"],
+  client: [...foundations, "comm", "serialize", "credentials", "python", "runs", "cluster", "mpi"],
   // Starts a scheduler in a thread, and workers by the path of their command.
   jobqueue: [...foundations, "comm", "credentials", "scheduler", "worker", "cluster", "client"],
   // What its ranks become it loads only under a launcher.

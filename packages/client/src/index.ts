@@ -17,6 +17,7 @@ export {
   PythonValueError,
   pythonFields,
 } from "@acme/python";
+export { jsonText } from "@acme/runs";
 export {
   explainFunction,
   FunctionShipError,
@@ -103,7 +104,6 @@ export {
   readTableForPython,
   type TableRow,
 } from "./table/read-table.js";
-export { jsonText } from "./table/results-table.js";
 export { TableError } from "./table/table-cells.js";
 export { usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";

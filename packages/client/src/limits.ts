@@ -1,5 +1,6 @@
 // Every bound of the client package by name; the units are in the names. Bounds of the wire and of
 // connections are in @acme/protocol and @acme/comm.
+import { storageLimits } from "@acme/runs/limits";
 
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
@@ -114,6 +115,7 @@ export const clientLimits = Object.freeze({
 });
 
 export const mapLimits = Object.freeze({
+  ...storageLimits,
   /** Inputs of this size are read before the core is asked again. */
   lotBytes: 32 * 2 ** 20,
   /** From this size on a value of a call is counted; smaller ones are bounded by the number of calls. */
@@ -124,27 +126,14 @@ export const mapLimits = Object.freeze({
   sizedLists: 8,
   /** The size of fewer objects is found sooner than it is remembered. */
   sizeKeptObjects: 8,
-  /** Characters of a function's name in file names. */
-  nameChars: 100,
-  /** Of these the ones that tell names apart whose characters no file name can have. */
-  markChars: 8,
   /** Failures whose errors are kept and attached; further ones are counted and numbered. */
   failuresKept: 100,
   /** Failures in failures.json. */
   failuresWritten: 10_000,
-  /** Failures that are told in full by a message. */
-  failuresTold: 5,
   /** Calls that are named where several failed with the same error. */
   indexesTold: 10,
-  /** Characters of the arguments, and lines of the stack, of a failure in a message. */
-  argumentsChars: 300,
+  /** Lines of its stack. */
   stackLines: 12,
-  /** Entries of a list, fields of an object and characters of a text that are told of an argument. */
-  argumentEntries: 5,
-  argumentFields: 20,
-  argumentTextChars: 100,
-  /** Arguments that the file of a failed call has as they are; of larger ones it has a text. */
-  argumentsBytes: 4_096,
   /** Wait before the second attempt of a call, how it grows, and how far. */
   backoffMs: 500,
   backoffFactor: 2,
@@ -174,8 +163,6 @@ export const mapLimits = Object.freeze({
   timeLimitMaxMs: 2 ** 31 - 1,
   /** Different warnings about programs that one map prints; the logs of calls have all. */
   programWarnings: 10,
-  /** Names of files in a note about fallbacks or damaged results. */
-  fallbacksTold: 5,
   /** How often the slots of a cluster are counted; while there are none or they change; when none is told. */
   slotsMs: 10_000,
   firstSlotsMs: 500,
@@ -190,36 +177,8 @@ export const mapLimits = Object.freeze({
   barMs: 100,
   lineMs: 10_000,
   barColumnsMax: 100,
-  /** Results whose files become durable together, their bytes, and how long the first one waits. */
-  filesTogether: 64,
-  bytesTogether: 2 ** 22,
-  togetherMs: 50,
   /** How long calls that are cancelled may go on before their workers end them, and a little. */
   cancelledMs: 750,
-  /**
-   * Bytes of results that the container takes in; of more it has links, which cost no time and no room.
-   * Results that are no single array are a group each: of more than so many calls it has links as well.
-   * Those below `smallBytes` are in memory together.
-   */
-  containerBytes: 2 ** 31,
-  componentsHeld: 20_000,
-  componentsBytes: 2 ** 28,
-  smallBytes: 16_384,
-  /** Files that one array is a view on: macOS lets a program open 256, and two runs may be open. */
-  viewFiles: 100,
-  /** Numbers and texts of a result that are told with its end, and of all results that are kept so. */
-  elementsTold: 64,
-  elementsKept: 2 ** 23,
-  /** Characters of an argument in the container, bytes of one for all calls, and calls of lazy inputs. */
-  inputChars: 1_000,
-  inputsBytes: 2 ** 26,
-  inputsTaken: 1_000_000,
-  /** Texts get fields of one width if these take so few bytes, or so many times those of the texts. */
-  paddedBytes: 2 ** 16,
-  paddedFactor: 4,
-  /** Bytes of a stacked array that are put together at a time. */
-  stackBytes: 2 ** 26,
-  blockBytes: 2 ** 20,
   /** Bytes of the log of one attempt of a call, and characters of it in reports and on terminals. */
   logBytes: 1_000_000,
   logTailChars: 4_000,
@@ -230,18 +189,10 @@ export const mapLimits = Object.freeze({
   gridCombinations: 1_000_000,
   /** Numbers that range() and linspace() make; V8 has no longer arrays of them. */
   rangeLength: 100_000_000,
-  /** Calls of a map whose results are files: its container has an entry for each. */
-  callsOnDisk: 10_000_000,
-  /** Calls to whose files the container links before they exist; a million links take half a minute. */
-  linksAhead: 100_000,
   /** Bytes of what all calls share, with the function, that are worth a warning. */
   sharedToldBytes: 50_000_000,
   /** For an answer on a terminal, after which the question answers itself. */
   answerMs: 120_000,
-  /** Run folders in one place that are worth a word. */
-  runFoldersTold: 20,
-  /** Names tried for a new run folder or temporary file. */
-  namesTried: 16,
 });
 
 /** Of the core of a map: how many calls are in flight, and how they are batched. */
@@ -313,23 +264,6 @@ export const pythonProcessLimits = Object.freeze({
   comparedDraws: 1_000,
 });
 
-/** Of the fields of objects, in the container and in the table of a run. */
-export const resultLimits = Object.freeze({
-  /** Fields of all calls together. A dimension of HDF5 serves 4,095 datasets, and a field may take two. */
-  fields: 1_500,
-  /** Objects inside objects that are taken apart. */
-  fieldDepth: 16,
-  /** Characters of the name of a dataset; netCDF takes 256 bytes. */
-  nameChars: 80,
-  /** Bytes of one field as JSON, and of all texts and JSON, which are in memory together. */
-  jsonBytes: 2 ** 20,
-  textBytes: 2 ** 28,
-  /** Bytes of a list in a cell of the table. */
-  cellBytes: 2 ** 14,
-  /** Calls whose files are read before other work gets its turn. */
-  callsAtOnce: 256,
-});
-
 export const tableLimits = Object.freeze({
   /** Bytes of a table: its rows are held in memory, where they take some thirty times as much. */
   fileBytes: 128 * MiB,
@@ -341,48 +275,6 @@ export const tableLimits = Object.freeze({
   sheetCells: 20_000_000,
   /** Characters of a row in a warning. */
   rowChars: 60,
-});
-
-export const rerunLimits = Object.freeze({
-  /** Bytes of one file, and of all, that the client hashes itself; workers read the others. */
-  hashedFileBytes: 64 * MiB,
-  hashedHereBytes: 1024 * MiB,
-  /** A longer text is no path; lists and objects of an argument are searched for paths this deep. */
-  pathChars: 4_096,
-  argumentDepth: 4,
-  /** Entries in a row that name no file, after which a list or object is not searched further. */
-  entriesWithoutFile: 200,
-  /** Files that are looked at or hashed in one turn of the event loop. */
-  filesPerTurn: 100,
-  /** How often a run looks whether calls write to files that they share. */
-  sharedFilesMs: 1_000,
-});
-
-export const recordLimits = Object.freeze({
-  /** How long lines of the journal wait for others. */
-  manifestBatchMs: 100,
-  /** Inputs that take more are not kept; a run with such goes on only where they are made again. */
-  inputsKeptBytes: 2 ** 28,
-  /** Files that are looked at at a time. */
-  filesAtOnce: 32,
-  /** How often a run says that it is alive, and looks whether its folder still is. */
-  heartbeatMs: 10_000,
-  /** A run on another host that has not said so for this long is taken for dead. */
-  silentMs: 120_000,
-  /** Tries to become the owner of a run while others try the same. */
-  claims: 16,
-  /** How long a failed call waits for a look at the folder that others asked for just before. */
-  lookMs: 500,
-  /** How long workers may take to say whether they see the folder. */
-  visibleMs: 5_000,
-  /** Workers that are asked; with more, one on each host. */
-  workersAsked: 64,
-  /** Failed calls that get a file with their error. */
-  errorFiles: 1_000,
-  /** How long git may take to tell the commit. */
-  gitMs: 3_000,
-  /** For looking up the name of the user who owns a run. */
-  userNameMs: 5_000,
 });
 
 /** Bounds of detached runs. */

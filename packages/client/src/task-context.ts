@@ -2,6 +2,7 @@
 // run, so that next to nothing is loaded here; who makes calls publishes the answer.
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import type { CallUsage, FileStamp, PythonEnvironment } from "@acme/runs";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
@@ -23,16 +24,6 @@ export interface TaskContext {
   log(...values: readonly unknown[]): void;
 }
 
-/** What one call used; undefined where that is not known. */
-export interface CallUsage {
-  readonly cpuMs?: number | undefined;
-  readonly peakBytes?: number | undefined;
-  /** Of a JavaScript function: the CPU time of its thread, and the peak of the whole worker so far. */
-  readonly inThread?: true | undefined;
-  /** Of a Python function: digests of the states of generators that it drew from without seeding them. */
-  readonly randomStates?: Readonly<Record<string, string>> | undefined;
-}
-
 /** What programs are told besides; members of an MPI team have none of it. */
 export interface ProgramContext extends TaskContext {
   /** As `seed`, but below 2^31. */
@@ -49,6 +40,8 @@ export interface ProgramContext extends TaskContext {
   needsNewProcess?: boolean;
   /** What the programs and Python processes of the call have used. */
   usage?: CallUsage | undefined;
+  /** Undefined where nobody asks what the call does with files. */
+  files?: CallFiles | undefined;
   /** A call whose time is over waits for this. */
   stopsWith?(programEnded: Promise<unknown>): void;
 }
@@ -86,4 +79,36 @@ export function programContext(): ProgramContext {
     comm: soloCommunicator(),
     log: (...values) => console.log(...values),
   };
+}
+
+/** @internal A Python process, which is known by the identity of this object. */
+export interface ObservedProcess {
+  /** No other process of any host has it. */
+  readonly id: string;
+}
+
+/** @internal What a Python process has done since its last answer. All paths are absolute. */
+export interface ObservedFiles {
+  /** The answer is that of the import, and not of a call. */
+  readonly isImport: boolean;
+  /** Data files that it opened for reading. `isFresh`: the file had changed since the call began. */
+  readonly reads: readonly {
+    readonly path: string;
+    readonly stamp: FileStamp;
+    readonly isFresh: boolean;
+  }[];
+  readonly writes: readonly string[];
+  /** The user's modules that it has imported, without a hash for those that it got as texts. */
+  readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
+  /** Only if it has imported further packages. */
+  readonly environment?: PythonEnvironment | undefined;
+  /** The call has certainly changed no file. */
+  readonly wroteNothing: boolean;
+}
+
+/** @internal Records what one call does with files. */
+export interface CallFiles {
+  /** The user's function is about to be called. @throws errors of the file system */
+  start(): void;
+  observe(process: ObservedProcess, files: ObservedFiles): void;
 }

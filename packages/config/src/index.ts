@@ -6,6 +6,6 @@ export { Config } from "./config.js";
 export * from "./errors.js";
 export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
-export { decodeText, readPythonFile, readTextFile, type TextFile } from "./text-file.js";
+export { decodeText, decodePython, readPythonFile, readTextFile, type TextFile } from "./text-file.js";
 export * from "./text-values.js";
 export * from "./units.js";

@@ -4,10 +4,11 @@
 import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { resolve } from "node:path";
+import type { CallUsage } from "@acme/runs";
 import { onAbort } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
-import { type CallUsage, type ProgramContext, programContext } from "../task-context.js";
+import { type ProgramContext, programContext } from "../task-context.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
 import { programStarter } from "./posix-spawn.js";

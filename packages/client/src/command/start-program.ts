@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import type { Readable, Writable } from "node:stream";
-import type { CallUsage } from "../task-context.js";
+import type { CallUsage } from "@acme/runs";
 
 /** What is to be started, where, and with what. */
 export interface ProgramStart {

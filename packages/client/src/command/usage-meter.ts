@@ -1,7 +1,8 @@
 // Measures the CPU time and peak memory of a program or Python process, with all that it starts, during
 // one call. Memory is sampled, so the process's own figures cover what happens between two samples.
+
+import type { CallUsage } from "@acme/runs";
 import { ProcessTree } from "@acme/runtime";
-import type { CallUsage } from "../task-context.js";
 import { programLimits } from "./command-errors.js";
 
 export class UsageMeter {

@@ -1,7 +1,9 @@
 // A value as the text that a program gets of it: what a person would type. What has no such text is
 // refused, and nothing in it is left out without a word.
+
 import { isUtf8 } from "node:buffer";
 import { fileURLToPath } from "node:url";
+import { rawNumber } from "@acme/runs/write";
 import { floatText, isList, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { CommandInputError, programLimits } from "./command-errors.js";
 
@@ -61,14 +63,6 @@ function jsonText(value: unknown, place: string, depth: number): string {
   throw new CommandInputError(
     `${place} ${what} ${kindOf(value)}, which cannot be converted to text: ${advice(value)}`,
   );
-}
-
-/** The digits of a number that is to stay as it was written: `{ rawJSON }`, as of `JSON.rawJSON`. */
-export function rawNumber(value: unknown): string | undefined {
-  const { rawJSON } = (value ?? {}) as { rawJSON?: unknown };
-  return typeof rawJSON === "string" && Object.keys(value as object).length === 1
-    ? rawJSON
-    : undefined;
 }
 
 function advice(value: unknown): string {

@@ -1,13 +1,53 @@
 // What users of maps get; handed on by the package's own index.
 
 export type { TypedArray } from "@acme/hdf5";
-export { mapLimits, recordLimits } from "../limits.js";
-export type { TableFormat } from "../table/results-table.js";
+export type { ContainerFields, ResultShape, StackedResults, TableFormat } from "@acme/runs";
+export {
+  type CleanupOptions,
+  type CleanupReport,
+  cleanup,
+  NoResultError,
+  NoRunError,
+  OutputExistsError,
+  OutputFolderError,
+  type ResultRow,
+  ResultShapeError,
+  ResultValueError,
+  RunFolderLinkError,
+  RunFolderLostError,
+  RunInUseError,
+  type RunResults,
+  type RunTarget,
+  readResults,
+  readSerialized,
+  recordLimits,
+  SerializedFileError,
+  tuple,
+  type VerifyProblem,
+  type VerifyReport,
+  verify,
+  type WhichRun,
+} from "@acme/runs";
+export { mapLimits } from "../limits.js";
 export { getTaskContext, type TaskContext } from "../task-context.js";
-export type { CallArguments, One, Whole, WholeArguments } from "./argument-types.js";
-export type { ResultShape } from "./calls/result-values.js";
-export { tuple } from "./calls/result-values.js";
-export type { StackedResults } from "./calls/stacked-arrays.js";
+export { coordinate } from "./detached/coordinator.js";
+export type { DetachedRun, DetachOptions } from "./detached/submit.js";
+export {
+  CallKilledError,
+  ClosedRunError,
+  CodeChangedError,
+  DryRunDeclinedError,
+  FolderNotSharedError,
+  InputsChangedError,
+  MapError,
+  type MapFailure,
+  OtherUsersRunError,
+  RunDetachedError,
+  ScriptEditedError,
+} from "./errors/map-errors.js";
+export type { CallArguments, One, Whole, WholeArguments } from "./inputs/argument-types.js";
+export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./inputs/markers.js";
+export { linspace, range } from "./inputs/ranges.js";
 export type {
   CallDone,
   CallFailed,
@@ -20,59 +60,16 @@ export type {
   Output,
   ResumeOptions,
   RetryOptions,
-} from "./compute-options.js";
-export { coordinate } from "./detached/coordinator.js";
-export { cancelRun, waitForRun } from "./detached/end-run.js";
-export type { DetachedStatus } from "./detached/status.js";
-export type { DetachedRun, DetachOptions } from "./detached/submit.js";
-export type { FailureRecord } from "./failure-text.js";
-export type { ContainerFields } from "./folder/container.js";
-export {
-  describeRun,
-  type RunDescription,
-  type RunTarget,
-  readSerialized,
-  type WhichMap,
-  type WhichRun,
-  workingFolderOf,
-} from "./folder/describe-run.js";
-export {
-  type CleanupOptions,
-  type CleanupReport,
-  cleanup,
-  consolidate,
-  tidy,
-  updateContainer,
-} from "./folder/maintenance.js";
-export { storedShellRun } from "./folder/shell-run.js";
-export { type VerifyProblem, type VerifyReport, verify } from "./folder/verify.js";
-export {
-  CallKilledError,
-  ClosedRunError,
-  CodeChangedError,
-  DryRunDeclinedError,
-  FolderNotSharedError,
-  InputsChangedError,
-  MapError,
-  type MapFailure,
-  NoResultError,
-  NoRunError,
-  OtherUsersRunError,
-  OutputExistsError,
-  OutputFolderError,
-  ResultShapeError,
-  ResultValueError,
-  RunDetachedError,
-  RunFolderLinkError,
-  RunFolderLostError,
-  RunInUseError,
-  ScriptEditedError,
-  SerializedFileError,
-} from "./map-errors.js";
-export { MapRun } from "./map-run.js";
-export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./markers.js";
+} from "./options/compute-options.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
-export { linspace, range } from "./ranges.js";
-export { type ResultRow, type RunResults, readResults } from "./results/read-results.js";
-export type { MapReport } from "./run-report.js";
-export type { DryRunReport, EstimateOptions, MapEstimate } from "./trial-calls.js";
+export type { FailureRecord } from "./report/failure-text.js";
+export type { MapReport } from "./report/run-report.js";
+export type { UpdatePlan } from "./rerun/plan-report.js";
+export { type WhichMap, workingFolderOf } from "./rerun/restore-run.js";
+export { storedShellRun } from "./rerun/shell-run.js";
+export { MapRun } from "./run/map-run.js";
+export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
+export { describeRun, type RunDescription } from "./status/describe-run.js";
+export { cancelRun, waitForRun } from "./status/end-run.js";
+export type { DetachedStatus } from "./status/status.js";
+export { consolidate, tidy, updateContainer } from "./status/upkeep.js";

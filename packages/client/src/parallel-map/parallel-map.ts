@@ -2,30 +2,14 @@
 // Making one does nothing but read the arguments.
 
 import { checkOptions, expectKind } from "@acme/protocol";
+import type { ResultShape, StackedResults } from "@acme/runs";
+import { findRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
-import type { CallArguments, WholeArguments } from "./argument-types.js";
-import type { ResultShape } from "./calls/result-values.js";
-import type { StackedResults } from "./calls/stacked-arrays.js";
-import {
-  type Computed,
-  type ComputeMapOptions,
-  type ComputeOnlyOptions,
-  type OnError,
-  type Output,
-  optionsOf,
-} from "./compute-options.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
-import {
-  findRun,
-  type RestoredRun,
-  restoreRun,
-  type WhichMap,
-  whichMapNames,
-} from "./folder/describe-run.js";
-import { resumedOptions } from "./folder/earlier-options.js";
-import { confirmOthersCode } from "./folder/run-author.js";
+import { MapError } from "./errors/map-errors.js";
+import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
 import {
   callArguments,
   countedInputs,
@@ -33,9 +17,19 @@ import {
   repeatInputs,
   takeInputs,
   zipInputs,
-} from "./inputs.js";
-import { MapError } from "./map-errors.js";
-import { MapRun } from "./map-run.js";
+} from "./inputs/inputs.js";
+import {
+  type Computed,
+  type ComputeMapOptions,
+  type ComputeOnlyOptions,
+  type OnError,
+  type Output,
+  optionsOf,
+} from "./options/compute-options.js";
+import { resumedOptions } from "./options/earlier-options.js";
+import type { UpdatePlan } from "./rerun/plan-report.js";
+import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
+import { MapRun } from "./run/map-run.js";
 import {
   askToGoOn,
   type DryRunReport,
@@ -45,7 +39,8 @@ import {
   estimateMap,
   estimateNames,
   type MapEstimate,
-} from "./trial-calls.js";
+} from "./run/trial-calls.js";
+import { confirmOthersCode } from "./status/run-author.js";
 
 /** Options of {@link ParallelMap.resume}. */
 export interface ResumeRunOptions<E extends OnError = OnError>
@@ -295,6 +290,23 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     options: ComputeMapOptions<O, E> = {},
   ): MapRun<R, O> {
     return new MapRun<R, O>(this.#plan(optionsOf(options)));
+  }
+
+  /**
+   * Compares the map with the run in `outputDir`, and says what `resume: { update: true }` would keep and compute.
+   * Changes nothing.
+   *
+   * @throws what `compute` throws before its first call, except that differences are no error
+   * @example
+   * ```ts
+   * const { kept, outdated } = await new ParallelMap(fit, subjects).plan({ outputDir: "fits" });
+   * console.log(kept, outdated.map(({ reason }) => reason));
+   * ```
+   */
+  async plan(given: ComputeMapOptions = {}): Promise<UpdatePlan> {
+    const options = optionsOf(given);
+    const resume = { ...options.resume, plan: true };
+    return new MapRun(this.#plan({ ...options, resume })).planned();
   }
 
   /**

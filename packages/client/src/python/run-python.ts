@@ -10,7 +10,7 @@ import { GroupGuard, ProcessGroup } from "../command/process-group.js";
 import { UsageMeter } from "../command/usage-meter.js";
 import { pythonProcessLimits } from "../limits.js";
 import type { PythonReport, PythonResult } from "../parallel-map/calls/make-calls.js";
-import { isOutOfMemory } from "../parallel-map/map-errors.js";
+import { isOutOfMemory } from "../parallel-map/errors/map-errors.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { ProcessGrowth } from "./process-growth.js";
 
@@ -161,6 +161,7 @@ class SlotProcess {
   /** Makes one call, during `use`, and decides whether the process makes another. */
   async call(call: Parameters<CallProcess["call"]>[0]): Promise<unknown> {
     const context = this.#context;
+    context.files?.start();
     this.#calls += 1;
     this.#isSpent = this.#calls === this.#spec.callsPerProcess;
     try {

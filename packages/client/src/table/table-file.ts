@@ -3,8 +3,8 @@
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { decodeText, type ValueType } from "@acme/config";
+import { isResultsTable, unescaped } from "@acme/runs";
 import { tableLimits } from "../limits.js";
-import { isResultsTable, unescaped } from "./results-table.js";
 import { tableOfSheet } from "./sheet-table.js";
 import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { readSheet } from "./workbook.js";

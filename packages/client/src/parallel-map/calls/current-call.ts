@@ -7,11 +7,13 @@ import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import type { CallUsage } from "@acme/runs";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
 import { seed31Of, seedOf } from "../../seeds.js";
-import type { CallUsage, ProgramContext } from "../../task-context.js";
+import type { ProgramContext } from "../../task-context.js";
+import type { CallWatch } from "./call-watch.js";
 
 /** What all calls of a run may be told. */
 export interface ContextRules extends LogRules {
@@ -37,6 +39,7 @@ export class CurrentCall implements ProgramContext {
   setUpMs = 0;
   needsNewProcess = false;
   usage: CallUsage | undefined;
+  files: CallWatch | undefined;
   readonly #rules: ContextRules;
   readonly #timeUp: AbortController | undefined;
   #programs: Promise<void> | undefined;

@@ -13,7 +13,7 @@ import {
   reportOrThrow,
   runEach,
 } from "./make-calls.js";
-import { writeResults } from "./result-files.js";
+import { writeResults } from "./write-results.js";
 
 const layout = { ownCount: 1, arguments: [{ from: "own", at: 0 } as const] };
 

@@ -3,8 +3,20 @@
 // does not know who asked.
 
 import { hostname } from "node:os";
-import type { NDArray } from "@acme/hdf5";
 import { AcmeError, isAcmeError } from "@acme/protocol";
+import type { CallUsage } from "@acme/runs";
+import {
+  assembleArguments,
+  type CallLayout,
+  copyOf,
+  type FileStamp,
+  markPythonTuple,
+  PickledResult,
+  type ResultLayout,
+  ResultValueError,
+  resultArrays,
+  tuple,
+} from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import {
@@ -14,42 +26,12 @@ import {
   watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
-import type { CallUsage } from "../../task-context.js";
-import { ResultValueError } from "../map-errors.js";
 import { type Callable, callOnce } from "./call-once.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
+import { TaskWatch, type WatchRules } from "./call-watch.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
-import { type FileStamp, refuseEdited } from "./file-stamp.js";
-import { markPythonTuple, type ResultLayout, resultArrays, tuple } from "./result-values.js";
+import { refuseEdited } from "./edited-scripts.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
-
-/** Where one argument of the mapped function comes from. */
-export type ArgumentSource =
-  | { readonly from: "own"; readonly at: number }
-  | { readonly from: "shared"; readonly at: number }
-  /** An object that all calls share, with fields of the call's own. */
-  | {
-      readonly from: "fields";
-      readonly at: number;
-      readonly own: readonly (readonly [field: string, at: number])[];
-    };
-
-/** One entry per argument; `values` of a call are its own ones, then the shared ones. */
-export interface CallLayout {
-  readonly ownCount: number;
-  readonly arguments: readonly ArgumentSource[];
-}
-
-/** The arguments of one call. */
-export function assembleArguments(layout: CallLayout, values: readonly unknown[]): unknown[] {
-  const shared = (at: number) => values[layout.ownCount + at];
-  return layout.arguments.map((source) => {
-    if (source.from === "own") return values[source.at];
-    if (source.from === "shared") return shared(source.at);
-    const own = source.own.map(([field, at]) => [field, values[at]]);
-    return { ...(shared(source.at) as object), ...Object.fromEntries(own) };
-  });
-}
 
 /** What all calls of a run have in common where they run. */
 export interface CallJob extends Callable {
@@ -72,6 +54,8 @@ export interface CallJob extends Callable {
   readonly python?: "process" | "dask" | undefined;
   /** Whose usage is that of a call; undefined: the work is done elsewhere. */
   readonly measures?: "thread" | "process" | undefined;
+  /** What is recorded of the files of the calls; undefined: nothing. */
+  readonly watch?: WatchRules | undefined;
   /** The files of the code as they were submitted; a call fails if one has changed. */
   readonly scripts?: readonly (readonly [path: string, FileStamp])[] | undefined;
 }
@@ -167,6 +151,7 @@ class TaskCalls {
   readonly #job: CallJob;
   readonly #shared: readonly unknown[];
   readonly #store: ResultStore | undefined;
+  readonly #watch: TaskWatch | undefined;
   /** Calls whose results are written but not yet safe: they are told of only when they are. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
   #spentMs = 0;
@@ -179,6 +164,7 @@ class TaskCalls {
     this.#job = job;
     this.#shared = shared;
     this.#store = store;
+    this.#watch = job.watch && new TaskWatch(job.watch);
     const where = whereabouts();
     this.report = {
       where,
@@ -221,6 +207,7 @@ class TaskCalls {
           // A function that heeds its signal returns early, with a part of its result.
           throwIfCancelled();
           refuseEdited(this.#job.scripts);
+          call.files?.end(true);
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
           else if (measures || call.usage?.randomStates) usage = call.usage;
           value = this.#keep(call, value, rows.length);
@@ -228,6 +215,7 @@ class TaskCalls {
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
         }
       } catch (error) {
+        call.files?.end(false);
         this.#fail(call, error);
         value = null;
       } finally {
@@ -244,7 +232,12 @@ class TaskCalls {
   #call(call: CurrentCall, own: readonly unknown[]): unknown {
     const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
     const { declared, python } = this.#job;
-    const run = () => call.run(() => callOnce(this.#job, call, args));
+    const run = () => {
+      call.files = this.#watch?.begin(call.taskId, { inputs: args, facts: call }, own);
+      // A Python process says so itself, once it has imported the function.
+      if (python === undefined) call.files?.start();
+      return call.run(() => callOnce(this.#job, call, args));
+    };
     // Python has made the call already; the client has filled in its products.
     if (python === "dask") checkProducts((own[1] ?? []) as readonly FilePattern[]);
     if (declared === undefined) return run();
@@ -318,16 +311,29 @@ class TaskCalls {
     const unflushed = this.#unflushed;
     this.#unflushed = [];
     this.#interruption ??= await runningTask()?.interruption?.();
+    const unrecorded = this.#recordFiles();
     if (this.#interruption !== undefined) {
       await this.#store?.discard?.();
       throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#spentMs);
     }
-    const outcomes = (await this.#store?.flush?.()) ?? [];
-    for (const [k, outcome] of outcomes.entries()) {
+    // A result that does not say what it was made from would never be outdated.
+    if (unrecorded !== undefined) await this.#store?.discard?.();
+    const outcomes = unrecorded ? unflushed.map(() => unrecorded) : await this.#store?.flush?.();
+    for (const [k, outcome] of outcomes?.entries() ?? []) {
       const { at, logTail } = unflushed[k] as (typeof unflushed)[number];
       this.report.values[at] = outcome.status === "fulfilled" ? outcome.value : null;
       if (outcome.status === "fulfilled") continue;
       this.report.failures.push({ at, error: encodeError(outcome.reason).frames, logTail });
+    }
+  }
+
+  /** @returns why that was not possible */
+  #recordFiles(): PromiseRejectedResult | undefined {
+    try {
+      this.#watch?.flush();
+      return undefined;
+    } catch (reason) {
+      return { status: "rejected", reason };
     }
   }
 }
@@ -338,13 +344,6 @@ function throwIfCancelled(): void {
 
 /** For calls that were sent without a word about their run. */
 const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, isShown: false };
-
-/**
- * For what waits in the report while further calls are made: they may fill the same memory again, as functions
- * do that keep an array to work in, and those of WebAssembly. The `slice` of a Buffer would not copy.
- */
-export const copyOf = <T extends NDArray["data"]>(data: T): T =>
-  (Buffer.isBuffer(data) ? Buffer.from(data) : data.slice()) as T;
 
 /** Can be sent for sure. */
 function isPlain(value: unknown): boolean {
@@ -372,15 +371,6 @@ export type PythonResult = readonly [
 
 /** What the program `calls` of `@acme/python` gives; that of an older client tells no duration. */
 export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
-
-/** A value that only Python knows, as the pickle that a file gets. */
-export class PickledResult {
-  readonly bytes: Uint8Array;
-
-  constructor(bytes: Uint8Array) {
-    this.bytes = bytes;
-  }
-}
 
 /** For those who store it. */
 function resultToStore([kind, value]: PythonResult): unknown {

@@ -2,23 +2,21 @@
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { decodeMessage } from "@acme/protocol";
+import { endContainer, findRun, linkResults, readSerialized, verify } from "@acme/runs";
+import { describeResult, tuple, type WrittenResult } from "@acme/runs/write";
 import { decodeError, decodeValue } from "@acme/serialize";
 import { expect, onTestFinished, type TestContext, test } from "vitest";
-import { type ComputeMapOptions, storageRules } from "../compute-options.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
-import { endContainer, linkResults } from "../folder/container.js";
-import { describeRun, findRun, readSerialized } from "../folder/describe-run.js";
-import { contentOf } from "../folder/maintenance.js";
-import { RunFolder } from "../folder/run-folder.js";
-import { verify } from "../folder/verify.js";
-import { repeatInputs, zipInputs } from "../inputs.js";
-import { each, shared } from "../markers.js";
-import { range } from "../ranges.js";
+import { repeatInputs, zipInputs } from "../inputs/inputs.js";
+import { each, shared } from "../inputs/markers.js";
+import { range } from "../inputs/ranges.js";
+import { type ComputeMapOptions, storageRules } from "../options/compute-options.js";
+import { RunFolder } from "../session/run-folder.js";
+import { describeRun } from "../status/describe-run.js";
 import { type CallsReport, reportIn } from "./make-calls.js";
-import { describeResult, type WrittenResult, writeResults } from "./result-files.js";
-import { tuple } from "./result-values.js";
+import { writeResults } from "./write-results.js";
 
 type Skip = (i: number) => boolean;
 

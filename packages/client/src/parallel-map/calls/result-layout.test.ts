@@ -1,6 +1,7 @@
 // The rules of resultShape, and what fits into one place of it.
+
+import { fitsSlot, type ResultShape, resultDtype, resultLayout } from "@acme/runs/write";
 import { expect, test } from "vitest";
-import { fitsSlot, type ResultShape, resultDtype, resultLayout } from "./result-values.js";
 
 test("null is the dimension of the calls", () => {
   expect(resultLayout([28, 28, null], "float64")).toEqual({

@@ -1,7 +1,7 @@
 // What a JavaScript call uses. Threads share their memory, so the figures are the CPU time of the calling
 // thread and the peak of the whole process so far.
 import { openSync, readSync } from "node:fs";
-import type { CallUsage } from "../../task-context.js";
+import type { CallUsage } from "@acme/runs";
 
 const line = Buffer.alloc(64);
 let schedstat: number | undefined;

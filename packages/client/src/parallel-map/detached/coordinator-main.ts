@@ -1,7 +1,7 @@
 // The program of a detached run's coordinators, started with its private folder, a role, and its job's name.
 // It loads the package from outside its own bundle, since workers import shipped functions by their path.
-import type { Request } from "./records.js";
-import { readJson, requestPath } from "./records.js";
+import type { Request } from "../status/records.js";
+import { readJson, requestPath } from "../status/records.js";
 
 const [home = "", role = "", job] = process.argv.slice(2);
 // Without a request, the run has ended while this job waited.

@@ -7,14 +7,15 @@ import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isAcmeError } from "@acme/protocol";
+import { OwnerToken, recordLimits, releaseDead } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { detachLimits, recordLimits } from "../../limits.js";
-import { countEnded, restoreRun } from "../folder/describe-run.js";
-import { OwnerToken, releaseDead } from "../folder/run-owner.js";
-import { takeInputs } from "../inputs.js";
-import { MapRun } from "../map-run.js";
-import type { Coordinator } from "./coordinator-facts.js";
-import { endRun, removePrivateFiles, watchUntil } from "./end-run.js";
+import { detachLimits } from "../../limits.js";
+import { takeInputs } from "../inputs/inputs.js";
+import type { Coordinator } from "../options/coordinator-facts.js";
+import { restoreRun } from "../rerun/restore-run.js";
+import { MapRun } from "../run/map-run.js";
+import { countEnded } from "../status/describe-run.js";
+import { endRun, removePrivateFiles, watchUntil } from "../status/end-run.js";
 import {
   type CoordinatorState,
   coordinatorProgram,
@@ -24,8 +25,8 @@ import {
   read,
   write,
   writeJson,
-} from "./records.js";
-import { lastWords } from "./status.js";
+} from "../status/records.js";
+import { lastWords } from "../status/status.js";
 import { submitCoordinator } from "./submit.js";
 
 /** @internal */
@@ -62,8 +63,8 @@ async function countCrashes(run: Request): Promise<RunEnd | undefined> {
 
 async function supervise(run: Request): Promise<void> {
   const { folder } = run.kept;
-  const token = await OwnerToken.claim(folder);
-  setInterval(() => token.refresh().catch(() => {}), recordLimits.heartbeatMs).unref();
+  // Its heartbeat tells others that this process lives.
+  await OwnerToken.claim(folder);
   process.disconnect?.();
   if (run.inJob) {
     await watchUntil(run, () => Boolean(stateOf(run).successor ?? stateOf(run).cannotSubmit));

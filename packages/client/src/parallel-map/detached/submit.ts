@@ -1,21 +1,29 @@
 // Detaches a map: stores its run, checks all that can be checked here, and starts its first coordinator,
 // as a batch job or a background process. No call is made here.
+
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, open, rm } from "node:fs/promises";
 import { hostname } from "node:os";
+import { nameText } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { shellQuote } from "@acme/runtime/text";
 import { provideCluster, providerNamed, startLocalCluster } from "../../cluster-provider.js";
+import { commandNotes } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
-import { asTyped, nameText } from "../advice.js";
-import { clusterNotes, clusterWish } from "../cluster-options.js";
-import { type ComputeMapOptions, leavesFiles, type MapPlan } from "../compute-options.js";
-import { restoreRun } from "../folder/describe-run.js";
-import { RunFolder } from "../folder/run-folder.js";
-import { RunDetachedError } from "../map-errors.js";
-import { interpreterOf } from "../python-route.js";
+import { interpreterOf } from "../dispatch/python-route.js";
+import { RunDetachedError } from "../errors/map-errors.js";
+import { clusterNotes, clusterWish } from "../options/cluster-options.js";
+import {
+  type ComputeMapOptions,
+  leavesFiles,
+  type MapPlan,
+  storageRules,
+} from "../options/compute-options.js";
+import { asTyped, existingText, storedFunctionText } from "../report/advice.js";
+import { isRestored } from "../rerun/stored-code.js";
+import { RunFolder } from "../session/run-folder.js";
 import {
   coordinatorProgram,
   forgetDetached,
@@ -24,9 +32,9 @@ import {
   requestPath,
   write,
   writeJson,
-} from "./records.js";
-import { jobsOf } from "./status.js";
-import { keptOf } from "./submission.js";
+} from "../status/records.js";
+import { jobsOf } from "../status/status.js";
+import { keptOf } from "../status/submission.js";
 
 /** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
 export interface DetachOptions
@@ -64,10 +72,8 @@ export async function detachRun(given: MapPlan, own: OwnOptions): Promise<Detach
   const folder = await RunFolder.open({ ...given, options });
   let request: Request;
   try {
-    const { plan: update, notes } = folder.findings;
-    for (const text of [given.note, update, ...notes]) if (text) say(text);
-    // As each coordinator will.
-    await restoreRun(folder.paths.folder, folder.paths);
+    for (const text of startLines({ ...given, options }, folder)) say(text);
+    await folder.checkRestorable();
     request = await checkedRequest({ ...given, options }, folder, own, say);
   } catch (error) {
     await folder.discard();
@@ -88,6 +94,23 @@ export async function detachRun(given: MapPlan, own: OwnOptions): Promise<Detach
   say(`wait until it ends: npx @acme/acme results ${run} --wait`);
   say(`cancel it:          npx @acme/acme cancel ${run}`);
   return { folder: request.folder, resultsContainer: folder.container, job };
+}
+
+/** What an attached run would say before its first call. */
+function startLines({ fn, inputs, options, note }: MapPlan, folder: RunFolder): string[] {
+  const notes = [
+    ...storageRules(options).notes,
+    ...folder.notes,
+    ...commandNotes(fn, inputs.count),
+  ];
+  return [
+    ...folder.takeWarnings().map((text) => `WARNING: ${text}`),
+    ...folder.planLines,
+    ...(isRestored(fn) ? [storedFunctionText(fn, options.advice)] : []),
+    ...[note, inputs.description].filter((text): text is string => Boolean(text)),
+    ...(folder.found === 0 ? [] : [existingText(folder.found, inputs.count)]),
+    ...notes.map((text) => `WARNING: ${text}`),
+  ];
 }
 
 function refuseUndetachable({ inputs, options }: MapPlan, own: OwnOptions): void {
@@ -136,7 +159,7 @@ async function checkedRequest(
   const inJob =
     own.coordinator !== "here" && jobsOf({ ...run, inJob: false })?.hasSuccessors === true;
   // These have done their work, or are stored with the run.
-  const { resume, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
+  const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
   const { thenCommand, coordinatorOptions } = own;
   return {
     ...{ ...run, inJob, module, memoryEstimate, thenCommand, coordinatorOptions, session, cwd },

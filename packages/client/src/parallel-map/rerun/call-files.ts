@@ -1,29 +1,26 @@
 // Which files one call depends on and makes: those that are declared, and the paths among its
 // arguments or in its command line. Whether they exist or have changed is for others to find out.
-import { relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
-import { isPlainObject } from "@acme/runtime/values";
+
+import { relative } from "node:path";
+import { firstOf } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { CommandInputError } from "../../command/command-errors.js";
 import {
-  type CallPlace,
   DeclaredFileError,
   type FilePattern,
   filesOf,
   fillPatterns,
   readDeclared,
 } from "../../command/declared-files.js";
-import type { CommandSpec } from "../../command/program-result.js";
-import { type CallFacts, fillText, fillWords } from "../../command/template.js";
+import type { CallFacts } from "../../command/template.js";
 import { ArgumentError } from "../../errors.js";
-import { rerunLimits } from "../../limits.js";
 import { seed31Of, seedOf } from "../../seeds.js";
-import type { MapPlan } from "../compute-options.js";
-import { allArguments } from "../inputs.js";
-import { pathsIn } from "./code-files.js";
-import { firstOf } from "./plan-text.js";
+import { commandLine } from "../calls/call-paths.js";
+import { allArguments } from "../inputs/inputs.js";
+import type { MapPlan } from "../options/compute-options.js";
 
-export interface CallFiles {
+/** What is known of the files of a call before it runs. */
+export interface DeclaredPaths {
   /** What may be or hold paths: its own arguments, or the words of its command line. */
   readonly values: readonly unknown[];
   /** Where relative ones begin. */
@@ -51,7 +48,7 @@ export const callFacts = ({ seed, outputDir }: RunFacts, taskId: number): CallFa
 export function callFilesOf(
   { fn, inputs, options, cwd = process.cwd() }: MapPlan,
   run: RunFacts,
-): (index: number, taskId: number) => CallFiles {
+): (index: number, taskId: number) => DeclaredPaths {
   const spec = commandSpec(fn);
   const declared = readDeclared(options);
   return (index, taskId) => {
@@ -73,59 +70,6 @@ export function callFilesOf(
     };
     return { values, folder, log, needs: patterns("needs"), makes: patterns("makes") };
   };
-}
-
-/** Undefined if the call lacks an input: it will fail by itself, with its own message. */
-function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
-  const { program, args, env, cwd, stdin, log, defaultCwd } = spec;
-  try {
-    const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, facts));
-    // The fixed words are part of the code, unless each call looks for them in a folder of its own.
-    const isOwn = (template: typeof program) =>
-      [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
-    const templates = [...args, ...env.map(([, value]) => value), stdin ?? []].filter(isOwn);
-    const values = templates.flatMap((template) => {
-      const words = fillWords(template, inputs, facts);
-      // A word that is one input is no script, whatever it contains.
-      return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
-    });
-    if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, facts), []));
-    return { folder, values, log: log ? resolve(folder, fillText(log, inputs, facts)) : undefined };
-  } catch (error) {
-    if (error instanceof CommandInputError) return undefined;
-    throw error;
-  }
-}
-
-/**
- * The files that the texts of a value name, also those in its lists and fields. After a long run of entries
- * without a file, a list is taken for data, such as a vocabulary, and left.
- *
- * @param isFile - gets absolute paths
- */
-export function filesNamedBy(
-  value: unknown,
-  folder: string,
-  isFile: (path: string) => boolean,
-): string[] {
-  const found: string[] = [];
-  const search = (one: unknown, depth: number): void => {
-    const text = one instanceof URL && one.protocol === "file:" ? fileURLToPath(one) : one;
-    if (typeof text === "string") {
-      const path = text.length <= rerunLimits.pathChars ? resolve(folder, text) : "";
-      if (path !== "" && !/^\/(?:proc|sys)\//.test(path) && isFile(path)) found.push(path);
-    } else if (depth < rerunLimits.argumentDepth && (Array.isArray(one) || isPlainObject(one))) {
-      let misses = 0;
-      for (const entry of Array.isArray(one) ? one : Object.values(one)) {
-        const before = found.length;
-        search(entry, depth + 1);
-        misses = found.length > before ? 0 : misses + 1;
-        if (misses === rerunLimits.entriesWithoutFile) return;
-      }
-    }
-  };
-  search(value, 0);
-  return found;
 }
 
 /** Relative to the working directory, unless it lies elsewhere. */

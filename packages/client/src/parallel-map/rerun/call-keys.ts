@@ -1,10 +1,10 @@
 // One key per call, made from its arguments alone: equal arguments give equal keys, at any position
 // and whether a value is shared by all calls or listed for each.
 import { createHash } from "node:crypto";
+import { refOf } from "@acme/runs";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { codeHash, encodeValue } from "@acme/serialize";
-import { refOf } from "../folder/run-description.js";
-import { callArguments, type Inputs } from "../inputs.js";
+import { callArguments, type Inputs } from "../inputs/inputs.js";
 
 /** A longer key is replaced by its hash, which has this length. */
 const keyChars = 44;

@@ -1,16 +1,16 @@
 // Compares the arguments of a map with those of the run in its folder, and says in words how they
 // differ. Keys are made only if the checksums of the two differ.
 
+import type { Move } from "@acme/runs";
+import { type EncodedInputs, type KnownRun, type MatchedCalls, matchCalls } from "@acme/runs";
 import { counted } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
-import type { MapPlan } from "../compute-options.js";
-import { type EncodedInputs, type KnownRun, restoreInputs } from "../folder/run-description.js";
-import { type Inputs, makeInputs } from "../inputs.js";
-import { InputsChangedError } from "../map-errors.js";
-import { range } from "../ranges.js";
+import { InputsChangedError } from "../errors/map-errors.js";
+import { type Inputs, makeInputs } from "../inputs/inputs.js";
+import { range } from "../inputs/ranges.js";
+import type { MapPlan } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
-import { type MatchedCalls, matchCalls } from "./match-calls.js";
-import type { Move } from "./project-move.js";
+import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
   /** Parts of a sentence; none if the calls are the same, in the same order. */
@@ -39,7 +39,16 @@ export async function compareInputs(
     const keys = isNew && needsKeys ? await callKeys(inputs) : calls.keys;
     const added = new Set(isNew && (plan || update) ? range(inputs.count) : []);
     const same = { added, returned: new Map<number, number>(), dropped: [] };
-    return { ...calls, ...same, keys, firstChanged: undefined, differences: [], isRevised: false };
+    const { ids, removed } = calls;
+    return {
+      ids,
+      removed,
+      ...same,
+      keys,
+      firstChanged: undefined,
+      differences: [],
+      isRevised: false,
+    };
   }
   const counts = `${run.count ?? "any number of"} calls then, ${inputs.count} now`;
   const isOtherCount = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);

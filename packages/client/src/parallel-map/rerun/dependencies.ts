@@ -1,125 +1,220 @@
-// The files that each call of a map depends on, and why they make a call outdated. Many calls may share
-// many files, so those are kept as groups, and each group is looked at once.
-import { relative } from "node:path";
+// The files that the calls of a map are known to depend on before they run: those that their arguments name,
+// those in folders that they name, and declared ones. Many calls may share many files, so those are kept as
+// groups, and each group is looked at once. Whether they have changed is for the plan to say.
+import { hash } from "node:crypto";
+import { join, relative } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  type CallList,
+  type FileGroup,
+  type FileRecord,
+  type FileSurvey,
+  type FilesLine,
+  filesInFolder,
+  folderListing,
+  hasSameSizeAndTime,
+  type KnownRun,
+  type Observations,
+  rerunLimits,
+  stampFrom,
+  statOf,
+  taskIdAt,
+  type WatchedFiles,
+} from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { type FilePattern, filesOf } from "../../command/declared-files.js";
-import { rerunLimits } from "../../limits.js";
-import type { MapPlan } from "../compute-options.js";
-import type { KnownRun } from "../folder/run-description.js";
-import { type CallFiles, callFilesOf, filesNamedBy, NeededFiles, shownPath } from "./call-files.js";
-import type { FileRecords } from "./file-records.js";
-import { type CallList, taskIdAt } from "./match-calls.js";
+import { filesNamedBy } from "../calls/call-paths.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
 
-/** Paths of files that exist, or did when they were recorded. */
-type Group = readonly string[];
+/** Where the files are looked up and noted. */
+interface Looking {
+  readonly record: FileRecord;
+  readonly survey: FileSurvey;
+  readonly observations: Observations;
+  /** They count as code, also where a call names them. */
+  readonly scripts: readonly string[];
+  readonly codeData: readonly string[];
+}
 
 export class Dependencies {
   /** By position, for the calls that declare any. */
   readonly products = new Map<number, readonly FilePattern[]>();
+  /** Folders that are not watched, because they have too many files. */
+  readonly largeFolders = new Set<string>();
+  /** Each group, and how many calls have it. */
+  readonly uses = new Map<FileGroup, number>();
   readonly #map: MapPlan & { readonly cwd: string };
-  readonly #files: FileRecords;
-  /** They count as code, also where a call names them. */
+  readonly #looking: Looking;
   readonly #ofCode: ReadonlySet<string>;
-  /** What the arguments name that all calls get. */
-  #shared: Group = [];
+  /** What all calls get. */
+  #shared: readonly FileGroup[] = [];
   /** By position, for the calls that have any. */
-  readonly #own = new Map<number, Group>();
-  readonly #needs = new Map<number, readonly Group[]>();
-  readonly #groupOfPattern = new Map<string, Group>();
-  readonly #firstChanged = new Map<Group, string | undefined>();
-  #hasPending = false;
+  readonly #own = new Map<number, readonly FileGroup[]>();
+  /** Undefined for a folder that is not watched. */
+  readonly #ofPath = new Map<string, FileGroup | undefined>();
+  readonly #ofPattern = new Map<string, FileGroup>();
+  #folderRoom: number = rerunLimits.folderFiles;
 
-  constructor(map: MapPlan & { readonly cwd: string }, files: FileRecords, ofCode: Group) {
+  constructor(map: MapPlan & { readonly cwd: string }, looking: Looking) {
     this.#map = map;
-    this.#files = files;
-    this.#ofCode = new Set(ofCode);
+    this.#looking = looking;
+    this.#ofCode = new Set([...looking.scripts, ...looking.codeData]);
   }
 
-  /** Looks at the files of all calls. @throws DeclaredFileError if one that is needed is missing */
-  async look({ run, paths }: KnownRun, calls: CallList): Promise<void> {
+  /**
+   * Looks at the files of all calls.
+   *
+   * @returns the needed files, some of which may be missing
+   */
+  async look({ run, paths }: KnownRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
-    if (inputs.isLazy) return;
-    // A command gets only what its words use.
-    const values = commandSpec(fn) === undefined ? inputs.shared : [];
-    this.#shared = this.#named({ values, folder: cwd, log: undefined, makes: [] }, inputs.count);
-    const filesAt = callFilesOf(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
     const needed = new NeededFiles();
-    for (let at = 0; at < inputs.count; at++) {
+    const count = inputs.isLazy ? 0 : inputs.count;
+    // A command gets only what its words use.
+    const values = commandSpec(fn) === undefined && count > 0 ? inputs.shared : [];
+    this.#shared = this.#sharedGroups(
+      this.#named({ values, folder: cwd, log: undefined, makes: [] }),
+    );
+    for (const group of this.#shared) this.uses.set(group, Number.POSITIVE_INFINITY);
+    const filesAt = callFilesOf(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
+    for (let at = 0; at < count; at++) {
       const id = taskIdAt(calls, at);
       const call = filesAt(at, id);
-      const own = this.#named(call, 1);
-      const needs = call.needs.map((pattern) => this.#groupOf(pattern, needed.of(pattern, id)));
+      const needs = call.needs.map((pattern) => this.#needed(pattern, needed.of(pattern, id)));
+      const own = [...needs, ...this.#named(call)];
       if (own.length > 0) this.#own.set(at, own);
-      if (needs.length > 0) this.#needs.set(at, needs);
+      for (const group of own) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
       if (call.makes.length > 0) this.products.set(at, call.makes);
       // Looking at files blocks, and Ctrl-C has to get through.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
     }
-    needed.refuseMissing(cwd);
+    return needed;
   }
 
-  /** @param uses - by how many calls */
-  #named({ values, folder, log, makes }: Omit<CallFiles, "needs">, uses: number): Group {
-    const isInput = (path: string) =>
-      path !== log && !this.#ofCode.has(path) && !makes.some((one) => one.path === path);
-    const isFile = (path: string) => isInput(path) && this.#files.look(path, "named", uses);
-    return values.flatMap((value) => filesNamedBy(value, folder, isFile));
+  readonly groupsAt = (at: number): readonly FileGroup[] => {
+    const own = this.#own.get(at);
+    return own === undefined ? this.#shared : [...own, ...this.#shared];
+  };
+
+  /** The single files become one group, which is compared once for all calls. */
+  #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
+    const { survey, codeData } = this.#looking;
+    const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
+    const groups: FileGroup[] = [
+      { kind: "code", files: codeData.filter((path) => survey.lookAtNamed(path)) },
+      { kind: "named", files },
+    ];
+    const folders = named.filter(({ kind }) => kind === "folder");
+    return [...groups.filter((group) => group.files.length > 0), ...folders];
   }
 
-  /** A folder or glob also changes when it gains or loses a file. */
-  #groupOf({ path }: FilePattern, listed: Group): Group {
-    const known = this.#groupOfPattern.get(path);
+  #named({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
+    const groups = new Set<FileGroup>();
+    const isFound = (path: string) => {
+      const isOutput = path === log || makes.some((one) => one.path === path);
+      const group = isOutput || this.#ofCode.has(path) ? undefined : this.#groupOf(path);
+      return group !== undefined && groups.add(group).size > 0;
+    };
+    for (const value of values) filesNamedBy(value, folder, isFound);
+    return [...groups];
+  }
+
+  #groupOf(path: string): FileGroup | undefined {
+    if (this.#ofPath.has(path)) return this.#ofPath.get(path);
+    const found = statOf(path);
+    if (found?.isDirectory()) return this.#ofPath.set(path, this.#folderGroup(path)).get(path);
+    const stamp = found?.isFile() ? stampFrom(found) : undefined;
+    if (!this.#looking.survey.lookAtNamed(path, stamp)) return undefined;
+    return this.#ofPath.set(path, { kind: "named", files: [path] }).get(path);
+  }
+
+  #folderGroup(folder: string): FileGroup | undefined {
+    const { survey, observations } = this.#looking;
+    // `.` and `/` hold the whole project, with the logs and notes that change all the time.
+    const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
+    if (holdsProject || observations.appeared.has(folder) || statOf(join(folder, ".acme"))) {
+      return undefined;
+    }
+    const names = filesInFolder(folder);
+    if (names === undefined || names.length > this.#folderRoom) {
+      this.largeFolders.add(folder);
+      return undefined;
+    }
+    this.#folderRoom -= names.length;
+    const files = names.map((name) => join(folder, name)).filter((path) => !this.#ofCode.has(path));
+    for (const path of files) survey.lookAt(path);
+    const listing = folderListing(folder);
+    survey.present.set(listing, { bytes: names.length, mtimeMs: 0, names });
+    return { kind: "folder", files, listing };
+  }
+
+  #needed({ path }: FilePattern, files: readonly string[]): FileGroup {
+    const known = this.#ofPattern.get(path);
     if (known !== undefined) return known;
-    for (const file of listed) this.#files.look(file, "needed", 1);
-    const isFile = listed[0] === path;
-    if (!isFile)
-      this.#files.lookAtList(
-        `${path}/`,
-        listed.map((file) => relative(path, file)),
-      );
-    const group = isFile ? listed : [...listed, `${path}/`];
-    this.#groupOfPattern.set(path, group);
+    const { survey } = this.#looking;
+    for (const file of files) survey.lookAtNamed(file);
+    const listing = files[0] === path ? undefined : `${path}/`;
+    if (listing !== undefined) {
+      const sha256 = hash("sha256", files.map((file) => relative(path, file)).join("\0"));
+      survey.present.set(listing, { bytes: files.length, mtimeMs: 0, sha256 });
+    }
+    const group = { kind: "needed", files, listing } as const;
+    this.#ofPattern.set(path, group);
     return group;
   }
 
-  /**
-   * Says which file of a call has changed, if any.
-   *
-   * @param lastRevision - the last one that had the call, if it has been removed in between
-   */
-  changedFile(at: number, lastRevision: number | undefined): string | undefined {
-    const first = (group: Group) =>
-      group.find((path) => this.#files.hasChanged(path, lastRevision));
-    const remembered = (group: Group) => {
-      if (lastRevision !== undefined) return first(group);
-      if (!this.#firstChanged.has(group)) this.#firstChanged.set(group, first(group));
-      return this.#firstChanged.get(group);
-    };
-    const path =
-      this.#needs.get(at)?.map(remembered).find(Boolean) ??
-      first(this.#own.get(at) ?? []) ??
-      remembered(this.#shared);
-    return path && `${shownPath(path, this.#map.cwd)} changed`;
-  }
-
-  /** Says which product of a call has been deleted, if any. */
-  missingProduct(at: number): string | undefined {
-    for (const pattern of this.products.get(at) ?? []) {
-      const count = filesOf(pattern)?.length;
-      const path = shownPath(pattern.path, this.#map.cwd);
-      if (count === undefined) return `${path} is missing`;
-      if (count < (this.#files.products.get(pattern.path) ?? 0))
-        return `files of ${path} are missing`;
+  /** By position: says which declared output of a call has been deleted. */
+  missingProducts(hasResult: (at: number) => boolean): Map<number, string> {
+    const missing = new Map<number, string>();
+    for (const [at, patterns] of this.products) {
+      for (const pattern of hasResult(at) ? patterns.toReversed() : []) {
+        const count = filesOf(pattern)?.length;
+        const path = shownPath(pattern.path, this.#map.cwd);
+        if (count === undefined) missing.set(at, `${path} is missing`);
+        else if (count < (this.#looking.record.products.get(pattern.path) ?? 0)) {
+          missing.set(at, `files of ${path} are missing`);
+        }
+      }
     }
-    return undefined;
+    return missing;
   }
 
-  /** The call is about to be made, from its files as they are now. */
-  markPending(at: number): void {
-    for (const path of this.#own.get(at) ?? []) this.#files.markPending(path);
-    if (this.#hasPending) return;
-    this.#hasPending = true;
-    for (const path of [...this.#shared, ...this.#ofCode]) this.#files.markPending(path);
+  /** What each call is to look at. Doing so costs a `stat` per file, before and after the call. */
+  get perCall(): Pick<WatchedFiles, "shared" | "folders"> {
+    const shared = this.#shared.flatMap(({ kind, files }) => (kind === "folder" ? [] : files));
+    const folders = [...this.uses].flatMap(([{ kind, listing = "" }, uses]) =>
+      kind === "folder" && uses <= rerunLimits.callsPerFolder ? listing.slice(0, -2) : [],
+    );
+    return { shared: shared.length <= rerunLimits.sharedFilesPerCall ? shared : [], folders };
+  }
+
+  /**
+   * What has changed among the files that no call has looked at, as a worker would have recorded it.
+   *
+   * @param untilMs - later changes came after the calls
+   */
+  unwatchedChanges(untilMs: number): Pick<FilesLine, "appeared" | "changed"> {
+    const { record, survey } = this.#looking;
+    const { table, watched } = record;
+    const folders = new Set(watched?.folders.map(folderListing));
+    const [appeared, changed]: [string[], string[]] = [[], []];
+    for (const [{ kind, files, listing = "" }, uses] of this.uses) {
+      const isShared = uses === Number.POSITIVE_INFINITY;
+      const isWatched = kind === "folder" ? folders.has(listing) : !isShared || watched?.shared[0];
+      if (kind === "needed" || (watched !== undefined && isWatched)) continue;
+      if (kind === "folder" && table.latest(listing) === undefined) {
+        // Earlier versions listed no folders, so there it may be as old as the run.
+        if (watched !== undefined) appeared.push(listing.slice(0, -2));
+        continue;
+      }
+      for (const path of files) {
+        const [before, now] = [table.latest(path), survey.present.get(path)];
+        if (now === undefined || (now.ctimeMs ?? 0) > untilMs) continue;
+        if (before === undefined && kind === "folder") appeared.push(path);
+        else if (before !== undefined && !hasSameSizeAndTime(before, now)) changed.push(path);
+      }
+    }
+    return { appeared, changed };
   }
 }

@@ -2,7 +2,7 @@
 // needed. Installed packages are not looked for.
 import { readFileSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
-import { stampOf } from "../calls/file-stamp.js";
+import { stampOf } from "@acme/runs";
 
 /** Where `import x` looks, after the folder of a script. */
 export const pythonPath = (cwd: string, variable = process.env.PYTHONPATH ?? ""): string[] =>

@@ -1,0 +1,64 @@
+// The task of a map whose results are files, and the question whether a worker can write them.
+// Sent by reference: workers import this module, and return only what was written.
+
+import { access, constants, readFile } from "node:fs/promises";
+import { hostname } from "node:os";
+import { ResultFiles, type StorePlace, systemCodeOf } from "@acme/runs/write";
+import { exportsOf } from "@acme/serialize";
+import {
+  type CallJob,
+  type CallsReport,
+  reportOrThrow,
+  runEach,
+  type SentCalls,
+} from "./make-calls.js";
+
+/**
+ * Makes the calls of one task and publishes each result. A file that is there already comes from an
+ * earlier try of the same call, whose worker was lost, and stays.
+ *
+ * @param shared - values that all calls share
+ */
+export function writeResults(
+  job: CallJob & StorePlace,
+  sent: SentCalls,
+  ...shared: unknown[]
+): Promise<CallsReport> {
+  return reportOrThrow(runEach(job, sent, shared, new ResultFiles(job)));
+}
+
+export interface FolderSign {
+  /** Path of `run.json`, and the id that it must name. */
+  readonly run: string;
+  readonly runId: string;
+  readonly payload: string;
+}
+
+/** What one worker says. */
+export interface FolderView {
+  readonly host: string;
+  /** Undefined if all is well. */
+  readonly problem?: string;
+}
+
+/**
+ * Runs on a worker, which has this module ready for its first call then. It stands here because a function is
+ * looked up in the text of its module, and most others of this package are in a large one.
+ */
+export async function viewFolder({ run, runId, payload }: FolderSign): Promise<FolderView> {
+  const host = hostname();
+  try {
+    const { runId: there } = JSON.parse(await readFile(run, "utf8")) as { runId?: unknown };
+    if (there !== runId) return { host, problem: "it sees another folder of that name" };
+    await access(payload, constants.W_OK);
+    return { host };
+  } catch (error) {
+    const code = systemCodeOf(error);
+    if (code === "ENOENT") return { host, problem: "it does not see the folder" };
+    const problem =
+      code === "EACCES" || code === "EROFS" ? "it may not write there" : String(error);
+    return { host, problem };
+  }
+}
+
+exportsOf(import.meta.url, { viewFolder, writeResults });

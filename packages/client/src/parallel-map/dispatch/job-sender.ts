@@ -1,0 +1,274 @@
+// Sends the calls of a map that has started its own batch jobs. It finds out which calls were killed for
+// memory or time, and starts a further cluster for each larger size of job that they are tried again in.
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isDeepStrictEqual } from "node:util";
+import { parseBytes } from "@acme/config";
+import { interruptionsTopic, type WireMap } from "@acme/protocol";
+import type { Wording } from "@acme/runtime/text";
+import { formatWalltime } from "@acme/runtime/text";
+import { getOrInsert, groupBy } from "@acme/runtime/values";
+import type { Client } from "../../client.js";
+import type { CallInterruptedError } from "../../errors.js";
+import { mapLimits } from "../../limits.js";
+import type { BatchJobs, JobTime } from "../../target.js";
+import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
+import { CallKilledError, errorCodeOf, isOutOfMemory } from "../errors/map-errors.js";
+import type { OwnArgs } from "../inputs/call-source.js";
+import { clusterWish, taskNeeds } from "../options/cluster-options.js";
+import { type MapPlan, mapRules } from "../options/compute-options.js";
+import { sizeText } from "../report/call-usages.js";
+import { readJson, writeJson } from "../status/records.js";
+import {
+  type CallSender,
+  type FailedCall,
+  type MapTask,
+  type SenderListener,
+  startOwn,
+} from "./map-cluster.js";
+import { faultOf, keyOf, TaskSender } from "./task-sender.js";
+import { isNearEnd, isTooLong, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
+
+/** The cluster of one size of job. */
+interface Pool {
+  readonly client: Client;
+  readonly jobs: BatchJobs;
+  readonly sender: TaskSender;
+}
+
+/** How a call was cut short, as the scheduler or its worker tells it. */
+interface Cut {
+  readonly worker: string;
+  readonly ranMs: number;
+  /** It is known that no other call ran on that worker. */
+  readonly isAlone: boolean;
+}
+
+const nameOf = (size: JobSize | undefined): string =>
+  size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
+
+/** The same for all coordinators of a run. */
+const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
+
+export class JobSender implements CallSender {
+  hasGivenUp = false;
+  readonly #plan: MapPlan;
+  readonly #task: MapTask;
+  readonly #listener: SenderListener;
+  readonly #first: Pool;
+  readonly #larger = new Map<string, Promise<Pool>>();
+  readonly #batches = new Map<TaskId, CallBatch>();
+  readonly #over = new AbortController();
+  readonly #cuts: Record<string, TimeLimitCut>;
+
+  constructor(client: Client, plan: MapPlan, task: MapTask, listener: SenderListener) {
+    this.#plan = plan;
+    this.#task = task;
+    this.#listener = listener;
+    const path = plan.coordinator && join(plan.coordinator.kept.folder, "time-limits.json");
+    this.#cuts = (path && readJson(path)) || {};
+    this.#first = this.#poolOf(client, true);
+    if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
+  }
+
+  #poolOf(client: Client, isFirst: boolean): Pool {
+    const jobs = client.session.cluster?.batchJobs as BatchJobs;
+    const onEvent = (event: MapEvent) => {
+      if (isFirst || event.type !== "slots") this.#listener.onEvent(this.#judged(event, jobs));
+    };
+    // Jobs come and go here; the cluster reports those that cannot start.
+    const listener = { ...this.#listener, onEvent, onMissing: () => {} };
+    client.session.subscribe(interruptionsTopic, (event) => this.#interrupted(event, jobs));
+    return { client, jobs, sender: new TaskSender(client, this.#task, listener) };
+  }
+
+  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+    for (const batch of batches) this.#batches.set(batch.taskId, batch);
+    for (const [name, alike] of groupBy(batches, ({ size }) => nameOf(size))) {
+      const [{ size }] = alike;
+      if (size === undefined) this.#first.sender.send(alike, ownArgsOf);
+      else {
+        const wanted = () => alike.filter(({ taskId }) => this.#batches.has(taskId));
+        getOrInsert(this.#larger, name, () => this.#start(size, alike.length)).then(
+          ({ sender }) => sender.send(wanted(), ownArgsOf),
+          (error: Error) => this.#refused(wanted(), error),
+        );
+      }
+    }
+  }
+
+  async #start(size: JobSize, calls: number): Promise<Pool> {
+    const { options, coordinator, estimateMemory } = this.#plan;
+    const { memoryBytes, walltimeS: walltime = options.walltime } = size;
+    const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
+    const sized = { ...options, ...memory, walltime, nWorkers: undefined };
+    sized.batchSystem ??= coordinator?.batchSystem;
+    const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + nameOf(size) };
+    const wish = { ...clusterWish(sized, calls, estimateMemory), kept, interactive: false };
+    // Only these calls may be left, for hours.
+    this.#first.jobs.releaseIdle({ minimum: 0 });
+    const { client } = await startOwn({ wish, signal: this.#over.signal });
+    const pool = this.#poolOf(client, false);
+    pool.jobs.releaseIdle({ minimum: 0, maximum: options.nWorkers ?? mapLimits.largerJobs });
+    return pool;
+  }
+
+  #refused(batches: readonly CallBatch[], error: Error): void {
+    for (const { taskId } of batches) {
+      this.#batches.delete(taskId);
+      this.#listener.onEvent({ type: "task-failed", taskId, fault: faultOf(error) });
+    }
+  }
+
+  /** The same event; calls that ran out of memory get a larger job if they may have one. */
+  #judged(event: MapEvent, jobs: BatchJobs): MapEvent {
+    const batch = "taskId" in event ? this.#batches.get(event.taskId) : undefined;
+    if (batch === undefined || !("taskId" in event)) return event;
+    this.#batches.delete(batch.taskId);
+    const judge = (fault: Fault): Fault => {
+      if (!isOutOfMemory((fault.payload as FailedCall).error)) return fault;
+      return { ...fault, larger: this.#moreMemory(batch, jobs) };
+    };
+    if (event.type === "task-ended") {
+      delete this.#cuts[cutName(batch)];
+      const ends = event.ends.map((end) => (end.ok ? end : { ...end, fault: judge(end.fault) }));
+      return { ...event, ends };
+    }
+    const { error } = event.fault.payload as FailedCall;
+    if (errorCodeOf(error) === "CALL_INTERRUPTED") {
+      const { worker, ranMs } = error as CallInterruptedError;
+      void this.#askWhy(batch, jobs, { worker, ranMs, isAlone: false });
+    }
+    return { ...event, fault: judge(event.fault) };
+  }
+
+  #batchOf(key: unknown): CallBatch | undefined {
+    return [...this.#batches.values()].find((one) => keyOf(this.#task, one) === key);
+  }
+
+  #interrupted(event: WireMap, jobs: BatchJobs): void {
+    const batch = this.#batchOf(event.get("key"));
+    if (batch === undefined) return;
+    const [worker, death] = [String(event.get("worker")), event.get("death")];
+    if (death === "memory" || death === "killed") this.#killed(batch, jobs, worker);
+    if (death !== undefined) return;
+    const cut = {
+      worker,
+      ranMs: Number(event.get("ran_ms")),
+      isAlone: event.get("alone") === true,
+    };
+    void this.#askWhy(batch, jobs, cut);
+  }
+
+  /** The call is tried again meanwhile, as after a preemption or the crash of a node. */
+  async #askWhy(batch: CallBatch, jobs: BatchJobs, { worker, ranMs, isAlone }: Cut): Promise<void> {
+    const beganMs = Date.now() - ranMs;
+    const end = await jobs.endOf(worker);
+    if (end?.limit === "memory" && isAlone) this.#killed(batch, jobs, worker);
+    if (end?.limit !== "time") return;
+    const { isFinal } = this.#noteCut(batch, worker, beganMs, end);
+    if (isFinal) this.#killed(batch, jobs, worker, end.walltimeMs);
+  }
+
+  #noteCut(batch: CallBatch, worker: string, beganMs: number, job: JobTime): TimeLimitCut {
+    const cut = judgeCut(this.#cuts[cutName(batch)], { worker, beganMs }, job);
+    this.#cuts[cutName(batch)] = cut;
+    return cut;
+  }
+
+  /** A coordinator usually has the walltime of its workers, and so ends just before they do. */
+  async #watchJobEnds(path: string): Promise<void> {
+    while (true) {
+      await sleep(mapLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
+      for (const pool of [this.#first, ...this.#larger.values()]) {
+        // A larger cluster may wait in the queue for hours.
+        void Promise.resolve(pool)
+          .then((started) => this.#noteLastCalls(started, path))
+          .catch(noop);
+      }
+      for (const batch of [...this.#batches.values()]) {
+        const cut = this.#cuts[cutName(batch)];
+        if (cut === undefined || !isTooLong(cut, Date.now())) continue;
+        this.#killed(batch, this.#first.jobs, cut.worker, cut.walltimeMs);
+      }
+    }
+  }
+
+  async #noteLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
+    const running = await client.session.call({ op: "running_tasks" });
+    for (const [key, worker, ranMs] of running as [string, string, number][]) {
+      const job = jobs.timeOf(worker);
+      const batch = job && isNearEnd(job, Date.now()) ? this.#batchOf(key) : undefined;
+      if (job && batch) this.#noteCut(batch, worker, Date.now() - ranMs, job);
+    }
+    if (!isDeepStrictEqual(this.#cuts, readJson(path) ?? {})) await writeJson(path, this.#cuts);
+  }
+
+  /** @param walltimeMs - the time limit that it has reached; undefined: it ran out of memory */
+  #killed(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
+    const [index, other] = batch.indexes;
+    const isTime = walltimeMs !== undefined;
+    const canSplit = isTime && this.#batches.has(batch.taskId);
+    if (index === undefined || (other !== undefined && !canSplit)) return;
+    const bytes = this.#memoryOf(batch, jobs);
+    const text: Wording = (spell) =>
+      isTime
+        ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
+          `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
+        : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
+          `raise ${spell("memPerCall")}, or ${spell("maxMem")} for such calls alone`;
+    const fault = faultOf(new CallKilledError(isTime ? "time" : "memory", text), worker);
+    const larger = isTime ? this.#moreTime(batch, jobs, walltimeMs) : this.#moreMemory(batch, jobs);
+    this.#listener.onEvent({
+      type: "killed",
+      index,
+      size: batch.size,
+      fault: { ...fault, larger },
+    });
+  }
+
+  #memoryOf({ size }: CallBatch, jobs: BatchJobs): number | undefined {
+    return size?.memoryBytes ?? taskNeeds(this.#plan.options).memoryBytes ?? jobs.memoryBytes;
+  }
+
+  /** Undefined at the ceiling, and without one. */
+  #moreMemory(batch: CallBatch, jobs: BatchJobs): JobSize | undefined {
+    const { options } = this.#plan;
+    const had = this.#memoryOf(batch, jobs) ?? 0;
+    const wanted = had * mapRules(options).retries.memoryFactor || Number.POSITIVE_INFINITY;
+    const memoryBytes = Math.ceil(Math.min(wanted, parseBytes(options.maxMem ?? 0)));
+    return memoryBytes > had ? { ...batch.size, memoryBytes } : undefined;
+  }
+
+  #moreTime({ size }: CallBatch, jobs: BatchJobs, hadMs: number): JobSize | undefined {
+    const { maxWalltime } = this.#plan.options;
+    const ms = Math.min(2 * hadMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));
+    return ms > hadMs ? { ...size, walltimeS: Math.ceil(ms / 1_000) } : undefined;
+  }
+
+  cancel(taskIds: readonly TaskId[]): void {
+    this.hasGivenUp ||= taskIds.length > 0;
+    for (const taskId of taskIds) this.#batches.delete(taskId);
+    this.#first.sender.cancel(taskIds);
+    for (const pool of this.#larger.values())
+      pool.then(({ sender }) => sender.cancel(taskIds), noop);
+  }
+
+  tellRemaining(remaining: RemainingTasks): void {
+    this.#first.sender.tellRemaining(remaining);
+  }
+
+  async close(): Promise<void> {
+    this.hasGivenUp = this.#batches.size > 0 || this.hasGivenUp;
+    this.#first.sender.close();
+    this.#over.abort();
+    const close = ({ sender, client }: Pool) => {
+      sender.close();
+      return client.close();
+    };
+    await Promise.allSettled([...this.#larger.values()].map((pool) => pool.then(close)));
+  }
+}
+
+/** A cluster that did not start has failed its calls already, and a failed poll is repeated. */
+const noop = (): void => {};

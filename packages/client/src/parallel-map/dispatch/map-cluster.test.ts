@@ -1,0 +1,25 @@
+// Which workers are asked whether they see the folder of a run; what they look at is tested on
+// clusters.
+import { expect, test } from "vitest";
+import type { Client } from "../../client.js";
+import { askWhoSees } from "../session/folder-views.js";
+
+test("workers of Python are not waited for: they could not answer", async () => {
+  const asked: unknown[] = [];
+  const workers = {
+    "tcp://a:1": { host: "a", lang: "js" },
+    "tcp://a:2": { host: "a" },
+    "tcp://b:1": { host: "b", lang: "py" },
+  };
+  const client = {
+    schedulerInfo: async () => ({ workers }),
+    submit: (_fn: unknown, _args: unknown, options: { readonly workers: readonly string[] }) => {
+      asked.push(...options.workers);
+      return { result: async () => ({ host: "a" }), release: () => {}, handedOver: async () => {} };
+    },
+  };
+  const sign = { run: "/run.json", runId: "1", payload: "/payload" };
+  const { checked } = await askWhoSees(client as unknown as Client, sign);
+  await checked;
+  expect(asked).toEqual(["tcp://a:1"]);
+});

@@ -1,0 +1,156 @@
+// Where the calls of a Python function are made: in Python processes of our own workers, or on Dask's
+// workers. Gives the function that a task calls in each case.
+
+import { randomUUID } from "node:crypto";
+import { decodePython } from "@acme/config";
+import { ArgumentError } from "@acme/protocol";
+import { type PythonCallRules, readPythonPickle } from "@acme/python";
+import { readSource, type Source } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import { commandSpec } from "../../command/command.js";
+import { currentClient } from "../../current-client.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import { isInTask } from "../../in-task.js";
+import { mapLimits } from "../../limits.js";
+import { findInterpreter } from "../../python/interpreter.js";
+import { packagePlace } from "../../python/package-place.js";
+import { namedIn, type PythonFacts, type PythonTarget } from "../../python/python-facts.js";
+import { calledByMap, pythonFacts, sourceFile } from "../../python/python-function.js";
+import { callPython, type PythonSpec, startPython } from "../../python/run-python.js";
+import { checkShellInputs } from "../../python/shell-inputs.js";
+import type { ContextRules } from "../calls/current-call.js";
+import type { CallJob, PythonResult } from "../calls/make-calls.js";
+import { callArguments } from "../inputs/inputs.js";
+import { taskNeeds } from "../options/cluster-options.js";
+import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
+import { pythonCodeFiles } from "../rerun/python-files.js";
+
+/**
+ * The interpreter that our workers start for a map.
+ *
+ * @returns undefined for a function that is not Python's, or whose calls go to Dask's workers
+ * @throws ArgumentError if there is no such interpreter, the file cannot define the function, or
+ *   that does not take the inputs
+ */
+export async function interpreterOf(
+  plan: Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">,
+): Promise<string | undefined> {
+  const { fn, inputs, options, isHere, cwd = process.cwd() } = plan;
+  const facts = pythonFacts(fn);
+  if (facts === undefined) return undefined;
+  if (!isHere && options.python === undefined && (await goesToDask(options))) {
+    if (options.callsPerProcess === undefined) return undefined;
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("callsPerProcess")} cannot replace the processes of Dask's workers: with ` +
+        `${spell("python: true", "--python python3")} acme's own workers make the calls`,
+    );
+  }
+  const mayBeElsewhere = !isHere && options.client !== undefined;
+  // A prologue may set PYTHONPATH; so may the configured one, for programs and for resumed runs.
+  const isTyped = options.advice === "shell" && plan.cwd === undefined;
+  const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
+  const search = { mayBeElsewhere, needsModule, cwd };
+  const executable = await findInterpreter(options.python ?? true, facts.target, search);
+  const argumentsOf = (position: number) => callArguments(inputs, position);
+  const count = inputs.isLazy ? 0 : inputs.count;
+  await checkShellInputs(executable, facts, { count, argumentsOf, cwd });
+  return executable;
+}
+
+/** @throws ArgumentError for a JavaScript function, which shares its process with the worker */
+export function checkCallsPerProcess({ fn, options }: Pick<MapPlan, "fn" | "options">): void {
+  if (options.callsPerProcess === undefined || pythonFacts(fn) || commandSpec(fn)) return;
+  throw new ArgumentError(
+    (spell) =>
+      `${spell("callsPerProcess")} is for Python functions: leave it out, or run the JavaScript ` +
+      `as a program with ${spell("command()", "--command")}, which starts a process for each call`,
+  );
+}
+
+/** On a cluster that is there, unless it is the current one and known to be without Dask's workers. */
+async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean> {
+  const current = local ? undefined : currentClient();
+  if (client !== undefined || current === undefined) {
+    return client !== undefined || (isInTask() && !local);
+  }
+  if (current.session.cluster?.startsPython !== false) return true;
+  const { workers } = await current.schedulerInfo();
+  return Object.values(workers).some(({ lang }) => lang !== "js");
+}
+
+/** How Python gives the results of a map. */
+function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
+  const { output = "files" } = options;
+  if (output === "none") return "nothing";
+  if (storageRules(options).layout !== null) return "stacked";
+  return output === "files" || output === "single" ? "datasets" : "value";
+}
+
+/**
+ * What a task calls to have the function called in a Python process of its own.
+ *
+ * @param sources - the user's modules as the run has stored them; default: as they are now
+ */
+export function jobInProcess(
+  { fn, options, cwd = process.cwd() }: Pick<MapPlan, "fn" | "options" | "cwd">,
+  executable: string,
+  sources?: readonly Source[],
+): Pick<CallJob, "fn" | "prepare" | "python"> {
+  const facts = pythonFacts(fn) as PythonFacts;
+  const modules =
+    sources ?? pythonCodeFiles(facts.target, cwd).modules.flatMap((path) => readSource(path) ?? []);
+  const served = {
+    ...namedIn(facts),
+    ...placeOfText(facts.target, cwd),
+    texts: textsOf(modules),
+    form: formOf(options),
+  };
+  const { slots, memoryBytes } = taskNeeds(options);
+  const spec: PythonSpec = {
+    ...{ id: randomUUID(), executable, cwd, served, keywords: facts.keywords },
+    ...{ callsPerProcess: options.callsPerProcess, slots, memoryBytes },
+  };
+  return {
+    fn: callPython.bind(null, spec),
+    prepare: startPython.bind(null, spec),
+    python: "process",
+  };
+}
+
+/** Where the text of a function belongs. */
+function placeOfText(target: PythonTarget, cwd: string) {
+  const path = sourceFile(target);
+  if (target.type === "module" || path === undefined) return undefined;
+  return { path, package: packagePlace(path, target.source.text, cwd) };
+}
+
+/** A module that cannot be decoded is left to Python, which says why if it is ever imported. */
+function textsOf(modules: readonly Source[]): Record<string, string> {
+  const decoded = modules.flatMap(({ path, bytes }) =>
+    orElse(() => [[path, decodePython(Buffer.from(bytes), path)] as const], []),
+  );
+  return Object.fromEntries(decoded);
+}
+
+/** The job of a map whose calls give what they get: the value that one of Dask's workers made. */
+export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
+  python: "dask",
+  fn: (value: unknown) => value,
+  calls: { ownCount: 1, arguments: [{ from: "own", at: 0 }] },
+};
+
+/** What Dask's workers call. */
+export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
+  const { name, logs, isShown } = context;
+  const rules: PythonCallRules = {
+    ...{ name, logs, bytes: mapLimits.logBytes, tail: mapLimits.logTailChars },
+    shown: isShown ? mapLimits.logShownChars : 0,
+    form: formOf(options),
+  };
+  return calledByMap(fn, rules);
+}
+
+/** A value as the program gets it: what has no form here is a handle. */
+export const pythonValue = ([kind, value]: PythonResult): unknown =>
+  kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;

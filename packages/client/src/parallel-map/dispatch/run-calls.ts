@@ -1,0 +1,312 @@
+// The calls of one run, once its folder and cluster are there: reads their arguments, sends them as the
+// core decides, and books each outcome in the report and the folder.
+import { TurnLoop } from "@acme/comm";
+import { mapOfKey } from "@acme/protocol";
+import type { CallUsage, WrittenResult } from "@acme/runs";
+import { otherTaskId, taskIdAt } from "@acme/runs";
+import { formatWalltime, spellingFor } from "@acme/runtime/text";
+import type { Client } from "../../client.js";
+import type { BatchJobs } from "../../target.js";
+import type { PythonResult } from "../calls/make-calls.js";
+import {
+  type CallSize,
+  type JobSize,
+  type KnownEnd,
+  type MapEnd,
+  type MapEvent,
+  MapOutbox,
+  type MapRules,
+  MapState,
+  type Outcome,
+  type Retry,
+  validate,
+} from "../core/state.js";
+import { step } from "../core/step.js";
+import {
+  type CallKilledError,
+  errorCodeOf,
+  isOutOfMemory,
+  type MapFailure,
+} from "../errors/map-errors.js";
+import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
+import { allArguments } from "../inputs/inputs.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { adviseReader } from "../report/advice.js";
+import { CallUsages, sizeText } from "../report/call-usages.js";
+import type { RunPrinter } from "../report/run-printer.js";
+import type { RunningReport } from "../report/run-report.js";
+import { inWordsOfMap } from "../report/value-path.js";
+import type { RunFolder } from "../session/run-folder.js";
+import { JobSender } from "./job-sender.js";
+import {
+  type CallSender,
+  type DoneCall,
+  type FailedCall,
+  LocalSender,
+  type MapTask,
+  taskOfMap,
+} from "./map-cluster.js";
+import { pythonValue } from "./python-route.js";
+import { TaskSender } from "./task-sender.js";
+
+interface RunParts {
+  readonly plan: MapPlan;
+  readonly rules: MapRules;
+  readonly report: RunningReport;
+  readonly printer: RunPrinter;
+  readonly folder: RunFolder | undefined;
+  /** Values come as Python has pickled them. */
+  readonly isPickled: boolean;
+  readonly onResults: (results: readonly object[]) => void;
+}
+
+export class RunCalls {
+  /** A call was sent or handed out, so the run's folder has to stay. */
+  hasBegun = false;
+  /** What the keys of its tasks have in common, once calls are made. */
+  mapId: string | undefined;
+  /** The batch jobs that were started for this map and end with it. */
+  ownJobs: BatchJobs | undefined;
+  readonly usages: CallUsages;
+  /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
+  readonly #told = new Set<string>();
+  readonly #plan: MapPlan;
+  readonly #rules: MapRules;
+  readonly #report: RunningReport;
+  readonly #printer: RunPrinter;
+  readonly #folder: RunFolder | undefined;
+  readonly #isPickled: boolean;
+  readonly #onResults: RunParts["onResults"];
+  /** Own values of the calls on their way. */
+  readonly #ownArgs = new Map<number, OwnArgs>();
+  #sender: CallSender | undefined;
+  #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
+  #nextIndex = 0;
+
+  constructor(parts: RunParts) {
+    this.#plan = parts.plan;
+    this.#rules = parts.rules;
+    this.#report = parts.report;
+    this.#printer = parts.printer;
+    this.#folder = parts.folder;
+    this.#isPickled = parts.isPickled;
+    this.#onResults = parts.onResults;
+    this.usages = parts.folder?.usages ?? new CallUsages();
+  }
+
+  /** Calls were cancelled that may still end. */
+  get hasGivenUp(): boolean {
+    return this.#sender?.hasGivenUp === true;
+  }
+
+  /** Of a call that has not ended, by its number; else undefined. */
+  argumentsOf(taskId: number): readonly unknown[] | undefined {
+    const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
+    return ownArgs && allArguments(this.#plan.inputs, ownArgs);
+  }
+
+  /** Hands out what the folder has from earlier sessions, in place of making any call. */
+  handOut(): void {
+    this.hasBegun = true;
+    const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
+      return { index, status: "done", attempts: 0, payload: { value } };
+    });
+    this.#deliver(done);
+  }
+
+  /** Has the core decide and carries out what it wants, until it says that this is the end. */
+  async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
+    const task = await taskOfMap(this.#plan, this.#folder);
+    this.mapId = mapOfKey(task.prefix);
+    const source = this.#plan.inputs.open();
+    const state = new MapState(this.#rules, this.#report.total - (this.#folder?.done.size ?? 0));
+    const validates = process.env.ACME_VALIDATE === "1";
+    const cancel = () => this.#loop?.post({ type: "cancel" });
+    try {
+      return await new Promise<MapEnd>((resolve, reject) => {
+        const sender = this.#senderOf(task, client, reject);
+        this.#sender = sender;
+        this.#loop = new TurnLoop({
+          step: (events, nowMs) => {
+            const out = new MapOutbox();
+            step(state, events, nowMs, out);
+            if (validates) validate(state);
+            return out;
+          },
+          act: (out) => {
+            if (out.cancel.length > 0) sender.cancel(out.cancel);
+            if (out.send.length > 0)
+              sender.send(out.send, (index) => this.#ownArgs.get(index) as OwnArgs);
+            if (out.remaining !== null) sender.tellRemaining?.(out.remaining);
+            for (const retry of out.retries) this.#retried(retry);
+            if (out.outcomes.length > 0) this.#deliver(out.outcomes);
+            if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
+            if (out.end !== null) resolve(out.end);
+          },
+          onCrash: reject,
+        });
+        signal.addEventListener("abort", cancel, { once: true });
+        if (signal.aborted) cancel();
+        this.#loop.wake();
+      });
+    } finally {
+      signal.removeEventListener("abort", cancel);
+      this.#loop?.stop();
+      await this.#sender?.close();
+      await source.close();
+    }
+  }
+
+  #senderOf(
+    task: MapTask,
+    client: Client | undefined,
+    onFatal: (error: unknown) => void,
+  ): CallSender {
+    const onEvent = (event: MapEvent) => {
+      if (event.type === "packed") {
+        if (!this.hasBegun) this.ownJobs?.releaseIdle();
+        this.hasBegun = true;
+        this.#printer.log?.begin();
+      }
+      this.#loop?.post(event);
+    };
+    const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
+    const onMissing = (language: string | null) => {
+      const worker = language === null ? "worker" : `${language} worker`;
+      const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
+      const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
+      const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
+      this.#printer.say(text, "WARNING");
+    };
+    const onWarning = (text: string) => this.#folder?.warn(text);
+    const listener = { onEvent, onLog, onWarning, onFatal, onMissing };
+    if (client === undefined) return new LocalSender(task, listener);
+    if (this.ownJobs !== undefined) return new JobSender(client, this.#plan, task, listener);
+    return new TaskSender(client, task, listener);
+  }
+
+  #retried({ index, attempt, larger }: Retry): void {
+    this.#report.retried += 1;
+    if (larger === undefined) return;
+    this.#folder?.grown(index, attempt, larger);
+    const { memoryBytes, walltimeS } = larger;
+    const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
+    const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
+    this.#tellOnce(job, index, `was killed at a limit, and runs again in ${job}`);
+  }
+
+  #tellOnce(kind: string, index: number, text: string): void {
+    if (this.#told.has(kind)) return;
+    this.#told.add(kind);
+    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
+    this.#printer.say(`call ${id} ${text}`, "WARNING");
+  }
+
+  /** At once, since the user may want to stop a run whose calls will all end so. */
+  #tellOfKill({ index, error }: MapFailure): void {
+    if (errorCodeOf(error) === "CALL_KILLED") {
+      this.#tellOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
+    } else if (isOutOfMemory(error)) {
+      const spell = spellingFor(this.#plan.options.advice);
+      const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
+      const text = `was killed, probably out of memory: raise ${spell("memPerCall")}${ceiling}`;
+      this.#tellOnce("memory", index, text);
+    }
+  }
+
+  /** At once, too: the remaining calls would repeat each other as well. */
+  #tellOfDraws(index: number, { randomStates }: CallUsage): void {
+    if (randomStates === undefined || this.#told.has("draws")) return;
+    const id = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
+    const text = this.usages.draws.warning(id, randomStates);
+    if (text === undefined) return;
+    this.#told.add("draws");
+    this.#folder?.warn(text);
+    this.#printer.say(text, "WARNING");
+  }
+
+  /** Calls were read from the inputs; some of them may be done since an earlier session. */
+  readonly #arrived = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
+    const first = this.#nextIndex;
+    const sizes: [number, CallSize][] = [];
+    const indexes: number[] = [];
+    const ends: KnownEnd[] = [];
+    const grown: { index: number; attempts: number; size: JobSize }[] = [];
+    for (const ownArgs of calls) {
+      const index = this.#nextIndex++;
+      const value = this.#folder?.done.get(index);
+      this.#ownArgs.set(index, ownArgs);
+      const before = value === undefined ? this.#folder?.setback(index) : undefined;
+      if (value !== undefined) ends.push({ index, payload: { value } });
+      else if (before && "error" in before) ends.push({ index, status: "failed", payload: before });
+      else {
+        if (before) grown.push({ index, ...before });
+        else indexes.push(index);
+        const size = ofCalls[index - first];
+        if (size !== undefined) sizes.push([index, size]);
+      }
+    }
+    if (ends.length > 0) this.#loop?.post({ type: "known", ends, pulled: ends.length });
+    this.#loop?.post({ type: "arrived", indexes, sizes, grown, pulled: pulled - ends.length });
+    if (isLast) this.#loop?.post({ type: "source-ended" });
+  };
+
+  /** An outcome was taken, so that others may come. */
+  taken(): void {
+    const last = this.#loop?.last;
+    if (last?.type === "taken") last.count += 1;
+    else this.#loop?.post({ type: "taken", count: 1 });
+  }
+
+  #deliver(outcomes: readonly Outcome[]): void {
+    const results = outcomes.map((one) =>
+      one.status === "done" ? this.#done(one) : this.#failed(one),
+    );
+    this.#onResults(results);
+    this.#printer.update();
+    const { done, failed, resumed, total } = this.#report;
+    this.#plan.options.onProgress?.({ done: done + failed, failed, resumed, total });
+  }
+
+  /** The own values of a call, for the last time. */
+  #letGo(index: number): OwnArgs | undefined {
+    const ownArgs = this.#ownArgs.get(index);
+    this.#ownArgs.delete(index);
+    if (ownArgs !== undefined)
+      this.#folder?.take(index, () => allArguments(this.#plan.inputs, ownArgs));
+    return ownArgs;
+  }
+
+  #failed({ index, attempts, payload }: Outcome): object {
+    const ownArgs = this.#letGo(index);
+    const args = ownArgs === undefined ? [] : allArguments(this.#plan.inputs, ownArgs);
+    const number = this.#folder && otherTaskId(this.#folder.calls, index);
+    const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
+    adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
+    this.#tellOfKill(failure);
+    this.#report.fail(failure);
+    this.#folder?.failed(failure);
+    return { status: "failed", ...failure };
+  }
+
+  #done({ index, attempts, payload }: Outcome): object {
+    const { value, durationMs, where, usage } = payload as DoneCall;
+    this.#letGo(index);
+    this.#report.done += 1;
+    if (attempts === 0) this.#report.resumed += 1;
+    if (usage && usage !== "found") this.#tellOfDraws(index, usage);
+    const facts = { index, status: "done", attempts, durationMs };
+    if (this.#folder !== undefined) {
+      const written = value as WrittenResult;
+      const { jobId: job, ...place } = where ?? {};
+      // Looking a result up is not what its call took.
+      const ran = usage === "found" ? {} : { ...place, job, ms: durationMs, ...usage };
+      if (attempts > 0) this.#folder.finished(index, written, { attempt: attempts, ...ran });
+      return { ...facts, path: this.#folder.path(written) };
+    }
+    if (usage && usage !== "found")
+      this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
+    if (this.#plan.options.output === "none") return facts;
+    return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
+  }
+}

@@ -1,0 +1,228 @@
+// What can go wrong with a map as a whole, and with a detached run; run folders have errors of their own.
+// Errors of the user's own function are inside these, as they were thrown.
+
+import { AcmeError } from "@acme/protocol";
+import { systemCodeOf } from "@acme/runs/write";
+import { type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
+
+/** A failed call of a map. */
+export interface MapFailure {
+  /** Position of the call among the inputs. */
+  readonly index: number;
+  /** Id of the call in messages and file names, if an update made it differ from `index`. */
+  readonly taskId?: number | undefined;
+  /** The arguments of the call. */
+  readonly args: readonly unknown[];
+  /** The error of the last attempt, with its remote stack trace. */
+  readonly error: Error;
+  /** Number of attempts made. */
+  readonly attempts: number;
+  /** Address of the worker of the last attempt; empty if unknown. */
+  readonly worker: string;
+  /** Host of the last attempt. */
+  readonly host: string;
+  /** Id of the batch job; empty if there was none. */
+  readonly jobId: string;
+  /** Last part of the call's output. */
+  readonly logTail: string;
+  /** Duration of the last attempt in milliseconds; undefined if its worker was lost. */
+  readonly durationMs?: number | undefined;
+}
+
+/**
+ * Thrown when calls of a map have failed. Results of the other calls are kept; all of them have finished, unless
+ * `onError` is `"fail-fast"`.
+ *
+ * @example
+ * ```ts
+ * try {
+ *   await pmap.compute();
+ * } catch (error) {
+ *   if (isAcmeError(error, "MAP_FAILED")) console.error(error.message);
+ * }
+ * ```
+ */
+export class MapError extends AcmeError {
+  readonly code = "MAP_FAILED";
+  /** Details of the first failures, in input order. Omitted when the error is printed. */
+  declare readonly failures: readonly MapFailure[];
+  /** Partial results of `compute()`, with undefined (values) or null (paths) for failed calls; empty from `run()`. */
+  declare readonly partial: readonly unknown[];
+  /** Indexes of all failed calls. */
+  readonly failedIndexes: readonly number[];
+  /** Total number of calls. */
+  readonly count: number;
+  /** Path of the container with the successful results; undefined for results in memory. */
+  readonly resultsContainer: string | undefined;
+
+  constructor(
+    message: string,
+    facts: Pick<MapError, "failures" | "failedIndexes" | "count" | "resultsContainer">,
+    partial: readonly unknown[] = [],
+  ) {
+    super(message, { cause: facts.failures[0]?.error });
+    // The message tells the first few; all, with stacks, would push it off the screen.
+    Object.defineProperty(this, "failures", { value: facts.failures, enumerable: false });
+    Object.defineProperty(this, "partial", { value: partial, enumerable: false });
+    this.failedIndexes = facts.failedIndexes;
+    this.count = facts.count;
+    this.resultsContainer = facts.resultsContainer;
+  }
+
+  /** @internal The same error, with the results that there are. */
+  withPartial(partial: readonly unknown[]): MapError {
+    return new MapError(this.message, this, partial);
+  }
+}
+
+/** Thrown when a {@link MapRun} is closed before all its calls have finished. */
+export class ClosedRunError extends AcmeError {
+  readonly code = "RUN_CLOSED";
+
+  constructor() {
+    super("the map run was closed early: its unfinished calls are cancelled");
+  }
+}
+
+/** Thrown when a map's inputs, or the files they name, differ from those of the run in its output folder. */
+export class InputsChangedError extends AcmeError {
+  readonly code = "INPUTS_CHANGED";
+  /** Path of the run folder. */
+  readonly path: string;
+  /** Index of the first call whose arguments differ, if the change concerns single calls. */
+  readonly index: number | undefined;
+
+  /** @param whatToDo - a sentence */
+  constructor(path: string, what: Wording, index?: number, whatToDo?: string) {
+    const advice = (spell: Spelling) =>
+      whatToDo ??
+      `Give the same inputs to resume that run, or another folder (${spell("outputDir")}) for a new one.`;
+    super(
+      (spell) => `${path} holds results for other inputs: ${worded(what, spell)}. ${advice(spell)}`,
+    );
+    this.path = path;
+    this.index = index;
+  }
+}
+
+/** Thrown when a map's function differs from the one that produced the results in its output folder. */
+export class CodeChangedError extends AcmeError {
+  readonly code = "CODE_CHANGED";
+  /** Path of the run folder. */
+  readonly path: string;
+
+  /**
+   * @param version - `changes`: in what the versions differ, as far as it is known
+   * @param whatToDo - a sentence
+   */
+  constructor(
+    path: string,
+    { name, done, changes }: { name: string; done: number; changes: readonly string[] },
+    whatToDo: string,
+  ) {
+    const known = changes.length > 0 ? changes.join("; ") : "its text, captures or imports differ";
+    super(`${path} holds ${done} results of another version of ${name} (${known}). ${whatToDo}`);
+    this.path = path;
+  }
+}
+
+/** Thrown when workers cannot write to the output folder, usually because it is not on a shared file system. */
+export class FolderNotSharedError extends AcmeError {
+  readonly code = "FOLDER_NOT_SHARED";
+  /** Path of the folder. */
+  readonly path: string;
+  /** Hosts that cannot write to the folder. */
+  readonly hosts: readonly string[];
+
+  constructor(path: string, hosts: readonly string[], why: string) {
+    super(
+      (spell) =>
+        `workers on ${hosts.join(", ")} cannot write results to ${path} (${why}): give an ${spell("outputDir")} ` +
+        `on a file system that all nodes share, such as your home folder, or ` +
+        `${spell('`output: "memory"`', "--output memory")}.`,
+    );
+    this.path = path;
+    this.hosts = hosts;
+  }
+}
+
+/** Thrown when the user declines to continue after a dry run. */
+export class DryRunDeclinedError extends AcmeError {
+  readonly code = "DRY_RUN_DECLINED";
+
+  constructor() {
+    super("no calls were submitted: you declined after the dry run");
+  }
+}
+
+/** The code of an error of ours, or of a user; null if it has none. */
+export function errorCodeOf(error: Error): string | null {
+  const code = systemCodeOf(error);
+  return typeof code === "string" ? code : null;
+}
+
+/** Thrown when a source file of a detached run was edited after the run was submitted. */
+export class ScriptEditedError extends AcmeError {
+  readonly code = "SCRIPT_EDITED";
+  /** Path of the file. */
+  readonly path: string;
+
+  constructor(path: string) {
+    super(
+      (spell) =>
+        `${path} was edited after the run was submitted: undo the edit and resume the run, or resume ` +
+        `it with ${spell("resume: { update: true }", "--update")} to compute all calls with the new version`,
+    );
+    this.path = path;
+  }
+}
+
+/** Thrown when a call is killed for exceeding the memory or time limit of its batch job. */
+export class CallKilledError extends AcmeError {
+  readonly code = "CALL_KILLED";
+  /** The limit that was exceeded. */
+  readonly limit: "memory" | "time";
+
+  constructor(limit: "memory" | "time", message: Wording, cause?: unknown) {
+    super(message, { cause });
+    this.limit = limit;
+  }
+}
+
+/** SIGKILL is how kernels, batch systems and our nannies end what takes too much memory; a shell reports it as 137. */
+export function isOutOfMemory(error: Error): boolean {
+  const { code, signal, exitCode, death, limit } = error as Error & Record<string, unknown>;
+  if (code === "COMMAND_FAILED") return signal === "SIGKILL" || exitCode === 137;
+  if (code === "PYTHON_CRASHED") return error.message.includes("SIGKILL");
+  return limit === "memory" || death === "memory" || death === "killed";
+}
+
+/** Thrown on an attempt to compute a run that is detached and still active. */
+export class RunDetachedError extends AcmeError {
+  readonly code = "RUN_DETACHED";
+  /** Path of the run folder. */
+  readonly path: string;
+
+  constructor(path: string, state: string) {
+    super(
+      `${path} holds a detached run whose state is ${state}: wait for it with npx @acme/acme results ` +
+        `${shellQuote(path)} --wait, or end it with npx @acme/acme cancel ${shellQuote(path)}`,
+    );
+    this.path = path;
+  }
+}
+
+/** Thrown when another user's run is cancelled or taken over, or the user declines to execute its code. */
+export class OtherUsersRunError extends AcmeError {
+  readonly code = "OTHER_USERS_RUN";
+  /** Path of the run folder. */
+  readonly path: string;
+  /** Name of the user who owns the run. */
+  readonly owner: string;
+
+  constructor(path: string, owner: string, consequence: string) {
+    super(`the run in ${path} belongs to ${owner}: ${consequence}`);
+    this.path = path;
+    this.owner = owner;
+  }
+}

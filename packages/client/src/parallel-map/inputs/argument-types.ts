@@ -1,0 +1,78 @@
+// The types of the arguments that one call gets, from those of the arguments of its map.
+// Holds no code that runs.
+import type { TypedArray } from "@acme/hdf5";
+import type { Future } from "../../future.js";
+import type { Each, Grid, Shared } from "./markers.js";
+
+/** The type that one call receives for a map argument of type `A`. */
+export type One<A> =
+  A extends Each<infer T>
+    ? Value<T>
+    : A extends Shared<infer T>
+      ? Value<T>
+      : A extends readonly (infer E)[]
+        ? Writable<E>
+        : A extends BigInt64Array | BigUint64Array
+          ? bigint
+          : A extends TypedArray
+            ? number
+            : HasMarker<A> extends true
+              ? { -readonly [K in keyof A]: Whole<A[K]> }
+              : Writable<A>;
+
+/** Like {@link One}, for `ParallelMap.times`, where only `each()` is distributed and lists are passed whole. */
+export type Whole<A> =
+  A extends Each<infer T>
+    ? Value<T>
+    : A extends Shared<infer T>
+      ? Value<T>
+      : HasMarker<A> extends true
+        ? { -readonly [K in keyof A]: Whole<A[K]> }
+        : Writable<A>;
+
+/** What a future stands for. */
+type Value<T> = T extends Future<infer V> ? V : T;
+
+/** True for an object with `each()` or `shared()` in one of its fields. */
+type HasMarker<A> = A extends readonly unknown[] | ((...args: never[]) => unknown)
+  ? false
+  : A extends object
+    ? Extract<A[keyof A], Each<unknown> | Shared<unknown>> extends never
+      ? false
+      : true
+    : false;
+
+/**
+ * Puts values for futures, and undoes the `readonly` that inference as constants puts on lists and on
+ * objects with lists.
+ */
+type Writable<T> =
+  T extends Future<infer V>
+    ? V
+    : T extends readonly unknown[]
+      ? { -readonly [K in keyof T]: Writable<T[K]> }
+      : T extends TypedArray | ((...args: never[]) => unknown)
+        ? T
+        : T extends object
+          ? Extract<T[keyof T], readonly unknown[]> extends never
+            ? T
+            : { -readonly [K in keyof T]: Writable<T[K]> }
+          : T;
+
+/** The arguments of one call. */
+export type CallArguments<A extends readonly unknown[]> =
+  Extract<A[number], Grid<readonly unknown[]>> extends never
+    ? { -readonly [K in keyof A]: One<A[K]> }
+    : Spread<A>;
+
+/** With the lists of a `grid()` as the arguments that they are. */
+type Spread<A extends readonly unknown[]> = A extends readonly [infer First, ...infer Rest]
+  ? First extends Grid<infer L>
+    ? [...{ -readonly [K in keyof L]: Value<L[K]> }, ...Spread<Rest>]
+    : [One<First>, ...Spread<Rest>]
+  : [];
+
+/** The arguments of one call of `ParallelMap.times`. */
+export type WholeArguments<A extends readonly unknown[]> = {
+  -readonly [K in keyof A]: Whole<A[K]>;
+};

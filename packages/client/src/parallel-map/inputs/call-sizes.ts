@@ -1,0 +1,126 @@
+// Guesses how large the own values of calls are before they are packed, and which large ones several calls
+// have in common. Of long lists it looks at samples. What functions and private fields hold it cannot see.
+import { RemoteValue } from "../../graph/references.js";
+import { mapLimits } from "../../limits.js";
+import type { CallSize, LargeValue } from "../core/state.js";
+
+/** Of a value: the large ones within it, and the bytes besides. */
+interface Size {
+  bytes: number;
+  bufferBytes: number;
+  readonly large: LargeValue[];
+}
+
+/** As msgpack writes a fraction. */
+const entryBytes = 9;
+const nothing: Readonly<Size> = { bytes: 0, bufferBytes: 0, large: [] };
+
+const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
+
+const mayBeLarge = (value: unknown): boolean =>
+  typeof value === "string" ? value.length >= mapLimits.largeValueBytes : isObject(value);
+
+/** For the calls of one run, in their order. */
+export class CallSizes {
+  readonly #known = new WeakMap<object, Size>();
+  readonly #counted = new WeakSet<LargeValue>();
+  /** What is being looked into, since it may contain itself. */
+  readonly #path: object[] = [];
+  /** Objects that were looked at so far. */
+  #looks = 0;
+
+  /** @returns undefined: nothing in it is large */
+  of(row: readonly unknown[]): CallSize | undefined {
+    if (!row.some(mayBeLarge)) return undefined;
+    const values = this.#largeIn(row);
+    if (values.length === 0) return undefined;
+    let newBytes = 0;
+    for (const value of values) {
+      if (!this.#counted.has(value)) newBytes += value.bytes;
+      this.#counted.add(value);
+    }
+    return { values, newBytes };
+  }
+
+  #largeIn(row: readonly unknown[]): readonly LargeValue[] {
+    try {
+      return this.#sizeOf(row, mapLimits.sizedObjects).large;
+    } catch {
+      // An accessor or a proxy that throws does so again for the encoder, which knows the way to it.
+      this.#path.length = 0;
+      return [];
+    }
+  }
+
+  /** @param objects - how many may be looked into */
+  #sizeOf(value: object, objects: number): Readonly<Size> {
+    const known = this.#known.get(value);
+    if (known !== undefined) return known;
+    const looksBefore = this.#looks++;
+    let size: Size;
+    if (
+      ArrayBuffer.isView(value) ||
+      value instanceof ArrayBuffer ||
+      value instanceof SharedArrayBuffer
+    ) {
+      size = { bytes: value.byteLength, bufferBytes: value.byteLength, large: [] };
+    } else {
+      if (objects < 1 || this.#path.includes(value)) return nothing;
+      this.#path.push(value);
+      size = this.#sizeOfEntries(entriesOf(value), objects - 1);
+      this.#path.pop();
+    }
+    const { bytes, bufferBytes, large } = size;
+    if (bytes >= mapLimits.largeValueBytes)
+      size = { ...nothing, large: [...large, { bytes, bufferBytes }] };
+    if (size.large.length > 0 || this.#looks - looksBefore > mapLimits.sizeKeptObjects)
+      this.#known.set(value, size);
+    return size;
+  }
+
+  #sizeOfEntries(all: readonly unknown[], objects: number): Size {
+    const { sizedEntries, sizedLists } = mapLimits;
+    if (all.length > sizedEntries && typeof all[0] === "number" && typeof all.at(-1) === "number") {
+      return { bytes: entryBytes * all.length, bufferBytes: 0, large: [] };
+    }
+    // Few samples of a list of lists, so that objects are left for what is deeper.
+    const isNested = all.length > sizedLists && Array.isArray(all[0]) && Array.isArray(all.at(-1));
+    const stride = Math.max(1, all.length / (isNested ? sizedLists : sizedEntries));
+    const size: Size = { bytes: 0, bufferBytes: 0, large: [] };
+    const inner: object[] = [];
+    for (let at = 0; at < all.length; at += stride) {
+      const entry = all[Math.floor(at)];
+      size.bytes += typeof entry === "string" ? entryBytes + entry.length : entryBytes;
+      if (isObject(entry)) inner.push(entry);
+    }
+    for (const entry of inner) {
+      const part = this.#sizeOf(entry, objects / inner.length);
+      add(size, part);
+      for (const value of part.large) size.large.push(value);
+    }
+    if (stride === 1 && size.large.length < 2) return size;
+    const isMany = stride > 1 || size.large.length > sizedEntries;
+    // What is met twice is what the entries have in common: those that were left out have no more of it.
+    const large: LargeValue[] = [];
+    for (const value of new Set(size.large)) {
+      if (isMany && size.large.indexOf(value) === size.large.lastIndexOf(value)) add(size, value);
+      else large.push(value);
+    }
+    const [bytes, bufferBytes] = [
+      Math.round(size.bytes * stride),
+      Math.round(size.bufferBytes * stride),
+    ];
+    return { bytes, bufferBytes, large };
+  }
+}
+
+function add(size: Size, { bytes, bufferBytes }: LargeValue): void {
+  size.bytes += bytes;
+  size.bufferBytes += bufferBytes;
+}
+
+function entriesOf(value: object): readonly unknown[] {
+  if (value instanceof RemoteValue) return [];
+  if (Array.isArray(value)) return value;
+  return value instanceof Map || value instanceof Set ? [...value] : Object.values(value);
+}

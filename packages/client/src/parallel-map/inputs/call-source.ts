@@ -1,0 +1,175 @@
+// Reads the own values of a map's calls while it runs: from lists, generators and streams, as many as
+// are asked for. Knows nothing of what becomes of the calls.
+import type { TypedArray } from "@acme/hdf5";
+import { ArgumentError } from "@acme/protocol";
+import type { Snapshot } from "@acme/serialize";
+import { mapLimits } from "../../limits.js";
+import type { CallSize } from "../core/state.js";
+import { CallSizes } from "./call-sizes.js";
+import type { Lazy } from "./markers.js";
+
+/** The own values of one call. */
+export type OwnArgs = readonly unknown[];
+
+/** One value per call; exactly one of `values` and `lazy`. */
+export interface Column {
+  /** What the user calls it: `"x"`, `"options.order"`. */
+  readonly name: string;
+  readonly values?: readonly unknown[] | TypedArray | undefined;
+  readonly lazy?: Lazy<unknown> | undefined;
+  /** The values are of this run alone: each is let go when it is read. */
+  readonly isOwn?: boolean | undefined;
+}
+
+/** Whether a value may be another by the time that it is sent. */
+export const isChangeable = (value: unknown): boolean =>
+  typeof value === "object" ? value !== null : typeof value === "function";
+
+type Next = () => IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
+
+interface Reader {
+  readonly name: string;
+  readonly isLazy: boolean;
+  readonly next: Next;
+  readonly close: () => unknown;
+}
+
+/** Iterators that were begun: their values are gone. */
+const begun = new WeakSet<object>();
+
+/** Calls that were read together. */
+export interface InputChunk {
+  readonly calls: OwnArgs[];
+  /** One for each call; undefined: it is small. */
+  readonly sizes: (CallSize | undefined)[];
+  /** How many of the wanted calls it stands for: those beyond its calls have to be asked for again. */
+  pulled: number;
+  /** There are no more. */
+  readonly isLast: boolean;
+}
+
+const newChunk = (): InputChunk => ({ calls: [], sizes: [], pulled: 0, isLast: false });
+
+export class CallSource {
+  readonly #isAsync: boolean;
+  readonly #sizes = new CallSizes();
+  readonly #readers: readonly Reader[];
+  readonly #count: number;
+  readonly #snapshot: Snapshot | undefined;
+  #given = 0;
+  #wanted = 0;
+  #isReading = false;
+
+  /**
+   * @param count - how many calls there are; Infinity: as many as come
+   * @param snapshot - keeps what comes only now as it is when it comes
+   * @throws ArgumentError for a generator that was read before
+   */
+  constructor(columns: readonly Column[], count: number, snapshot?: Snapshot) {
+    this.#count = count;
+    this.#snapshot = snapshot;
+    let isAsync = false;
+    this.#readers = columns.map((column) => {
+      const { name, values, lazy } = column;
+      if (values !== undefined) return listReader(name, values, column.isOwn);
+      const opened = openLazy(name, lazy as Lazy<unknown>);
+      isAsync ||= opened.isAsync;
+      return opened;
+    });
+    this.#isAsync = isAsync;
+  }
+
+  /**
+   * Reads as many more calls as are wanted, or fewer if they are large.
+   *
+   * @param onChunk - gets them as soon as they are there
+   */
+  async read(count: number, onChunk: (chunk: InputChunk) => void): Promise<void> {
+    this.#wanted += count;
+    if (this.#isReading) return;
+    this.#isReading = true;
+    let chunk = newChunk();
+    let bytes = 0;
+    while (this.#wanted > 0) {
+      const next = this.#next();
+      const ownArgs = next instanceof Promise ? await next : next;
+      if (ownArgs === undefined) return onChunk({ ...chunk, isLast: true });
+      const size = this.#sizes.of(ownArgs);
+      chunk.sizes.push(size);
+      chunk.calls.push(ownArgs);
+      bytes += size?.newBytes ?? 0;
+      const pulled = bytes < mapLimits.lotBytes ? 1 : this.#wanted;
+      chunk.pulled += pulled;
+      this.#wanted -= pulled;
+      if (this.#isAsync || this.#wanted === 0) {
+        onChunk(chunk);
+        chunk = newChunk();
+      }
+    }
+    this.#isReading = false;
+  }
+
+  /** Nothing more is wanted: what is open is closed, as at the end of a loop. */
+  async close(): Promise<void> {
+    this.#wanted = 0;
+    for (const { close } of this.#readers) await close();
+  }
+
+  /** The next call; undefined if there is none. */
+  #next(): OwnArgs | undefined | Promise<OwnArgs | undefined> {
+    if (this.#given === this.#count) return undefined;
+    const results = this.#readers.map(({ next }) => next());
+    if (this.#isAsync) return Promise.all(results).then((all) => this.#ownArgs(all));
+    return this.#ownArgs(results as IteratorResult<unknown>[]);
+  }
+
+  #ownArgs(results: readonly IteratorResult<unknown>[]): OwnArgs | undefined {
+    const short = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
+    if (short.length === 0) {
+      this.#given += 1;
+      return results.map(({ value }, at) => {
+        const { isLazy } = this.#readers[at] as Reader;
+        return isLazy && isChangeable(value) ? (this.#snapshot?.take(value) ?? value) : value;
+      });
+    }
+    // What has more entries than calls are wanted may be without end.
+    if (short.length === results.length && this.#count === Number.POSITIVE_INFINITY) {
+      return undefined;
+    }
+    throw new ArgumentError(
+      `${short.join(", ")} ended after ${this.#given} calls, but more were expected: make all ` +
+        "inputs equally long, or wrap values meant for every call in shared()",
+    );
+  }
+}
+
+function listReader(
+  name: string,
+  values: NonNullable<Column["values"]>,
+  isOwn: boolean | undefined,
+): Reader {
+  let at = 0;
+  const next: Next = () => {
+    if (at >= values.length) return { done: true, value: undefined };
+    const value = values[at];
+    if (isOwn) (values as unknown[])[at] = undefined;
+    at += 1;
+    return { done: false, value };
+  };
+  return { name, isLazy: false, next, close: () => {} };
+}
+
+function openLazy(name: string, lazy: Lazy<unknown>): Reader & { readonly isAsync: boolean } {
+  const iterable = typeof lazy === "function" ? lazy() : lazy;
+  const isAsync = Symbol.asyncIterator in iterable;
+  const iterator = isAsync ? iterable[Symbol.asyncIterator]() : iterable[Symbol.iterator]();
+  if (begun.has(iterator)) {
+    throw new ArgumentError(
+      `${name} was read by an earlier run and cannot be read again: give each() a function that ` +
+        "recreates it, as in each(() => generate())",
+    );
+  }
+  begun.add(iterator);
+  const close = () => iterator.return?.();
+  return { name, isLazy: true, isAsync, next: () => iterator.next(), close };
+}

@@ -1,0 +1,308 @@
+// From the arguments of a map to its calls: which are spread over the calls, and which every call gets.
+// The rule is ACME's: lists are zipped, everything else is broadcast.
+// Knows nothing of what becomes of the calls.
+
+import type { TypedArray } from "@acme/hdf5";
+import { ArgumentError } from "@acme/protocol";
+import { type ArgumentSource, argumentsText, assembleArguments, type CallLayout } from "@acme/runs";
+import { counted } from "@acme/runtime/text";
+import { isList, isPlainObject } from "@acme/runtime/values";
+import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
+import { commandInputs } from "../../command/command.js";
+import { RemoteValue } from "../../graph/references.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import { mapLimits } from "../../limits.js";
+import { pythonFacts } from "../../python/python-function.js";
+import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
+import { Each, Grid, NamedGrid, Shared } from "./markers.js";
+import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
+
+/**
+ * The inputs as they are now, for one run: the program may change its objects and arrays while the
+ * calls wait. Values that come only when they are read are taken then.
+ *
+ * @param fn - the mapped function; the snapshot knows what it captured
+ */
+export function takeInputs(fn: AnyFunction, inputs: Inputs): Inputs {
+  const snapshot = new Snapshot((value) => value instanceof RemoteValue);
+  // Lists were copied when the map was made; what their entries hold was not.
+  const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
+  const open = inputs.columns.map((column) => (isOpen(column) ? column.values : undefined));
+  const captured = pythonFacts(fn) === undefined ? fn : undefined;
+  const taken = snapshot.take({ open, shared: inputs.shared, captured });
+  const columns = inputs.columns.map((column, at) => {
+    const values = taken.open[at];
+    return values === undefined ? column : { ...column, values, isOwn: values !== column.values };
+  });
+  return makeInputs({ ...inputs, columns, shared: taken.shared, snapshot });
+}
+
+/**
+ * Zips lists and broadcasts the rest.
+ *
+ * @throws ArgumentError if there is no list, or lists differ in length
+ */
+export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
+  const reader = new InputReader(fn, args, isList);
+  const lengths = reader.lengths();
+  if (lengths.size === 1) return reader.inputs([...lengths][0] as number);
+  if (lengths.size === 0 && reader.columns.length > 0) return reader.inputs(Infinity);
+  if (lengths.size === 0) {
+    throw new ArgumentError(
+      "the number of calls is unknown: give a list, range(n) or each(values) as an " +
+        "argument, or ParallelMap.times(n, f, ...args) for n calls with the same arguments",
+    );
+  }
+  throw new ArgumentError(
+    `lists of different length cannot be zipped: ${listed(reader.columns)}; ${gridText(fn, args)}` +
+      "make them equally long, or wrap values meant for every call in shared()",
+  );
+}
+
+/**
+ * `count` calls; every argument is whole but for those in `each()`.
+ *
+ * @throws ArgumentError if `count` is no count, or an `each()` has another length
+ */
+export function repeatInputs(count: number, fn: AnyFunction, args: readonly unknown[]): Inputs {
+  if (!Number.isSafeInteger(count) || count < 0) {
+    throw new ArgumentError(`${count} calls cannot be made: give a whole number of at least 0`);
+  }
+  const reader = new InputReader(fn, args, () => false);
+  const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
+  if (wrong.length === 0) return reader.inputs(count);
+  throw new ArgumentError(`${count} calls were asked for, but the length is ${listed(wrong)}`);
+}
+
+/**
+ * Calls by ACME's rule for `n_inputs`: lists with that many entries are spread, the rest is whole.
+ *
+ * @throws ArgumentError if `count` is no count, or no list has that many entries
+ */
+export function countedInputs(
+  count: number | "auto",
+  fn: AnyFunction,
+  args: readonly unknown[],
+): Inputs {
+  if (count === "auto") return zipInputs(fn, args);
+  if (!Number.isSafeInteger(count) || count < 1) {
+    throw new ArgumentError(
+      `nInputs is ${String(count)}: give a whole number of at least 1, or "auto"`,
+    );
+  }
+  const all = new InputReader(fn, args, isList);
+  const lengths = [...all.lengths()];
+  const isRight = lengths.includes(count) || lengths.every((length) => length === 1);
+  if (!isRight) {
+    throw new ArgumentError(`nothing has the ${count} entries of nInputs: ${listed(all.columns)}`);
+  }
+  const fits = (value: unknown) => isList(value) && (value as unknown[]).length === count;
+  const reader = new InputReader(fn, args, fits);
+  const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
+  if (wrong.length === 0) return reader.inputs(count);
+  throw new ArgumentError(`nInputs is ${count}, but the length is ${listed(wrong)}`);
+}
+
+class InputReader {
+  readonly columns: Column[] = [];
+  readonly #shared: unknown[] = [];
+  readonly #sources: ArgumentSource[] = [];
+  readonly #notes: string[] = [];
+
+  constructor(fn: AnyFunction, given: readonly unknown[], spreads: (value: unknown) => boolean) {
+    const parameters = parametersOf(fn);
+    const args = given.flatMap((value) => gridArguments(value, given.length, parameters));
+    refuseSurplus(fn, parameters, args);
+    args.forEach((value, at) => {
+      const parameter = parameterAt(parameters, at);
+      const name = nameOf(parameter, at);
+      if (parameter?.hasPrimitiveDefault) refuseObject(name, value);
+      this.#sources.push(this.#read(name, value, spreads));
+    });
+    refuseTooFew(fn, args.length);
+  }
+
+  inputs(count: number): Inputs {
+    const { columns } = this;
+    const layout = { ownCount: columns.length, arguments: this.#sources };
+    const description = this.#notes.join(" · ");
+    return makeInputs({ count, layout, columns, shared: this.#shared, description });
+  }
+
+  /** Of the lists that are there. */
+  lengths(): Set<number> {
+    return new Set(this.columns.flatMap(({ values }) => values?.length ?? []));
+  }
+
+  #read(name: string, value: unknown, spreads: (value: unknown) => boolean): ArgumentSource {
+    if (value instanceof Each) return { from: "own", at: this.#spread(name, value) };
+    if (value instanceof Shared) return this.#broadcast(name, value.value);
+    // Copies: the user may change a list between making the map and computing it.
+    if (spreads(value)) {
+      const values = (value as unknown[] | TypedArray).slice();
+      return { from: "own", at: this.#spread(name, { values }) };
+    }
+    if (hasMarkers(value)) return this.#readFields(name, value);
+    return this.#broadcast(name, value);
+  }
+
+  #readFields(name: string, options: Record<string, unknown>): ArgumentSource {
+    const rest: Record<string, unknown> = {};
+    const own: [string, number][] = [];
+    for (const [field, value] of Object.entries(options)) {
+      if (value instanceof Each) {
+        own.push([field, this.#spread(`${name}.${field}`, value)]);
+      } else {
+        rest[field] = value instanceof Shared ? value.value : value;
+      }
+    }
+    const others = Object.keys(rest);
+    if (others.length > 0) this.#notes.push(`${name}.{${others.join(", ")}}: same for all calls`);
+    return { from: "fields", at: this.#shared.push(rest) - 1, own };
+  }
+
+  #spread(name: string, { values, lazy }: Omit<Column, "name">): number {
+    this.#notes.push(`${name}: one per call (${values?.length ?? "read as needed"})`);
+    return this.columns.push({ name, values, lazy }) - 1;
+  }
+
+  #broadcast(name: string, value: unknown): ArgumentSource {
+    this.#notes.push(`${name}: same for all calls`);
+    return { from: "shared", at: this.#shared.push(value) - 1 };
+  }
+}
+
+/** A grid is as many arguments as it has lists. */
+function gridArguments(
+  value: unknown,
+  given: number,
+  parameters: readonly Parameter[] | undefined,
+): readonly unknown[] {
+  if (value instanceof Grid) return value.columns.map((column) => new Each(column));
+  if (!(value instanceof NamedGrid) || given > 1) return [value];
+  const { columns, names = [] } = value.grid;
+  const places = parameters?.map(({ name }) => names.indexOf(name)) ?? [];
+  const isByName = places.length > 1 && places.length === names.length && !places.includes(-1);
+  return isByName ? places.map((at) => new Each(columns[at])) : [value];
+}
+
+/** How the calls of all combinations are asked for; empty where lists are in fields of objects. */
+function gridText(fn: AnyFunction, args: readonly unknown[]): string {
+  const valuesOf = (value: unknown) => (value instanceof Each ? value.values : value);
+  const at = args.flatMap((value, i) => (isList(valuesOf(value)) ? [i] : []));
+  const [from = 0, to = 0] = [at[0], at.at(-1)];
+  if (at.length < 2 || to - from + 1 > at.length) return "";
+  const texts = args.map((value, i) => {
+    const whole = value instanceof Shared ? value.value : valuesOf(value);
+    const isLong = isList(whole) && (whole as unknown[]).length > mapLimits.argumentEntries;
+    const text = isLong
+      ? argumentName(fn, i)
+      : argumentsText([whole]).replace(/^\[ (.*) \]$/, "[$1]");
+    return value instanceof Shared ? `shared(${text})` : text;
+  });
+  const lists = `grid(${texts.slice(from, to + 1).join(", ")})`;
+  const all = [fn.name || "f", ...texts.slice(0, from), lists, ...texts.slice(to + 1)];
+  const lengths = at.map((i) => (valuesOf(args[i]) as ArrayLike<unknown>).length);
+  const count = lengths.reduce((product, length) => product * length, 1);
+  return `for all ${count} combinations write new ParallelMap(${all.join(", ")}); otherwise `;
+}
+
+function hasMarkers(value: unknown): value is Record<string, unknown> {
+  if (!isPlainObject(value)) return false;
+  return Object.values(value).some((field) => field instanceof Each || field instanceof Shared);
+}
+
+/** `f({ y: 3 })` for `f(x, y = 1)` would compute NaN, and save it. */
+function refuseObject(name: string, value: unknown): void {
+  const first = isList(value) ? (value as unknown[])[0] : value;
+  const inside =
+    value instanceof Each ? value.values?.[0] : value instanceof Shared ? value.value : first;
+  if (!isPlainObject(inside)) return;
+  throw new ArgumentError(
+    `${name} is a number, text or boolean by default, but an object was given: arguments have no ` +
+      "names here, give them in the order of the function's parameters",
+  );
+}
+
+function refuseSurplus(
+  fn: AnyFunction,
+  parameters: readonly Parameter[] | undefined,
+  args: readonly unknown[],
+): void {
+  if (parameters === undefined || args.length <= parameters.length) return;
+  if (parameters.at(-1)?.isRest || usesArguments(fn)) return;
+  const names = parameters.map((parameter, at) => nameOf(parameter, at)).join(", ");
+  const count = counted(parameters.length, "argument");
+  const last = args.at(-1);
+  // Those of the map have no lists of inputs among them.
+  const isOptions = isPlainObject(last) && !hasMarkers(last);
+  const hint = isOptions ? "; options of the map go to compute({ … })" : "";
+  throw new ArgumentError(
+    `${fn.name || "the function"} takes ${count} (${names}), but ${args.length} were given${hint}`,
+  );
+}
+
+/** Arguments of functions may be missing, but a program's words have places for all. */
+function refuseTooFew(fn: AnyFunction, given: number): void {
+  const needed = commandInputs(fn) ?? 0;
+  if (given >= needed) return;
+  throw new ArgumentError(
+    `${fn.name} has placeholders for ${needed} inputs, but ${given} were given`,
+  );
+}
+
+const listed = (columns: readonly Column[]): string =>
+  columns
+    .flatMap(({ name, values }) => (values === undefined ? [] : `${name} has ${values.length}`))
+    .join(", ");
+
+/** The calls of a map, not yet made. */
+export interface Inputs {
+  /** Infinity: as many as come. */
+  readonly count: number;
+  readonly layout: CallLayout;
+  /** Some values come only when they are read, and once. */
+  readonly isLazy: boolean;
+  /** The own values of all calls, from the first on. */
+  open(): CallSource;
+  /** The own values of call `i`. @throws ArgumentError if they come only when read */
+  row(i: number): unknown[];
+  /** What all calls get besides. */
+  readonly shared: readonly unknown[];
+  /** `x: one per call (4) · y: same for all calls` */
+  readonly description: string;
+  /** One per own value of a call. */
+  readonly columns: readonly Column[];
+  /** What functions among the values, and the mapped one, had captured. */
+  readonly snapshot?: Snapshot | undefined;
+}
+
+/** What inputs are made of. */
+type InputParts = Omit<Inputs, "isLazy" | "open" | "row">;
+
+export function makeInputs(parts: InputParts): Inputs {
+  const { columns, count, snapshot } = parts;
+  return {
+    ...parts,
+    isLazy: columns.some(({ values }) => values === undefined),
+    open: () => new CallSource(columns, count, snapshot),
+    row: (i) => columns.map((column) => listOf(column)[i]),
+  };
+}
+
+/** The whole argument list of call `i`. */
+export function callArguments(inputs: Inputs, i: number): unknown[] {
+  return allArguments(inputs, inputs.row(i));
+}
+
+/** The whole argument list of the call with these values of its own. */
+export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
+  return assembleArguments(inputs.layout, [...row, ...inputs.shared]);
+}
+
+function listOf({ name, values }: Column): NonNullable<Column["values"]> {
+  if (values !== undefined) return values;
+  throw new ArgumentError(
+    `${name} is read only while the map runs: its values are not known in advance`,
+  );
+}

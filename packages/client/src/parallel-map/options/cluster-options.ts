@@ -1,0 +1,188 @@
+// The options of a map that say what a call needs and which cluster is started for it, and what they
+// come to for that cluster and for each task.
+import { LocalCluster } from "@acme/cluster";
+import { parseBytes } from "@acme/config";
+import { ArgumentError } from "@acme/protocol";
+import { type Reader, spellingFor } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import { mapLimits } from "../../limits.js";
+import type { CallNeeds, JobWish, ProvideOptions } from "../../provide-options.js";
+import type { ClusterHandle } from "../../target.js";
+import type { TaskOptions } from "../../task-options.js";
+
+/**
+ * Resource requirements of a map's calls, and options of the cluster that is started for it.
+ *
+ * @example
+ * ```ts
+ * await map.compute({ cpusPerCall: 4, memPerCall: "8 GB", walltime: "2:00:00", prologue: "module load fsl" });
+ * ```
+ */
+export interface MapClusterOptions extends JobWish {
+  /** Number of CPUs per call. Sets `slots`, `OMP_NUM_THREADS` and similar variables. */
+  readonly cpusPerCall?: number | undefined;
+  /** Memory per call, in bytes or such as `"8 GB"`. Sets `memoryBytes`. */
+  readonly memPerCall?: string | number | undefined;
+  /** Upper limit for retrying out-of-memory calls in batch jobs with double the memory. */
+  readonly maxMem?: string | number | undefined;
+  /** Number of GPUs per call. Sets `resources.GPU` and the call's `CUDA_VISIBLE_DEVICES`. */
+  readonly gpusPerCall?: number | undefined;
+  /** Number of workers to start. Default: one per core locally; on a batch system one per call, up to 100. */
+  readonly nWorkers?: number | undefined;
+  /** Whether to start a local cluster even if SLURM or a current client is available. */
+  readonly local?: boolean | undefined;
+  /** Partition (queue) to submit the jobs to; `"auto"` picks the smallest that fits. */
+  readonly partition?: string | undefined;
+  /** Memory per worker, shared by its calls, such as `"8 GB"`. */
+  readonly memPerWorker?: string | number | undefined;
+  /** Seconds to wait for the first worker to start. */
+  readonly setupTimeout?: number | undefined;
+}
+
+/** With the other options of a map that bear on its cluster. */
+export interface SizedOptions
+  extends MapClusterOptions,
+    Pick<TaskOptions, "slots" | "memoryBytes" | "resources"> {
+  readonly parallelism?: number | undefined;
+  readonly interactive?: boolean | undefined;
+  readonly progress?: boolean | undefined;
+  readonly advice?: Reader;
+}
+
+/** A test of an option's value, and what to give instead. */
+export type Rule = readonly [isRight: (value: unknown) => boolean, wanted: string];
+
+const isText = (value: unknown): boolean => typeof value === "string" && value !== "";
+const wholeFrom = (least: number): Rule => [
+  (value) => Number.isSafeInteger(value) && Number(value) >= least,
+  `a whole number of at least ${least}`,
+];
+const time: Rule = [(value) => isText(value) || Number(value) > 0, 'a time such as "2:00:00"'];
+const lines: Rule = [(value) => [value].flat().every(isText), "a string or a list of strings"];
+
+/** For sbatch a number alone means megabytes; here it is bytes, so small ones are mistakes. */
+function isMemory(value: unknown): boolean {
+  try {
+    return parseBytes(value as string) >= mapLimits.leastCallBytes;
+  } catch {
+    return false;
+  }
+}
+
+export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>> = {
+  cpusPerCall: wholeFrom(1),
+  memPerCall: [isMemory, 'a size with its unit, such as "4 GB"'],
+  maxMem: [isMemory, 'a size with its unit, such as "64 GB"'],
+  gpusPerCall: wholeFrom(0),
+  nWorkers: true,
+  local: [(value) => typeof value === "boolean", "true or false"],
+  partition: true,
+  memPerWorker: true,
+  setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds, 0 or more"],
+  batchSystem: [isText, 'a name such as "slurm" or "sge"'],
+  walltime: time,
+  maxWalltime: time,
+  account: [isText, "a name"],
+  prologue: lines,
+  jobOptions: lines,
+};
+
+/** @throws ArgumentError */
+export function refuseContradictions(options: MapClusterOptions): void {
+  const pairs = [
+    ["memPerCall", "memPerWorker"],
+    ["batchSystem", "local"],
+  ] as const;
+  for (const [one, other] of pairs) {
+    if (!options[one] || !options[other]) continue;
+    throw new ArgumentError(
+      (spell) => `${spell(one)} and ${spell(other)} contradict each other: leave one out`,
+    );
+  }
+}
+
+/** The options of tasks that say what a call needs. */
+export function taskNeeds(options: SizedOptions) {
+  const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
+  // A task that asks for 0 GPUs would still wait for a worker that has the resource.
+  const { GPU, ...others } = resources ?? {};
+  const withGpus: SizedOptions["resources"] = gpusPerCall
+    ? { ...others, GPU: gpusPerCall }
+    : others;
+  return {
+    slots: cpusPerCall ?? options.slots,
+    memoryBytes: memPerCall === undefined ? options.memoryBytes : parseBytes(memPerCall),
+    resources: gpusPerCall === undefined ? resources : withGpus,
+  } satisfies TaskOptions;
+}
+
+/** Undefined: any worker will do. */
+function callNeeds(options: SizedOptions): CallNeeds | undefined {
+  const { slots, memoryBytes, resources } = taskNeeds(options);
+  // Who says how large workers are has sized them for `slots` and `memoryBytes`.
+  const isSized = options.memPerWorker !== undefined;
+  const needs = definedOnly({
+    cpus: isSized ? options.cpusPerCall : slots,
+    memoryBytes: isSized || !memoryBytes ? undefined : memoryBytes + mapLimits.workerBytes,
+    gpus: Math.ceil(resources?.GPU ?? 0) || undefined,
+  });
+  return Object.keys(needs).length === 0 ? undefined : needs;
+}
+
+/** What a cluster of its own is to be like for so many calls. */
+export function clusterWish(
+  options: SizedOptions,
+  calls: number,
+  estimateMemory: ProvideOptions["estimateMemory"],
+): ProvideOptions {
+  const { nWorkers: workers, partition, memPerWorker, setupTimeout, interactive } = options;
+  const { batchSystem, walltime, maxWalltime, account, prologue, jobOptions } = options;
+  return {
+    ...{ workers, calls, partition, memPerWorker, needs: callNeeds(options), estimateMemory },
+    ...{ batchSystem, walltime, maxWalltime, account, prologue, jobOptions },
+    ...{ setupTimeout, interactive, isQuiet: options.progress === false },
+  };
+}
+
+const ofJobs = [
+  ...["batchSystem", "walltime", "account", "prologue", "jobOptions"],
+  ...["maxMem", "maxWalltime"],
+] as const;
+
+/** They describe a cluster that the map starts by itself. */
+export const ofOwnCluster = ["nWorkers", "partition", "memPerWorker", ...ofJobs] as const;
+
+/**
+ * What there is to say of options that do nothing on this cluster, or less than one may think.
+ *
+ * @param found - the cluster in words, unless it was started for the map
+ */
+export function clusterNotes(
+  options: SizedOptions,
+  cluster: ClusterHandle | undefined,
+  found?: string,
+): string[] {
+  const spell = spellingFor(options.advice);
+  const ignored = (names: readonly (keyof MapClusterOptions)[], why: string) => {
+    const given = names.filter((name) => options[name] !== undefined).map((name) => spell(name));
+    return given.length === 0 ? [] : [`ignored, since ${why}: ${given.join(", ")}`];
+  };
+  if (found !== undefined) return ignored(ofOwnCluster, `${found} has its workers already`);
+  const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];
+  const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
+  if (lacking.length > 0) {
+    notes.push(
+      `the calls wait for workers with ${lacking.join(", ")}, which those that a map starts have only if ` +
+        "the configuration says so: otherwise start a cluster with these resources, and give its client",
+    );
+  }
+  const { memPerWorker = "auto", parallelism = Number.POSITIVE_INFINITY } = options;
+  const fit = Math.floor((cluster?.threadsPerWorker ?? 1) / (taskNeeds(options).slots ?? 1));
+  const sharing = Math.min(fit, parallelism);
+  if (!memPerWorker || memPerWorker === "auto" || sharing < 2) return notes;
+  return [
+    ...notes,
+    `${sharing} calls run at once on each worker and share its ${spell("memPerWorker")} ${memPerWorker}; ` +
+      `${spell("memPerCall")} gives each call that much`,
+  ];
+}

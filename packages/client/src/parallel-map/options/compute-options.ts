@@ -1,0 +1,446 @@
+// What a computation may be told, what it gives for it, and whether it makes sense: everything that
+// can be refused is refused before anything is written or sent.
+
+import { inspect } from "node:util";
+import type { Attributes } from "@acme/hdf5";
+import { ArgumentError, checkOptions } from "@acme/protocol";
+import {
+  checkDims,
+  type FileOutputKind,
+  type ResultShape,
+  resultDtype,
+  resultLayout,
+  type StorageRules,
+} from "@acme/runs";
+import { spellingFor } from "@acme/runtime/text";
+import { isPlainObject } from "@acme/runtime/values";
+import type { Client } from "../../client.js";
+import { gracePeriods, isGracePeriod } from "../../command/command.js";
+import { type DeclaredFilesOptions, readDeclared } from "../../command/declared-files.js";
+import { isClient } from "../../current-client.js";
+import { mapLimits } from "../../limits.js";
+import { ofTasks, type TaskOptions } from "../../task-options.js";
+import type { MapRules, RetryRules } from "../core/state.js";
+import type { MapFailure } from "../errors/map-errors.js";
+import type { Inputs } from "../inputs/inputs.js";
+import {
+  clusterRules,
+  type MapClusterOptions,
+  type Rule,
+  refuseContradictions,
+  taskNeeds,
+} from "./cluster-options.js";
+import type { Coordinator } from "./coordinator-facts.js";
+
+/** Progress of a map, as passed to `onProgress`. */
+export interface MapProgress {
+  /** Number of finished calls, including failed ones. */
+  readonly done: number;
+  /** Number of failed calls. */
+  readonly failed: number;
+  /** Number of results reused from an earlier run. */
+  readonly resumed: number;
+  /** Total number of calls; Infinity until lazy inputs are exhausted. */
+  readonly total: number;
+}
+
+/** Retry policy for failed calls. */
+export interface RetryOptions {
+  /** Maximum number of retries after the first attempt. */
+  readonly max: number;
+  /** Delay before the first retry, in milliseconds; default 500. */
+  readonly backoffMs?: number | undefined;
+  /** Factor by which the delay grows with each retry; default 2. */
+  readonly backoffFactor?: number | undefined;
+  /** Maximum delay in milliseconds; default 60,000. */
+  readonly backoffMaxMs?: number | undefined;
+  /**
+   * Factor by which the memory requirement grows after an out-of-memory failure, up to the largest worker; default 2.
+   */
+  readonly memoryFactor?: number | undefined;
+}
+
+/** Options of {@link ParallelMap.compute}. Task options apply to each call. */
+export interface ComputeMapOptions<O extends Output = Output, E extends OnError = OnError>
+  extends Omit<TaskOptions, "retries">,
+    DeclaredFilesOptions,
+    MapClusterOptions {
+  /**
+   * What happens when a call fails. `"throw"` (default) finishes the other calls and then throws, `"continue"` leaves
+   * the result empty without throwing, and `"fail-fast"` cancels the other calls.
+   */
+  readonly onError?: E | undefined;
+  /** Number of times to retry a failed call, or a retry policy; default 0. */
+  readonly retries?: number | RetryOptions | undefined;
+  /** Time limit for each attempt of a call, in milliseconds of run time; default: none. */
+  readonly timeLimitMs?: number | undefined;
+  /** Milliseconds between SIGTERM and SIGKILL for a `command()` and its leftover child processes; default 5,000. */
+  readonly gracePeriodMs?: number | undefined;
+  /** Most calls read from the inputs but not yet consumed from `run()`; default 10,000 or 8 per slot, if more. */
+  readonly maxInFlight?: number | undefined;
+  /** Maximum number of concurrent calls, for example to fit a licence limit; default: one per slot. */
+  readonly parallelism?: number | undefined;
+  /**
+   * Whether Ctrl-C, SIGTERM and SIGHUP stop the map cleanly and then exit the process, unless the program has its own
+   * handlers for them. Default true.
+   */
+  readonly handleSignals?: boolean | undefined;
+  /**
+   * How results are stored. `"files"` (default): one HDF5 file per call plus a container; `"single"`: one HDF5 file;
+   * `"serialized"`: one msgpack file per call; `"memory"`: returned as values; `"none"`: discarded.
+   */
+  readonly output?: O | undefined;
+  /** Run folder for the results, relative to the working directory; default: a new `./ACME_<time>`. */
+  readonly outputDir?: string | undefined;
+  /**
+   * Shape of the array `result_0` into which all results are stacked. `null` marks the call axis, and at most one
+   * `Infinity` a length that varies. A call may also return its result as a flat array in row-major order.
+   */
+  readonly resultShape?: ResultShape | undefined;
+  /** NumPy dtype of `result_0`. Default: that of the returned typed arrays; with `resultShape`, numbers are float64. */
+  readonly resultDtype?: string | undefined;
+  /** Dimension names of `resultShape`, as shown by xarray. Default: `call` for the call axis, else `dim_<i>`. */
+  readonly resultDims?: readonly string[] | undefined;
+  /** Physical unit of `result_0`, such as `"mV"`, stored as an attribute. */
+  readonly units?: string | undefined;
+  /** Without `outputDir`, first deletes `ACME_<time>` folders unchanged for this many days (0: all). Default: none. */
+  readonly cleanupThresholdDays?: number | undefined;
+  /** How to resume an existing run in `outputDir`. */
+  readonly resume?: ResumeOptions | undefined;
+  /** Whether to flush each result to disk; default true. False is faster, but a power loss may lose results. */
+  readonly fsync?: boolean | undefined;
+  /** Whether to delete the per-call files once the container holds all results; default false. Resuming still works. */
+  readonly cleanupPayload?: boolean | undefined;
+  /**
+   * Whether the container copies the results (`"auto"`, the default, unless they are very large) or only links to the
+   * per-call files, which must then stay next to it (`"linked"`).
+   */
+  readonly container?: "auto" | "linked" | undefined;
+  /** Additional HDF5 attributes to store in the container. */
+  readonly attributes?: Attributes | undefined;
+  /** Client to run on. Default: the current client, else a new cluster from a provider, else a local one. */
+  readonly client?: Client | undefined;
+  /**
+   * Interpreter that the workers start for a `python()` function: a path, a command, or true for the active
+   * environment. Default true; with a `client`, the calls go to its cluster's Dask workers instead.
+   */
+  readonly python?: string | true | undefined;
+  /**
+   * Number of calls of a `python()` function after which its process is replaced; with 1, no call sees the global
+   * state of another. Default: no limit. A `command()` always has one process per call. Refused for JavaScript
+   * functions and on Dask workers, whose processes a map cannot replace.
+   */
+  readonly callsPerProcess?: number | undefined;
+  /**
+   * Whether to shut down the cluster afterwards. `"auto"` (default): only if the map started it; true: always; false:
+   * never, and a newly started cluster becomes the current client.
+   */
+  readonly stopClient?: "auto" | boolean | undefined;
+  /** Base seed (an integer below 2^32) for the per-call seeds of `getTaskContext()`. Default: random, and recorded. */
+  readonly seed?: number | undefined;
+  /** How much to print. False: only warnings; true: also the calls' console output; default: progress and results. */
+  readonly verbose?: boolean | undefined;
+  /**
+   * Log file: a path, false, or true for `ACME_<function>_<time>.log`. Default: true if results are stored in files.
+   */
+  readonly logfile?: boolean | string | undefined;
+  /** Called when calls finish; calls that finish together cause one invocation. */
+  readonly onProgress?: ((progress: MapProgress) => void) | undefined;
+  /**
+   * Patterns of files that are no dependencies, such as `"cache/"` or `"*.log"`, among those that Python opens and those
+   * in input folders. They are stored with the run, and never hide code, arguments or `needs`.
+   */
+  readonly ignore?: string | readonly string[] | undefined;
+  /** @internal What was doubtful when `acme map` read the inputs; stored with the run. */
+  readonly inputWarnings?: readonly string[] | undefined;
+  /** Whether to print status messages and a progress bar to stderr; default true. */
+  readonly progress?: boolean | undefined;
+  /** Whether to prompt on a terminal after a dry run or when jobs start late; default true. Prompts time out. */
+  readonly interactive?: boolean | undefined;
+  /** Whether messages suggest API options (`"program"`, the default) or command-line flags (`"shell"`). */
+  readonly advice?: "program" | "shell" | undefined;
+}
+
+/** Options that apply only to {@link ParallelMap.compute}. */
+export interface ComputeOnlyOptions {
+  /** Whether to run the calls serially in this process, so that breakpoints work and errors are thrown unchanged. */
+  readonly debug?: boolean | undefined;
+  /** Whether to first run one random call locally, print its time and memory, and on a terminal ask to continue. */
+  readonly dryRun?: boolean | undefined;
+}
+
+/** A function, its calls and what was asked for: what a run is made from. */
+export interface MapPlan {
+  readonly fn: (...args: never[]) => unknown;
+  /** As they were when the run was asked for. */
+  readonly inputs: Inputs;
+  readonly options: ComputeMapOptions;
+  /** Where calls read relative paths; default: the working directory of this process. */
+  readonly cwd?: string | undefined;
+  /** What to tell when the calls begin. */
+  readonly note?: string | undefined;
+  /** The calls are made in this process: by the function itself, and what one throws is thrown. */
+  readonly isHere?: boolean;
+  /** Bytes that a worker needs, by a few calls on this machine. */
+  readonly estimateMemory?: () => Promise<number | undefined>;
+  /** This process coordinates a detached run. */
+  readonly coordinator?: Coordinator | undefined;
+  /** Told the path of the container as soon as it is there. */
+  readonly onContainer?: (path: string | undefined) => void;
+}
+
+/** The same, and what was asked for in vain. */
+export interface CheckedStorage extends StorageRules {
+  readonly notes: readonly string[];
+}
+
+const isBoolean = (value: unknown): boolean => typeof value === "boolean";
+const isText = (value: unknown): boolean => typeof value === "string";
+const isSeed = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && Number(value) >= 0 && Number(value) < mapLimits.seeds;
+
+function isResume(value: unknown): boolean {
+  const { update = false, plan = false, redo = [] } = (value ?? {}) as ResumeOptions;
+  return (
+    isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
+  );
+}
+
+const trueOrFalse: Rule = [isBoolean, "true or false"];
+
+/** Every option, with a rule where another value would mean something else than was meant. */
+const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
+  output: true,
+  outputDir: [isText, "a path"],
+  resultShape: true,
+  resultDtype: true,
+  resultDims: true,
+  units: [isText, 'a string such as "mV"'],
+  cleanupPayload: trueOrFalse,
+  container: [(value) => value === "auto" || value === "linked", '"auto" or "linked"'],
+  attributes: true,
+  cleanupThresholdDays: true,
+  resume: [
+    isResume,
+    "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
+  ],
+  needs: true,
+  makes: true,
+  ignore: [
+    (value) => [value].flat().every((one) => isText(one) && one !== ""),
+    "a pattern or a list of patterns",
+  ],
+  inputWarnings: true,
+  fsync: true,
+  client: true,
+  ...clusterRules,
+  python: [(value) => value === true || (isText(value) && value !== ""), "an interpreter, or true"],
+  callsPerProcess: [
+    (value) => Number.isSafeInteger(value) && Number(value) > 0,
+    "a whole number of at least 1",
+  ],
+  stopClient: [(value) => value === "auto" || isBoolean(value), '"auto", true or false'],
+  seed: [isSeed, "below 2^32, from 0 on"],
+  verbose: trueOrFalse,
+  logfile: [(value) => isText(value) || isBoolean(value), "a path, true or false"],
+  onProgress: true,
+  progress: true,
+  interactive: trueOrFalse,
+  advice: [(value) => value === "program" || value === "shell", '"program" or "shell"'],
+  onError: true,
+  timeLimitMs: true,
+  gracePeriodMs: [isGracePeriod, gracePeriods],
+  maxInFlight: true,
+  parallelism: true,
+  handleSignals: true,
+  ...ofTasks,
+};
+
+const names = Object.keys(rules) as (keyof ComputeMapOptions)[];
+
+const ofArrays = ["resultShape", "resultDtype", "resultDims", "units"] as const;
+
+const ofFiles = [
+  "container",
+  "cleanupPayload",
+  "attributes",
+  "cleanupThresholdDays",
+  "resume",
+  "ignore",
+  "fsync",
+] as const;
+
+/** Options that mean nothing with an output: what ACME warns of, we do. */
+const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
+  files: [],
+  single: [],
+  serialized: [...ofArrays, "container", "cleanupPayload", "attributes"],
+  memory: ["resultDims", "units", "outputDir", ...ofFiles],
+  none: [...ofArrays, ...ofFiles],
+};
+
+/** @throws ArgumentError for options that do not exist, or contradict each other */
+export function storageRules(options: ComputeMapOptions): CheckedStorage {
+  refuseWrong(options);
+  readDeclared(options);
+  const { output = "files" } = options;
+  if (!Object.hasOwn(uselessWith, output)) {
+    const outputs = Object.keys(uselessWith).map((name) => `"${name}"`);
+    throw new ArgumentError(`output "${output}" is unknown: give ${outputs.join(", ")}`);
+  }
+  const dtype = options.resultDtype === undefined ? null : resultDtype(options.resultDtype);
+  const shape = options.resultShape;
+  const layout = shape === undefined ? null : resultLayout(shape, dtype);
+  if (options.resultDims !== undefined) checkDims(options.resultDims, shape);
+  const kind = output === "memory" || output === "none" ? undefined : output;
+  const useless = uselessWith[output].filter((name) => options[name] !== undefined);
+  const spell = spellingFor(options.advice);
+  const notes = useless.map((name) => `${spell(name)} does nothing with output "${output}"`);
+  if (options.units !== undefined && shape === undefined) {
+    notes.push(`units does nothing without ${spell("resultShape")}`);
+  }
+  const isArray = output !== "serialized" && output !== "none";
+  if (!isArray) return { layout: null, dtype: null, kind, notes };
+  return { layout, dtype: layout?.dtype ?? dtype, kind, notes };
+}
+
+/** A misspelt option would be ignored without a word, and results go where nobody looks. */
+function refuseWrong(options: ComputeMapOptions): void {
+  checkOptions(names, options);
+  refuseContradictions(options);
+  const { client } = options;
+  if (client !== undefined && !isClient(client)) {
+    throw new ArgumentError(
+      "the option client is not a Client: give what `await Client.connect(…)` resolves with",
+    );
+  }
+  if (client !== undefined && options.local === true) {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("local: true", "--local")} starts a cluster here, but another is given: leave one out`,
+    );
+  }
+  if (options.container === "linked" && (options.cleanupPayload || options.output === "single")) {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell('container: "linked"', "--container linked")} needs the files of the calls, which ` +
+        `${options.cleanupPayload ? spell("cleanupPayload") : 'output "single"'} removes: leave one out`,
+    );
+  }
+  for (const name of names) {
+    const [value, rule] = [options[name], rules[name]];
+    if (value === undefined || rule === true || rule[0](value)) continue;
+    throw new ArgumentError(
+      (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${rule[1]}`,
+    );
+  }
+}
+
+/** A client alone is plain enough. @throws ArgumentError for something else than options */
+export function optionsOf<O extends object>(given: O): O {
+  if (isClient(given)) return { client: given } as unknown as O;
+  if (!isPlainObject(given)) checkOptions(names, given);
+  return given;
+}
+
+/** Options for resuming or updating an existing run. */
+export interface ResumeOptions {
+  /** Whether to keep existing results although the function has changed. By default such a run is refused. */
+  readonly acceptNewCode?: boolean | undefined;
+  /** Whether to compute only new calls and those whose code or files changed. By default changes are refused. */
+  readonly update?: boolean | undefined;
+  /** Whether to only print what `update` would do, and resolve without results. */
+  readonly plan?: boolean | undefined;
+  /** The `taskId`s of calls to recompute even if they are up to date. */
+  readonly redo?: readonly number[] | undefined;
+}
+
+/** How the results of a map are stored; see {@link ComputeMapOptions.output}. */
+export type Output = "files" | "single" | "serialized" | "memory" | "none";
+
+/** How a map reacts to a failed call; see {@link ComputeMapOptions.onError}. */
+export type OnError = "throw" | "continue" | "fail-fast";
+
+/** The result of `compute()`: file paths, values, the container's path (`"single"`) or nothing (`"none"`). */
+export type Computed<R, O extends Output, E extends OnError = "throw"> = O extends "memory"
+  ? (Awaited<R> | (E extends "continue" ? undefined : never))[]
+  : O extends "none"
+    ? undefined
+    : O extends "single"
+      ? string[]
+      : (string | (E extends "continue" ? null : never))[];
+
+/** The final outcome of one call, as yielded by {@link ParallelMap.run}. */
+export type CallResult<R, O extends Output> = CallDone<R, O> | CallFailed;
+
+/** A successful call, with its value or the path of its result file. */
+export type CallDone<R, O extends Output> = {
+  /** The position of the call in the inputs. */
+  readonly index: number;
+  /** Distinguishes it from a failed call. */
+  readonly status: "done";
+  /** Attempts of this run; 0 if the result is that of an earlier one. */
+  readonly attempts: number;
+  /** Milliseconds that the call took where it ran, its file included; undefined if done before. */
+  readonly durationMs: number | undefined;
+} & (O extends "memory"
+  ? { readonly value: Awaited<R> }
+  : O extends "none"
+    ? unknown
+    : { readonly path: string });
+
+/** A call whose last attempt failed. */
+export interface CallFailed extends MapFailure {
+  /** Distinguishes a failed call from a successful one. */
+  readonly status: "failed";
+}
+
+/** @throws ArgumentError for values that mean nothing */
+export function mapRules(options: ComputeMapOptions): MapRules {
+  const { onError = "throw", timeLimitMs } = options;
+  if (onError !== "throw" && onError !== "continue" && onError !== "fail-fast") {
+    throw new ArgumentError(`onError "${onError}" is unknown: give throw, continue or fail-fast`);
+  }
+  for (const name of ["maxInFlight", "parallelism"] as const) {
+    const count = options[name];
+    if (count === undefined || (Number.isSafeInteger(count) && count > 0)) continue;
+    throw new ArgumentError(`${name} is ${count}: give a whole number of at least 1`);
+  }
+  if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs <= mapLimits.timeLimitMaxMs)) {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("timeLimitMs")} is ${timeLimitMs}: give milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
+    );
+  }
+  return {
+    onError,
+    maxInFlight: options.maxInFlight ?? null,
+    parallelism: options.parallelism ?? null,
+    retries: retryRules(options.retries ?? 0),
+    memoryBytes: taskNeeds(options).memoryBytes ?? null,
+  };
+}
+
+function retryRules(given: number | RetryOptions): RetryRules {
+  const options = typeof given === "number" ? { max: given } : given;
+  const rules: RetryRules = {
+    max: options.max,
+    backoffMs: options.backoffMs ?? mapLimits.backoffMs,
+    backoffMaxMs: options.backoffMaxMs ?? mapLimits.backoffMaxMs,
+    backoffFactor: options.backoffFactor ?? mapLimits.backoffFactor,
+    memoryFactor: options.memoryFactor ?? mapLimits.memoryFactor,
+  };
+  const isRight =
+    Number.isSafeInteger(rules.max) &&
+    rules.max >= 0 &&
+    [rules.backoffMs, rules.backoffMaxMs].every((ms) => Number.isFinite(ms) && ms >= 0) &&
+    [rules.backoffFactor, rules.memoryFactor].every((x) => Number.isFinite(x) && x >= 1);
+  if (isRight) return rules;
+  throw new ArgumentError(
+    "retries must be a whole number of at least 0, or { max, backoffMs, backoffMaxMs, backoffFactor, " +
+      "memoryFactor }: max and times at least 0, factors at least 1",
+  );
+}
+
+export const leavesFiles = (output: Output): output is FileOutputKind =>
+  output !== "memory" && output !== "none";

@@ -1,0 +1,95 @@
+// What a resumed run takes from `provenance.json`, where every version has recorded it: its resources,
+// limits and retries. Clients and addresses are never kept.
+
+import { inspect } from "node:util";
+import type { RunPaths } from "@acme/runs";
+import { sessionsIn } from "@acme/runs";
+import { spellingFor } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import { currentClient } from "../../current-client.js";
+import { ofOwnCluster } from "./cluster-options.js";
+import type { ComputeMapOptions } from "./compute-options.js";
+
+const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
+
+const ofCalls = [
+  "retries",
+  "timeLimitMs",
+  "gracePeriodMs",
+  "parallelism",
+  "maxInFlight",
+  "cpusPerCall",
+  "memPerCall",
+  "gpusPerCall",
+  "resources",
+  "slots",
+  "ranks",
+  "executor",
+  "memoryBytes",
+  "maxDurationMs",
+  "priority",
+  "python",
+  "callsPerProcess",
+  "needs",
+  "makes",
+] as const;
+
+const kept = [...ofCluster, ...ofCalls, "container"] as const;
+
+/** An option that is given now, and the earlier ones that it would contradict. */
+const replacing = [
+  ["cleanupPayload", "container"],
+  ["memPerCall", "memPerWorker", "memoryBytes"],
+  ["memPerWorker", "memPerCall"],
+  ["memoryBytes", "memPerCall"],
+  ["slots", "cpusPerCall"],
+] as const;
+
+/** What earlier starts of the run were given; the latest wins. */
+export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
+  let options: ComputeMapOptions = {};
+  for (const session of await sessionsIn(provenance)) {
+    const given = Object.entries(session.options ?? {}).filter(([name, value]) => {
+      // JSON has made null of Infinity.
+      return value !== null && kept.some((one) => one === name);
+    });
+    options = override(options, Object.fromEntries(given));
+  }
+  return options;
+}
+
+function override(earlier: ComputeMapOptions, given: ComputeMapOptions): ComputeMapOptions {
+  // The size of batch jobs does not suit this machine, nor the other way round.
+  const isLocal =
+    given.local ?? ((given.partition ?? given.batchSystem) === undefined && earlier.local === true);
+  const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
+  const replaced = replacing.flatMap(([name, ...others]) => (given[name] ? others : []));
+  return { ...without(base, replaced), ...definedOnly(given) };
+}
+
+const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>
+  Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name)));
+
+/**
+ * The options of a resumed run: the earlier ones, unless others are given.
+ *
+ * @returns also a sentence that names those that were kept, if any
+ */
+export function resumedOptions(
+  earlier: ComputeMapOptions,
+  given: ComputeMapOptions,
+): { readonly options: ComputeMapOptions; readonly note: string | undefined } {
+  const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
+  const options = override(hasCluster ? without(earlier, ofCluster) : earlier, given);
+  const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
+  const spell = spellingFor(given.advice);
+  const texts = names.map((name) => {
+    const value = options[name];
+    if (name === "local") return value ? spell("local: true", "--local") : "local: false";
+    if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
+    // The flags take seconds.
+    const isSeconds = given.advice === "shell" && /^(?:timeLimit|gracePeriod)Ms$/.test(name);
+    return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
+  });
+  return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
+}

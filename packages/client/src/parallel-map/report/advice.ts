@@ -1,0 +1,96 @@
+// What to do next with a run, in the words of whoever has started it: a program, or `acme map`.
+// Prints nothing itself.
+
+import { relative } from "node:path";
+import type { AcmeError } from "@acme/protocol";
+import type { ContainerFields, LinkReason, RunPaths } from "@acme/runs";
+import { firstOf, nameText } from "@acme/runs";
+import type { Reader } from "@acme/runtime/text";
+import { shellQuote, spellingFor } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+
+/**
+ * To have the rest of the run in a folder computed.
+ *
+ * @param name - of the function, where the folder holds runs of several
+ */
+export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
+  if (reader === "shell") {
+    const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
+    return `to resume: npx @acme/acme resume ${asTyped(folder)}${which}`;
+  }
+  const text = JSON.stringify(folder);
+  const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+  return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
+}
+
+const linkReasons: Readonly<Record<LinkReason, string>> = {
+  asked: "as you asked",
+  "disk-full": "since the disk or your quota has no room for a second copy",
+  "too-large": "since the results are too large or too many for a second copy",
+};
+
+/** That a container cannot be copied alone. @param lacksView - `resultShape` was given in vain */
+export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): string {
+  const view =
+    `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${mapLimits.viewFiles} ` +
+    "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
+  return (
+    `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
+    `copy the results in with npx @acme/acme results ${paths.folder} --consolidate${lacksView ? view : ""}`
+  );
+}
+
+/** What has become of results that are objects. @param name - as for {@link howToGoOn} */
+export function fieldsText(folder: string, { stored }: ContainerFields, name?: string): string {
+  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const names = firstOf(stored, ", ", mapLimits.fallbacksTold);
+  return `its "results" group has ${names}; as a table: npx @acme/acme results ${asTyped(folder)}${which} --table`;
+}
+
+/** That a function came out of the records of its run, whatever has become of its file since. */
+export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
+  const name = fn.name || "the function";
+  const change =
+    reader === "shell"
+      ? `--function FILE#${name} --accept-new-code`
+      : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
+  return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;
+}
+
+/** That results are used again although it is not certain that they belong to these inputs. */
+export function uncomparedText(results: number, reader?: Reader): string {
+  const place = spellingFor(reader)("outputDir");
+  return (
+    `${results} results of an earlier run are used again; inputs that are read only once are compared ` +
+    `as far as they were recorded, and their files not at all: if those have changed, give another ${place}`
+  );
+}
+
+let typedIn = "";
+try {
+  // Before `acme resume` changes to the directory where its run was started.
+  typedIn = process.cwd();
+} catch {
+  // The working directory has been deleted, which is no reason for an import to fail.
+}
+
+/** From the folder where it is typed, as long as that is shorter to read. */
+export function asTyped(folder: string): string {
+  const near = relative(typedIn, folder) || ".";
+  return shellQuote(near.startsWith("..") ? folder : near);
+}
+
+/** The same error, with the options in its message as its reader would give them. */
+export function adviseReader<T>(error: T, reader: Reader): T {
+  // Errors that come back from workers have kept their fields, but not their class.
+  const { message = "", shellMessage, stack }: Partial<AcmeError> = Object(error);
+  if (reader !== "shell" || shellMessage === undefined) return error;
+  // A stack with another message would be printed below this one.
+  const fields = { message: shellMessage, stack: stack?.replace(message, () => shellMessage) };
+  return Object.assign(error as T & object, fields);
+}
+
+/** @param count - of all calls; Infinity if that is not known */
+export const existingText = (results: number, count: number): string =>
+  `${results}${Number.isFinite(count) ? ` of ${count}` : ""} results already exist from an earlier run`;

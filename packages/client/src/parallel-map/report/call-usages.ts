@@ -1,0 +1,62 @@
+// The time, CPU time and peak memory of the calls of a run, and what to ask for next time. Reads and
+// writes no files.
+import { type MeasuredCall, UsageColumns } from "@acme/runs";
+import { spellingFor } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
+import { RepeatedDraws } from "./repeated-draws.js";
+
+export class CallUsages extends UsageColumns {
+  readonly draws = new RepeatedDraws();
+  #inJobs = false;
+
+  override set(id: number, call: MeasuredCall = {}): void {
+    super.set(id, call);
+    this.draws.set(id, call.randomStates);
+    this.#inJobs ||= Boolean(call.job);
+  }
+
+  /** Undefined if nothing was measured, and for short calls on this machine that asked for nothing. */
+  advice(options: SizedOptions): string | undefined {
+    const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
+    const most = peaks.at(-1);
+    const { memoryBytes: requested, slots: cpus = 1 } = taskNeeds(options);
+    const isAsked = this.#inJobs || requested !== undefined || cpus > 1;
+    if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= mapLimits.advisedMs))) return;
+    const spell = spellingFor(options.advice);
+    const next = roundUp(most * mapLimits.memoryMargin);
+    const fits = requested !== undefined && requested >= next && requested < 1.5 * next;
+    const size = sizeText(next).replace(" ", "");
+    const busy = this.#busyCpus();
+    const fewer = Math.max(1, Math.ceil(busy - 0.1));
+    return [
+      `memory${this.inThread ? " (of the worker process, without its child processes)" : ""}: `,
+      `median ${sizeText(peaks[(peaks.length - 1) >> 1] as number)}, `,
+      `max ${sizeText(most)} (call ${this.peakBytes.indexOf(most)})`,
+      requested === undefined ? "" : `, requested ${sizeText(requested)}`,
+      fits ? "" : `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}`,
+      !(fewer <= cpus / 2)
+        ? ""
+        : `; calls kept ${busy.toFixed(1)} of ${cpus} CPUs busy` +
+          (this.inThread
+            ? " (counting their own thread only)"
+            : `, the others sat idle: ${spell(`cpusPerCall: ${fewer}`, `--cpus-per-call ${fewer}`)}`),
+    ].join("");
+  }
+
+  /** On average; NaN if no CPU time is known. */
+  #busyCpus(): number {
+    const sum = (all: readonly number[]) =>
+      all.reduce((total, ms, id) => ((this.cpuMs[id] as number) >= 0 ? total + ms : total), 0);
+    return sum(this.cpuMs) / sum(this.ms);
+  }
+}
+
+const roundUp = (bytes: number): number => {
+  const step = bytes > 1e9 ? 1e9 : 1e8;
+  return Math.ceil(bytes / step) * step;
+};
+
+/** In the decimal units in which people ask for memory. */
+export const sizeText = (bytes: number): string =>
+  bytes < 1e9 ? `${Math.round(bytes / 1e6)} MB` : `${Number((bytes / 1e9).toFixed(1))} GB`;

@@ -1,0 +1,41 @@
+// Finds calls of a Python function that drew the same random numbers, from the generator states that
+// `draws.py` reports. Reads and writes no files.
+
+import type { CallUsage } from "@acme/runs";
+import { isPlainObject } from "@acme/runtime/values";
+import { pythonProcessLimits } from "../../limits.js";
+
+export class RepeatedDraws {
+  /** By the number of the call. A process reports a generator only once. */
+  readonly #states = new Map<number, NonNullable<CallUsage["randomStates"]>>();
+
+  /** Replaces what is known of a call. */
+  set(id: number, states: CallUsage["randomStates"]): void {
+    this.#states.delete(id);
+    // They may come from a journal that somebody has edited.
+    if (!isPlainObject(states) || this.#states.size >= pythonProcessLimits.comparedDraws) return;
+    this.#states.set(id, states);
+  }
+
+  /** The warning, if another call, also of an earlier session, began at one of these states. */
+  warning(id: number, states: NonNullable<CallUsage["randomStates"]>): string | undefined {
+    for (const [otherId, others] of this.#states) {
+      const name = Object.keys(states).find((one) => states[one] === others[one]);
+      if (otherId === id || name === undefined) continue;
+      return (
+        `calls ${Math.min(id, otherId)} and ${Math.max(id, otherId)} drew the same random numbers ` +
+        `from ${name}, and others may too: it starts from the same seed in every Python process. ` +
+        `For independent calls, begin the function with: ${recipeFor(name)}`
+      );
+    }
+    return undefined;
+  }
+}
+
+function recipeFor(generator: string): string {
+  const seed = 'int(os.environ["ACME_SEED"])';
+  if (generator === "random") return `random.seed(${seed})`;
+  if (generator === "numpy.random") return `np.random.seed(${seed})`;
+  if (generator === "torch") return `torch.manual_seed(${seed})`;
+  return `rng = np.random.default_rng(${seed}), or the same for your kind of generator`;
+}

@@ -1,0 +1,198 @@
+// What a run prints while it goes on, and writes into its log file. Everything goes to standard error;
+// the program's own output stays its own.
+
+import { join } from "node:path";
+import { dashboardLines } from "@acme/credentials/dashboard-link";
+import { type ContainerFields, firstOf, type RunPaths } from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import type { Reader } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+import type { Session } from "../../shell/session.js";
+import type { Inputs } from "../inputs/inputs.js";
+import { existingText, fieldsText } from "./advice.js";
+import { type FailedRun, failureText } from "./failure-text.js";
+import type { LogFile, LogLevel } from "./log-file.js";
+import { ProgressBar } from "./progress-bar.js";
+import type { MapReport } from "./run-report.js";
+
+/** How a run begins. */
+interface RunStart {
+  /** In words. */
+  readonly where: string;
+  readonly cluster?: Pick<Session, "address" | "dashboard"> | undefined;
+  /** What is odd about what was asked for. */
+  readonly notes: readonly string[];
+  /** Results of earlier runs. */
+  readonly known: number;
+}
+
+/** What there is to tell of the folder of a run that has ended. */
+interface FinishedFolder {
+  readonly container: string | undefined;
+  readonly paths: RunPaths;
+  /** Files of results that are not in the form that was asked for. */
+  readonly fallbacks: readonly string[];
+  /** Rows and columns of a result that may have been meant as a matrix. */
+  readonly rows: readonly [number, number] | undefined;
+  readonly fields: ContainerFields | undefined;
+  readonly nameInFolder: string | undefined;
+}
+
+export class RunPrinter {
+  readonly #name: string;
+  readonly #report: MapReport;
+  readonly #prints: boolean;
+  /** false: only what is odd; true: also what calls write. */
+  readonly #verbose: boolean | undefined;
+  /** Gets everything that is said, printed or not. */
+  log: LogFile | undefined;
+  #bar: ProgressBar | undefined;
+
+  /** @param how - `prints` false: it prints nothing but what a signal asks for */
+  constructor(
+    name: string,
+    report: MapReport,
+    how: { readonly prints: boolean; readonly verbose?: boolean | undefined },
+  ) {
+    this.#name = name;
+    this.#report = report;
+    this.#prints = how.prints;
+    this.#verbose = how.verbose;
+  }
+
+  say(text: string, level: LogLevel = "INFO"): void {
+    this.log?.line(level, text);
+    const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
+    if (!this.#prints || isQuiet) return;
+    this.#bar?.clear();
+    tell(text);
+  }
+
+  /** The same estimate, with a word before and after it; undefined if calls cannot be tried here. */
+  estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
+    return async () => {
+      this.say("running a few calls locally to estimate their memory use");
+      try {
+        const bytes = await estimateMemory();
+        if (bytes) this.say(`a call takes up to ${Math.ceil(bytes / 1e6)} MB, its worker included`);
+        return bytes;
+      } catch (error) {
+        // What it needs may be on the nodes only.
+        const [why] = (error instanceof Error ? error.message : String(error)).split("\n");
+        this.say(`calls cannot be tried here (${why})`, "WARNING");
+        return undefined;
+      }
+    };
+  }
+
+  /** What one call wrote. */
+  callLog(index: number, text: string): void {
+    this.#bar?.clear();
+    const lines = text.trimEnd().split("\n");
+    standardError.write(lines.map((line) => `[${this.#name} ${index}] ${line}\n`).join(""));
+  }
+
+  /** The run has ended with an error, which whoever began it gets. */
+  thrown(error: unknown): void {
+    this.log?.line(
+      "ERROR",
+      error instanceof Error ? (error.stack ?? error.message) : String(error),
+    );
+  }
+
+  begin({ count, description }: Inputs, { where, cluster, notes, known }: RunStart): void {
+    const calls = Number.isFinite(count) ? `${count} calls` : "calls";
+    this.say(`${calls} of ${this.#name} on ${where}`);
+    if (cluster !== undefined) this.#sayDashboard(cluster);
+    // Calls without arguments have none.
+    if (description !== "") this.say(description);
+    if (known > 0) this.say(existingText(known, count));
+    for (const note of notes) this.say(note, "WARNING");
+    if (!this.#prints || this.#verbose === false) return;
+    this.#bar = new ProgressBar(count, standardError, undefined, known);
+  }
+
+  #sayDashboard({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
+    if (dashboard === null) return;
+    for (const line of dashboardLines(dashboard, address, false)) this.log?.line("INFO", line);
+    if (!this.#prints || this.#verbose === false) return;
+    const isSeen = standardError.isTTY;
+    for (const line of dashboardLines(dashboard, address, isSeen)) tell(line);
+  }
+
+  update(): void {
+    const { done, failed, resumed } = this.#report;
+    this.#bar?.update({ done: done + failed, failed, resumed });
+  }
+
+  end(): void {
+    this.#bar?.end(this.#report.total);
+    this.#bar = undefined;
+  }
+
+  failures(run: FailedRun): void {
+    this.say(failureText(run), "WARNING");
+  }
+
+  results(
+    {
+      container,
+      paths: { folder, payload },
+      fallbacks,
+      rows,
+      fields,
+      nameInFolder,
+    }: FinishedFolder,
+    reader?: Reader,
+  ): void {
+    const { done, total } = this.#report;
+    this.log?.line("ANNOUNCE", `${done} of ${total} calls of ${this.#name} are done`);
+    this.say(`results are in ${container ?? folder}`);
+    const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
+    const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
+    if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
+    if (others.length > 0 && fields?.leftOut.length !== 0) {
+      const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
+      this.say(
+        `the container lacks ${what} of the results; readSerialized reads all from the files beside it: ` +
+          firstOf(others, ", ", mapLimits.fallbacksTold),
+        "WARNING",
+      );
+    }
+    if (rows !== undefined) this.say(rowsText(rows, reader));
+    if (pickles.length === 0) return;
+    const example = JSON.stringify(join(payload, pickles[0] as string));
+    this.say(
+      `${pickles.length} results are Python-only objects, stored as pickles in ${payload}: ` +
+        `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. ` +
+        `Read one in Python with pickle.load(open(${example}, "rb"))`,
+      "WARNING",
+    );
+  }
+
+  interrupted(signalName: string): void {
+    this.#bar?.breakLine();
+    const how = signalName === "SIGINT" ? "Ctrl-C" : signalName;
+    tell(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
+  }
+
+  /** @param counts - what there is of the run, with what ended while it was cancelled */
+  leaving({ done, failed }: Pick<MapReport, "done" | "failed">, howToGoOn: string): void {
+    const { total } = this.#report;
+    const of = Number.isFinite(total) ? ` of ${total}` : "";
+    const failures = failed === 0 ? "" : `, ${failed} failed`;
+    tell(`${done}${of} calls of ${this.#name} are done${failures}`);
+    if (howToGoOn !== "") tell(howToGoOn);
+  }
+}
+
+const rowsText = ([rows, length]: readonly [number, number], reader: Reader): string =>
+  `a list of ${rows} lists is ${rows} outputs, result_0 to result_${rows - 1}; to store a matrix, return ` +
+  `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give ` +
+  (reader === "shell"
+    ? `--result-shape _,${rows},${length}`
+    : `resultShape: [null, ${rows}, ${length}]`);
+
+function tell(text: string): void {
+  standardError.write(`acme: ${text}\n`);
+}

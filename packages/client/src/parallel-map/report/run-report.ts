@@ -1,0 +1,90 @@
+// How a run is or was: its counts and its failures.
+// How they are put into words is in failure-text.ts.
+import { errorKind } from "@acme/protocol/dashboard";
+import { mapLimits } from "../../limits.js";
+import type { MapFailure } from "../errors/map-errors.js";
+import { kindOf } from "./failure-text.js";
+
+/** Progress and failures of a {@link MapRun}. */
+export interface MapReport {
+  /** State of the run. */
+  readonly status: "waiting" | "running" | "complete" | "failed" | "cancelled";
+  /** Total number of calls; Infinity until lazy inputs are exhausted. */
+  readonly total: number;
+  /** Number of calls with a result, including those from earlier runs. */
+  readonly done: number;
+  /** Number of failed calls. */
+  readonly failed: number;
+  /** Number of results reused from an earlier run. */
+  readonly resumed: number;
+  /** Number of failed attempts that were retried. */
+  readonly retried: number;
+  /** Details of the first failures. */
+  readonly failures: readonly MapFailure[];
+  /** Indexes of all failed calls, in completion order. */
+  readonly failedIndexes: readonly number[];
+  /** Elapsed time in milliseconds. */
+  readonly elapsedMs: number;
+}
+
+export class RunningReport implements MapReport {
+  status: MapReport["status"] = "waiting";
+  total: number;
+  done = 0;
+  resumed = 0;
+  retried = 0;
+  readonly failures: MapFailure[] = [];
+  readonly failedIndexes: number[] = [];
+  /** How often each kind of failure came, also where the failures themselves are not kept. */
+  readonly failuresOfKind = new Map<string, number>();
+  /** The same by what pages take for one kind. */
+  readonly errorKinds = new Map<string, number>();
+  /** Hears of each failure, also of those that are not kept. */
+  onFailure: ((failure: MapFailure) => void) | undefined;
+  #startMs = performance.now();
+  #endMs: number | undefined;
+
+  constructor(total: number) {
+    this.total = total;
+  }
+
+  get failed(): number {
+    return this.failedIndexes.length;
+  }
+
+  get elapsedMs(): number {
+    return (this.#endMs ?? performance.now()) - this.#startMs;
+  }
+
+  /** What messages tell of the failures. */
+  get facts() {
+    const { total: count, done, failures, failedIndexes, failuresOfKind } = this;
+    return { count, done, failures, failedIndexes, failuresOfKind };
+  }
+
+  begin(): void {
+    this.status = "running";
+    this.#startMs = performance.now();
+  }
+
+  fail(failure: MapFailure): void {
+    if (this.failures.length < mapLimits.failuresKept) this.failures.push(failure);
+    this.failedIndexes.push(failure.index);
+    this.onFailure?.(failure);
+    countOne(this.failuresOfKind, kindOf(failure));
+    const { name, message } = failure.error;
+    countOne(this.errorKinds, errorKind(`${name}: ${message}`));
+  }
+
+  end(status: "complete" | "failed" | "cancelled"): void {
+    this.#endMs = performance.now();
+    this.status = status;
+    this.total = status === "complete" ? this.done + this.failed : this.total;
+  }
+}
+
+function countOne(counts: Map<string, number>, kind: string): void {
+  const count = counts.get(kind);
+  if (count === undefined && counts.size >= mapLimits.failuresKept) return;
+  counts.set(kind, (count ?? 0) + 1);
+}

@@ -1,0 +1,36 @@
+// Errors about values that cannot be sent name the way to them through the tasks of a map. Users know
+// only the parameters of their function, so the way is renamed here.
+import { renamePath } from "@acme/serialize";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import type { Inputs } from "../inputs/inputs.js";
+import { argumentName } from "../inputs/parameters.js";
+import type { MapPlan } from "../options/compute-options.js";
+
+/** The same error, whose path to a value that cannot be sent begins with what users know. */
+export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapPlan, "fn" | "inputs">): T {
+  if (error instanceof Error) renamePath(error, (path) => wordsOf(path, fn, inputs));
+  return error;
+}
+
+function wordsOf(path: readonly string[], fn: AnyFunction, inputs: Inputs): readonly string[] {
+  const [first = "", second] = path;
+  // The function is part of what a task of the map is made of.
+  if (first === "bound argument 0" && second === ".fn") return path.slice(2);
+  const shared = (at: string) => {
+    const place = inputs.layout.arguments.findIndex((source) => {
+      return source.from !== "own" && source.at === Number(at);
+    });
+    return argumentName(fn, place);
+  };
+  const own = (at: number) => inputs.columns[at]?.name ?? `argument ${at + 1}`;
+  const words = first
+    .replace(/^argument ([1-9]\d*)$/, (_, at: string) => shared(String(Number(at) - 1)))
+    .replace(/^\.shared\[(\d+)\]/, (_, at: string) => shared(at))
+    .replace(/^\.columns\[(\d+)\]/, (_, at: string) => own(Number(at)))
+    .replace(
+      /^\[0\]\.rows\[\d+\]\[(\d+)\]/,
+      (_, at: string) => `an entry of ${own(Number(at) - 1)}`,
+    )
+    .replace(/^\.values\[\d+\]/, "what it returned");
+  return words === first ? path : [words, ...path.slice(1)];
+}

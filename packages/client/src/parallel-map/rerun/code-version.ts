@@ -1,0 +1,88 @@
+// Which version of the code a map has, by the versions that its run has accepted: the last one, an earlier
+// one again, or a new one. Data files are not its business.
+import { createHash } from "node:crypto";
+import {
+  type CodeVersion,
+  type FileRecord,
+  type FileSurvey,
+  firstOf,
+  hasSameContent,
+  isSameProject,
+  type KnownRun,
+  moveBetween,
+  type PlanMap,
+  placeOf,
+} from "@acme/runs";
+import { shownPath } from "./call-files.js";
+import type { CodeFiles } from "./code-files.js";
+import { type Code, codeDifferences } from "./stored-code.js";
+
+interface CodeRequest {
+  readonly code: Code;
+  readonly files: CodeFiles;
+  readonly known: KnownRun;
+  readonly cwd: string;
+  readonly record: FileRecord;
+  readonly survey: FileSurvey;
+  /** The user has said what becomes of older results, by an update or by accepting the new code. */
+  readonly isDecided: boolean;
+}
+
+export interface ComparedCode {
+  readonly ofPlan: PlanMap["code"];
+  /** Parts of a sentence, for the differences that stop a plain resume. */
+  readonly blocking: readonly string[];
+  /** The versions of the run, once this one is accepted with that revision. */
+  versions(revision: number): CodeVersion[];
+}
+
+export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
+  const { code, files, known, cwd, record, survey, isDecided } = request;
+  const { place, code: accepted } = known.run;
+  const isMoved = isSameProject(place, placeOf(cwd, known.paths.folder));
+  const hash = hashOf(request);
+  const edited = (paths: readonly string[]) =>
+    paths.flatMap((path) => {
+      const [before, now] = [record.table.latest(path), survey.present.get(path)];
+      return before && now && !hasSameContent(before, now) ? `${shownPath(path, cwd)} changed` : [];
+    });
+  const direct = files.scripts.filter((path) => !files.sourced.includes(path));
+  const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
+  const blocking = [...(await codeDifferences(code, known, move)), ...edited(direct)];
+  const changes = [...blocking, ...edited(files.sourced)];
+  const last = accepted.at(-1);
+  const again = accepted.findLast(({ sha256, alias }) => sha256 === hash || alias === hash);
+  const version = (changes.length === 0 ? last : again)?.sha256 ?? hash;
+  const isSame = version === last?.sha256;
+  const change = isSame || last === undefined ? undefined : firstOf(changes, "; ");
+  const unheeded = blocking.length === 0 ? (change ?? last?.doubt) : undefined;
+  const doubt = isDecided ? undefined : unheeded;
+  return {
+    ofPlan: { version, change, doubt },
+    blocking: isSame ? [] : blocking,
+    versions: (revision) => [
+      ...(isSame ? accepted.slice(0, -1) : accepted),
+      {
+        sha256: version,
+        ...(code.hash !== version && { stored: code.hash }),
+        ...(hash !== version && { alias: hash }),
+        since: isSame ? last.since : new Date().toISOString(),
+        revision: isSame ? (last.revision ?? 0) : revision,
+        ...(doubt !== undefined && { doubt }),
+      },
+    ],
+  };
+}
+
+/** The hash of the function alone, as long as no other file belongs to the code. */
+function hashOf({ code, files, cwd, survey }: CodeRequest): string {
+  if (files.scripts.length === 0) return code.hash;
+  const parts = files.scripts.map((path) => {
+    const sha256 = survey.hashOf(path);
+    const { bytes, mtimeMs } = survey.present.get(path) ?? {};
+    return `${shownPath(path, cwd)} ${sha256 ?? `${bytes} ${mtimeMs}`}`;
+  });
+  return createHash("sha256")
+    .update([code.hash, ...parts.sort()].join("\n"))
+    .digest("hex");
+}

@@ -1,0 +1,105 @@
+// A plan as users get it: as an object, and as lines that end with what is watched and what is not.
+// Decides nothing.
+
+import { type FileGroup, firstOf, planText } from "@acme/runs";
+import { counted, spellingFor } from "@acme/runtime/text";
+import { commandSpec } from "../../command/command.js";
+import { pythonFacts } from "../../python/python-function.js";
+import { shownPath } from "./call-files.js";
+import type { Comparison } from "./compare-run.js";
+import type { MapInFolder } from "./run-files.js";
+
+/** What an update of a run would do; returned by {@link ParallelMap.plan}. */
+export interface UpdatePlan {
+  /** Number of calls whose results stay. */
+  readonly kept: number;
+  /** Number of calls with arguments that the run never had. */
+  readonly new: number;
+  /** The calls whose results are computed again, by reason, with their `taskId`s. */
+  readonly outdated: readonly { readonly reason: string; readonly calls: readonly number[] }[];
+  /** Number of calls that failed, never ended, or were interrupted while they were computed again. */
+  readonly unfinished: number;
+  /** Number of calls that are no longer among the inputs. */
+  readonly removed: number;
+  /** What makes the results that stay doubtful. */
+  readonly warnings: readonly string[];
+  /** The kinds of things whose changes are noticed, in words. */
+  readonly watched: readonly string[];
+  /** The kinds of things whose changes are not. */
+  readonly notWatched: readonly string[];
+}
+
+export interface PlanReport {
+  readonly plan: UpdatePlan;
+  /** The counts, and then what is watched. */
+  readonly lines: readonly string[];
+}
+
+/** @param ignore - the patterns of the run */
+export function planReport(
+  map: MapInFolder,
+  compared: Comparison,
+  ignore: readonly string[] = [],
+): PlanReport {
+  const { kept, added, outdated, unfinished, removed, warnings } = compared.plan;
+  const [watched, notWatched] = [watchedBy(map, compared), notWatchedBy(map, compared, ignore)];
+  const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
+  const needs = spellingFor(map.options.advice)("needs", "--needs");
+  return {
+    plan: {
+      kept,
+      new: added,
+      outdated: reasons,
+      unfinished,
+      removed,
+      warnings,
+      watched,
+      notWatched,
+    },
+    lines: [
+      planText(compared.plan),
+      `watched: ${watched.join(", ")}; not watched: ${notWatched.join(", ")} (${needs} adds files)`,
+    ],
+  };
+}
+
+/** Dask's workers are not asked what they open. */
+const isObserved = ({ fn, options }: MapInFolder): boolean =>
+  pythonFacts(fn) !== undefined && typeof options.python === "string";
+
+function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
+  const { observations } = files.facts;
+  const groups = [...files.dependencies.uses.keys()];
+  const filesOf = (kind: FileGroup["kind"]) =>
+    new Set(groups.flatMap((group) => (group.kind === kind ? group.files : []))).size;
+  const { scripts, data, modules } = codeFiles;
+  const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
+  const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
+  const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
+  return [
+    "arguments",
+    ofCode === 0 ? "code" : `code with ${counted(ofCode, "file")}`,
+    ...some(filesOf("named"), "input file"),
+    ...some(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
+    ...some(filesOf("needed"), "needed file"),
+    ...(isObserved(map) ? [`files that Python opens (${opened} so far)`] : []),
+  ];
+}
+
+function notWatchedBy(
+  map: MapInFolder,
+  { files }: Comparison,
+  ignore: readonly string[],
+): string[] {
+  const reader = commandSpec(map.fn) === undefined ? "the function" : "the program";
+  const large = [...files.dependencies.largeFolders].map((path) => shownPath(path, map.cwd));
+  return [
+    isObserved(map)
+      ? "other files that compiled libraries (h5py) or child processes open"
+      : `other files that ${reader} opens`,
+    ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
+    ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
+    "installed packages",
+    "environment variables",
+  ];
+}

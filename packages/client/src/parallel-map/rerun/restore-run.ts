@@ -1,0 +1,131 @@
+// Makes a map again from the records of its run: function, inputs and options, also in a project that has
+// moved. Loading the function executes its code. Changes nothing in the folder.
+
+import { expectKind } from "@acme/protocol";
+import {
+  type EncodedInputs,
+  fileNameOf,
+  findRun,
+  type InputsReading,
+  type KnownRun,
+  moveBetween,
+  NoRunError,
+  readInputs,
+  type WhichRun,
+  workingFolder,
+} from "@acme/runs";
+import { decodeValue, FunctionShipError } from "@acme/serialize";
+import type { All } from "../../known-options.js";
+import { type Inputs, makeInputs } from "../inputs/inputs.js";
+import type { ComputeMapOptions } from "../options/compute-options.js";
+import { earlierOptions } from "../options/earlier-options.js";
+import { type Code, restoreFunction } from "./stored-code.js";
+
+/** Selects a run, and the version of its function to resume with. */
+export interface WhichMap extends WhichRun {
+  /** Function to use instead of the one stored with the run. */
+  readonly fn?: ((...args: never[]) => unknown) | undefined;
+  /**
+   * Whether to load the function's current source files. By default edited files are refused, unless the run is resumed
+   * with `update`, `plan` or `acceptNewCode`.
+   */
+  readonly reload?: boolean | undefined;
+  /** Whether to ask on a terminal before the code of another user's run is loaded; default true. */
+  readonly interactive?: boolean | undefined;
+}
+
+export const whichMapNames = Object.keys({
+  name: true,
+  fn: true,
+  reload: true,
+  interactive: true,
+} satisfies All<WhichMap>);
+
+/** A map and where its results go. */
+export interface RestoredRun {
+  readonly fn: (...args: never[]) => unknown;
+  readonly inputs: Inputs;
+  /** Where its calls read relative paths. */
+  readonly cwd: string;
+  /** Where results go, and the resources, limits and retries that the run had. */
+  readonly options: ComputeMapOptions;
+}
+
+async function storedFunction(
+  known: KnownRun,
+  how: Parameters<typeof restoreFunction>[1],
+): Promise<RestoredRun["fn"]> {
+  const { run, paths } = known;
+  const fn = await restoreFunction(known, how).catch((error: unknown) => {
+    if (error instanceof FunctionShipError) throw error;
+    throw new NoRunError(paths.records, "its function cannot be read", error);
+  });
+  // A bound function that was given another name arrives without it.
+  if (fileNameOf(fn) !== run.name) Object.defineProperty(fn, "name", { value: run.function });
+  return fn;
+}
+
+/**
+ * @throws NoRunError if there is no run, or it cannot be restored; FunctionShipError if its
+ *   function cannot be loaded here
+ */
+export async function restoreRun(dir: string, which: WhichMap): Promise<RestoredRun> {
+  const known = await findRun(dir, which);
+  const cwd = workingFolder(known.run.place, known.paths.folder);
+  const move = moveBetween(known.run.place?.cwd, cwd);
+  const inputs = await restoreInputs(known, { move });
+  const fn = which.fn ?? (await storedFunction(known, { move, reload: which.reload ?? false }));
+  const { layout, dtype, kind } = known.rules;
+  const shape = layout?.slot.slice() as (number | null)[] | undefined;
+  const options = {
+    ...(await earlierOptions(known.paths)),
+    output: kind,
+    outputDir: known.paths.folder,
+    resultShape: layout === null ? undefined : shape?.toSpliced(layout.stackAt, 0, null),
+    resultDtype: dtype ?? undefined,
+  };
+  return { fn, inputs, cwd, options };
+}
+
+/**
+ * The working directory in which a run is resumed: where it was started, or the same place in its
+ * project if that has moved.
+ *
+ * @param dir - the folder of the run
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * console.log(await workingFolderOf("results"));
+ * ```
+ */
+export async function workingFolderOf(dir: string, which: WhichRun = {}): Promise<string> {
+  expectKind(["the folder of a run", dir], "text", 'workingFolderOf("results")');
+  const { run, paths } = await findRun(dir, which);
+  return workingFolder(run.place, paths.folder);
+}
+
+/** @throws NoRunError if they were too large to be kept, or are damaged */
+export async function restoreInputs(known: KnownRun, how: InputsReading = {}): Promise<Inputs> {
+  const { columns, ...rest } = await readInputs(known, { ...how, from: import.meta.url });
+  const named = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
+  return makeInputs({ ...rest, columns: named });
+}
+
+/**
+ * Makes sure, before a map is stored, that another process could make it again.
+ *
+ * @throws NoRunError if its inputs are too large to be stored; FunctionShipError
+ */
+export async function checkRestorable(
+  { code, inputs }: { readonly code: Code; readonly inputs: EncodedInputs },
+  { paths }: KnownRun,
+): Promise<void> {
+  if (!inputs.facts.stored) {
+    throw new NoRunError(
+      paths.run,
+      "its inputs are too large to be kept, which a detached run needs: put them in a file that the calls read",
+    );
+  }
+  await decodeValue(code.frames);
+  await decodeValue(inputs.frames);
+}

@@ -1,0 +1,154 @@
+// Gathers what a plan has to know of files: the run's records, the files that the calls of a map name, and how
+// all those are now. It is done before calls are made, and again afterwards. Writes nothing.
+import { isAbsolute } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import {
+  anyCall,
+  type FileFacts,
+  type FileRecord,
+  FileSurvey,
+  type FilesLine,
+  type HashFiles,
+  type KnownRun,
+  type MatchedCalls,
+  type Move,
+  moveBetween,
+  type Observations,
+  type PlanMap,
+  type ResultFacts,
+  readObservations,
+  rerunLimits,
+  statOf,
+  taskIdAt,
+} from "@acme/runs";
+import { spellingFor } from "@acme/runtime/text";
+import picomatch from "picomatch";
+import { filesOf } from "../../command/declared-files.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { type NeededFiles, shownPath } from "./call-files.js";
+import type { CodeFiles } from "./code-files.js";
+import { Dependencies } from "./dependencies.js";
+
+export type MapInFolder = MapPlan & { readonly cwd: string };
+
+/** Translates the paths that calls have recorded in another working directory, where those files are here. */
+export function observationsOf({ paths }: KnownRun, cwd: string): Promise<Observations> {
+  const moves = new Map<string, Move | undefined>();
+  return readObservations(paths, (from) => {
+    if (!moves.has(from)) {
+      const move = moveBetween(from, cwd);
+      moves.set(from, move && ((path) => (statOf(move(path)) ? move(path) : path)));
+    }
+    return moves.get(from);
+  });
+}
+
+interface FilesRequest {
+  readonly map: MapInFolder;
+  readonly known: KnownRun;
+  readonly calls: MatchedCalls;
+  readonly results: ReadonlyMap<number, ResultFacts>;
+  readonly record: FileRecord;
+  readonly observations: Observations;
+  readonly code: Pick<CodeFiles, "scripts" | "data">;
+  /** When a call of the run may last have been running. */
+  readonly activeUntilMs: number;
+  /** Calls have run since the files that none of them looks at were last compared. */
+  readonly hasUnwatchedCalls: boolean;
+  /** Undefined: a large file that was touched counts as changed. */
+  readonly hashElsewhere: HashFiles | undefined;
+}
+
+export interface RunFiles {
+  readonly survey: FileSurvey;
+  readonly dependencies: Dependencies;
+  readonly needed: NeededFiles;
+  readonly facts: FileFacts;
+  /** The part of what a map asks for that is about files. */
+  readonly ofMap: Pick<PlanMap, "groupsAt" | "missingProducts" | "products" | "shown" | "spell">;
+  /** What the owner of the run is to add to the lines of workers. */
+  readonly unrecorded: readonly FilesLine[];
+}
+
+export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
+  const { map, known, calls, results, record, observations, code, activeUntilMs } = request;
+  const survey = new FileSurvey(record.table);
+  const looking = { record, survey, observations, scripts: code.scripts, codeData: code.data };
+  const dependencies = new Dependencies(map, looking);
+  const needed = await dependencies.look(known, calls);
+  const unrecorded = request.hasUnwatchedCalls ? unwatchedLines(request, dependencies) : [];
+  for (const line of unrecorded) observations.add(line);
+  let count = 0;
+  for (const [path, version] of observations.reads()) {
+    survey.lookAt(path);
+    // The table keeps only the hashes that somebody has asked for.
+    record.table.withHash(path, version);
+    if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
+  }
+  for (const path of observations.modulePaths()) survey.hashOf(path);
+  const products = productsOfReturning(request, dependencies, survey);
+  await survey.hashDoubtful(request.hashElsewhere);
+  const hasResult = (at: number) => results.has(taskIdAt(calls, at));
+  const isIgnored = ignoring(map.options.ignore ?? known.run.ignore, map.cwd);
+  const spell = spellingFor(map.options.advice);
+  const options = {
+    needs: spell("needs", "--needs"),
+    ignore: spell("ignore", "--ignore"),
+    update: spell("resume: { update: true }", "--update"),
+  };
+  return {
+    survey,
+    dependencies,
+    needed,
+    unrecorded,
+    facts: { table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
+    ofMap: {
+      groupsAt: dependencies.groupsAt,
+      missingProducts: dependencies.missingProducts(hasResult),
+      products,
+      shown: (path) => shownPath(path, map.cwd),
+      spell: (option) => options[option],
+    },
+  };
+}
+
+function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
+  const { map, known, activeUntilMs } = request;
+  const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs);
+  if (appeared.length + changed.length === 0) return [];
+  const revision = known.run.revision ?? 0;
+  return [{ state: "failed", i: anyCall, revision, cwd: map.cwd, appeared, changed }];
+}
+
+/** Calls that were removed from the inputs and are back: others may have overwritten their outputs. */
+function productsOfReturning(
+  { map, calls, results, observations }: FilesRequest,
+  dependencies: Dependencies,
+  survey: FileSurvey,
+): Map<number, string[]> {
+  const products = new Map<number, string[]>();
+  for (let at = 0; calls.returned.size > 0 && at < map.inputs.count; at++) {
+    const id = taskIdAt(calls, at);
+    const result = calls.returned.has(id) ? results.get(id) : undefined;
+    if (result === undefined) continue;
+    const made = (dependencies.products.get(at) ?? []).flatMap((pattern) => filesOf(pattern) ?? []);
+    products.set(at, made);
+    const written = observations.of(id, result.revision)?.outputs ?? [];
+    for (const path of [...made, ...written]) survey.lookAt(path);
+  }
+  return products;
+}
+
+/** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
+function ignoring(
+  given: string | readonly string[] | undefined,
+  cwd: string,
+): FileFacts["isIgnored"] {
+  const patterns = [given ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
+  if (patterns.length === 0) return () => false;
+  const globs = patterns
+    .map((pattern) => (pattern.includes("/") ? pattern.replace(/^\.\//, "") : `**/${pattern}`))
+    .flatMap((glob) => [glob, `${glob}/**`]);
+  const matches = picomatch(globs, { dot: true });
+  return (path) => matches(shownPath(path, cwd)) || (globs.some(isAbsolute) && matches(path));
+}

@@ -1,0 +1,168 @@
+// The function of a run as its folder keeps it: packed for JavaScript, and as plain data for a command
+// or a Python function, so that these do not depend on the version that stored them.
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import type { Move } from "@acme/runs";
+import { codePath, type KnownRun, readFrames, refOf } from "@acme/runs";
+import {
+  boundArgument,
+  codeChanges,
+  codeHash,
+  decodeValue,
+  encodeValue,
+  formerCodeHash,
+  packFunction,
+  relocate,
+  type Snapshot,
+  withCurrentModules,
+} from "@acme/serialize";
+import { commandOf, commandSpec } from "../../command/command.js";
+import type { CommandSpec } from "../../command/program-result.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import type { PythonFacts } from "../../python/python-facts.js";
+import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
+import { namedArgumentsMarker } from "../../python/shell-inputs.js";
+
+type Frames = readonly Uint8Array[];
+
+/** A function as a run knows it. */
+export interface Code {
+  /** Of what it does: its place in its file may change. */
+  readonly hash: string;
+  /** What records have that are older than hashes of imported modules. */
+  readonly formerHash?: string;
+  readonly frames: Frames;
+}
+
+const restored = new WeakMap<object, Code>();
+
+/** Whether a function came out of the records of a run. */
+export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
+
+/**
+ * @param snapshot - knows what it had captured when the run was asked for
+ * @throws FunctionShipError if it cannot leave the process
+ */
+export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
+  const known = restored.get(fn);
+  if (known !== undefined) return known;
+  const spec = commandSpec(fn);
+  if (spec !== undefined) return commandCode(spec);
+  const facts = pythonFacts(fn);
+  if (facts !== undefined) return pythonCode(facts);
+  return codeOf((await packFunction(fn, { snapshot })).frames);
+}
+
+async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
+  const { [namedArgumentsMarker]: _, ...hashed } = keywords;
+  const stored = await encodeValue({ target, keywords }, { refOf });
+  const identity = await encodeValue({ target, keywords: hashed }, { refOf });
+  return { ...codeOf(identity.frames), frames: stored.frames };
+}
+
+const codeOf = (frames: Frames): Code => ({
+  hash: codeHash(frames),
+  formerHash: formerCodeHash(frames),
+  frames,
+});
+
+/** Declaring files changes no result, so they are stored but not hashed. */
+async function commandCode(command: CommandSpec): Promise<Code> {
+  const { files: _, ...rest } = command;
+  const { frames } = await encodeValue({ command });
+  return { hash: createHash("sha256").update(JSON.stringify(rest)).digest("hex"), frames };
+}
+
+/** The function that a run was last computed with; its command, if it is one. */
+async function readCode(
+  { run, paths }: Pick<KnownRun, "run" | "paths">,
+  move: Move | undefined,
+): Promise<Code & { readonly command?: CommandSpec }> {
+  const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
+  const read = readFrames(codePath(paths, stored));
+  const frames = relocate(read, import.meta.url, move);
+  // Earlier versions packed a command as a function of their own installation.
+  const bound = boundArgument(frames, "runCommand");
+  // Only data: comparing a map with a stored run must not execute anything of that run.
+  const data = await dataIn(bound ?? frames);
+  const command = bound ? (data as CommandSpec | undefined) : data?.command;
+  if (command !== undefined) return { ...(await commandCode(command)), command };
+  const isMarked = data?.keywords?.[namedArgumentsMarker] !== undefined;
+  return isMarked ? { ...(await pythonCode(data as PythonFacts)), frames } : codeOf(frames);
+}
+
+/** The keyword arguments of a run's Python function; none for any other function. */
+export async function storedKeywords(known: KnownRun): Promise<PythonFacts["keywords"]> {
+  return (await dataIn((await readCode(known, undefined)).frames))?.keywords ?? {};
+}
+
+type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
+
+async function dataIn(frames: Frames): Promise<StoredData | undefined> {
+  try {
+    return (await decodeValue(frames, { onlyData: true })) as StoredData;
+  } catch {
+    // It is a function.
+    return undefined;
+  }
+}
+
+/**
+ * How a function differs from that of a run, as parts of a sentence; a move of its project is no
+ * difference.
+ */
+export async function codeDifferences(
+  code: Code,
+  known: KnownRun,
+  move: Move | undefined,
+): Promise<readonly string[]> {
+  const { sha256, stored = sha256 } = known.run.code.at(-1) ?? {};
+  if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
+  const unknown = ["its text, captures or imports differ"];
+  try {
+    if ((await readCode(known, undefined)).hash === code.hash) return [];
+    const before = await readCode(known, move);
+    if (before.hash === code.hash) return [];
+    if (before.command !== undefined) return ["the command, its options or its directory changed"];
+    const changes = codeChanges(before.frames, code.frames);
+    return changes.length === 0 ? unknown : changes;
+  } catch {
+    // Where the old version cannot be read, there is another one all the same.
+    return unknown;
+  }
+}
+
+/** How the function of a run is restored. */
+interface Restoring {
+  readonly move: Move | undefined;
+  /** Its files are taken as they are now, and need not be what they were. */
+  readonly reload: boolean;
+}
+
+/**
+ * The function of a run, which is known by what it was stored as from then on.
+ *
+ * @throws FunctionShipError if it cannot be loaded here; errors of the file system
+ */
+export async function restoreFunction(
+  known: KnownRun,
+  { move, reload }: Restoring,
+): Promise<AnyFunction> {
+  const { command, ...read } = await readCode(known, move);
+  if (command !== undefined) return commandOf(command, known.run.function) as AnyFunction;
+  const code = reload ? codeOf(withCurrentModules(read.frames)) : read;
+  const stored = await decodeValue(code.frames);
+  if (typeof stored === "function") {
+    restored.set(stored, code);
+    return stored as AnyFunction;
+  }
+  const { target, keywords } = stored as PythonFacts;
+  if (target.type === "module") return python(`${target.module}:${target.name}`).with(keywords);
+  const { text, name, filename } = target.source;
+  const { pythonFile = "" } = known.run;
+  const path = move?.(pythonFile) ?? pythonFile;
+  if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
+  const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);
+  restored.set(fn, read);
+  return fn;
+}

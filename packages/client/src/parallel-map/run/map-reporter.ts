@@ -1,0 +1,135 @@
+// Tells the cluster's dashboard of a run, each second and at its end: how far it is, every call that failed,
+// and the inputs of those that have been running longest. Must not know how that is shown.
+import { randomUUID } from "node:crypto";
+import { join } from "node:path";
+import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
+import type { RunPaths } from "@acme/runs";
+import { argumentsText } from "@acme/runs";
+import { mapLimits } from "../../limits.js";
+import type { Session } from "../../shell/session.js";
+import type { RunCalls } from "../dispatch/run-calls.js";
+import type { MapFailure } from "../errors/map-errors.js";
+import { stackText } from "../report/failure-text.js";
+import type { RunningReport } from "../report/run-report.js";
+
+/** What there is to know of a run. */
+interface ToldRun {
+  readonly name: string;
+  readonly report: RunningReport;
+  readonly calls: Pick<RunCalls, "mapId" | "argumentsOf">;
+  /** Where its results are; undefined: only in the program. */
+  readonly folder: { readonly paths: RunPaths; readonly container: string | undefined } | undefined;
+}
+
+export class MapReporter {
+  readonly #id = randomUUID();
+  readonly #session: Pick<Session, "call">;
+  readonly #run: ToldRun;
+  readonly #startedMs = Date.now();
+  readonly #timer: NodeJS.Timeout;
+  /** Failures that the scheduler has not confirmed; each is told once. */
+  readonly #untold: FailedCall[] = [];
+  #telling: Promise<void> | undefined;
+
+  /** Of a run that begins now; one that is over soon tells of itself once. */
+  constructor(session: Pick<Session, "call">, run: ToldRun) {
+    this.#session = session;
+    this.#run = run;
+    const { report, folder } = run;
+    report.onFailure = (failure) => {
+      if (report.failed > mapLimits.failuresWritten) return;
+      this.#untold.push(failedCall(failure, folder?.paths));
+    };
+    this.#timer = setInterval(() => {
+      this.#telling ??= this.#tell().finally(() => {
+        this.#telling = undefined;
+      });
+    }, mapLimits.newsMs).unref();
+  }
+
+  /** It has ended, as its report says. Waits a moment for the answer, since the client may be closed next. */
+  async end(): Promise<void> {
+    clearInterval(this.#timer);
+    const told = Promise.resolve(this.#telling).then(() => this.#tell());
+    await new Promise((resolve) => {
+      const timer = setTimeout(resolve, mapLimits.newsMs);
+      void told.then(resolve).finally(() => clearTimeout(timer));
+    });
+  }
+
+  async #tell(): Promise<void> {
+    try {
+      const longest = await this.#longestCalls();
+      do {
+        const failures = this.#untold.slice(0, mapLimits.failuresInNews);
+        const msg = { ...mapStatus(this.#id, this.#startedMs, this.#run), failures, longest };
+        await this.#ask({ op: "log_event", topic: "acme-map", msg });
+        this.#untold.splice(0, failures.length);
+      } while (this.#untold.length >= (this.#isOver ? 1 : mapLimits.failuresInNews));
+    } catch {
+      // A scheduler that is gone just now hears the next one.
+    }
+  }
+
+  get #isOver(): boolean {
+    return stateOf(this.#run.report) !== "running";
+  }
+
+  /** Only the scheduler knows what runs, and only this program with which inputs. */
+  async #longestCalls(): Promise<{ map: string; index: number; inputs: string }[]> {
+    const { calls } = this.#run;
+    const map = calls.mapId;
+    if (map === undefined || this.#isOver) return [];
+    // A scheduler of an earlier release does not know the question.
+    const indexes = await this.#ask({ op: "longest_calls", map }).catch(() => []);
+    return (indexes as number[]).flatMap((index) => {
+      const args = calls.argumentsOf(index);
+      return args === undefined ? [] : [{ map, index, inputs: argumentsText(args) }];
+    });
+  }
+
+  #ask(request: Parameters<Session["call"]>[0]): Promise<unknown> {
+    return this.#session.call(request, { timeoutMs: mapLimits.newsTimeoutMs });
+  }
+}
+
+function mapStatus(id: string, startedMs: number, run: ToldRun): Omit<MapStatus, "failures"> {
+  const { name, report, folder } = run;
+  const { total, done, failed, errorKinds, elapsedMs } = report;
+  const state = stateOf(report);
+  return {
+    id,
+    name,
+    state,
+    calls: Number.isFinite(total) ? total : null,
+    done,
+    failed,
+    startedMs,
+    endedMs: state === "running" ? null : startedMs + elapsedMs,
+    folder: folder?.paths.folder ?? null,
+    container: folder?.container ?? null,
+    kinds: [...errorKinds]
+      .sort(([, a], [, b]) => b - a)
+      .slice(0, mapLimits.kindsInNews)
+      .map(([kind, count]) => ({ kind, count })),
+  };
+}
+
+function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
+  if (status === "complete") return failed > 0 ? "failed" : "done";
+  return status === "waiting" ? "running" : status;
+}
+
+function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
+  const { args, error, worker, logTail: output } = failure;
+  const index = failure.taskId ?? failure.index;
+  return {
+    index,
+    error: `${error.name}: ${error.message}`.slice(0, mapLimits.newsChars),
+    traceback: stackText(error).slice(0, mapLimits.newsChars),
+    inputs: argumentsText(args),
+    worker,
+    output,
+    log: paths === undefined ? null : join(paths.logs, `${paths.name}_${index}.log`),
+  };
+}

@@ -1,0 +1,497 @@
+// One run of a map, from the check of its options to the end: folder, cluster, calls, container, in
+// that order, and the way back when one of them fails. The calls themselves are in run-calls.ts;
+// whoever asked for the run takes outcomes as they come.
+
+import { displayAs } from "@acme/cluster";
+import { ArgumentError } from "@acme/protocol";
+import type { HashFiles } from "@acme/runs";
+import { fileNameOf, stackValues } from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import type { Client } from "../../client.js";
+import { commandNotes } from "../../command/command.js";
+import { InterruptedError } from "../../errors.js";
+import { packerOf } from "../../graph/packers.js";
+import { mapLimits } from "../../limits.js";
+import { pythonFacts } from "../../python/python-function.js";
+import type { MapEnd, MapRules } from "../core/state.js";
+import { localRules, withClient } from "../dispatch/map-cluster.js";
+import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
+import { RunCalls } from "../dispatch/run-calls.js";
+import { ClosedRunError } from "../errors/map-errors.js";
+import { callArguments } from "../inputs/inputs.js";
+import { clusterNotes, clusterWish } from "../options/cluster-options.js";
+import {
+  type CallResult,
+  leavesFiles,
+  type MapPlan,
+  mapRules,
+  type Output,
+  storageRules,
+} from "../options/compute-options.js";
+import {
+  adviseReader,
+  howToGoOn,
+  linksText,
+  storedFunctionText,
+  uncomparedText,
+} from "../report/advice.js";
+import { mapError } from "../report/failure-text.js";
+import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
+import { RunPrinter } from "../report/run-printer.js";
+import { type MapReport, RunningReport } from "../report/run-report.js";
+import { inWordsOfMap } from "../report/value-path.js";
+import { refuseMissingNeeds } from "../rerun/call-files.js";
+import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
+import { isRestored } from "../rerun/stored-code.js";
+import { planOnly } from "../session/plan-run.js";
+import { RunFolder } from "../session/run-folder.js";
+import { hashHere, hashOnWorkers } from "../session/session-files.js";
+import { countEnded } from "../status/describe-run.js";
+import { handleInterrupts } from "./interrupts.js";
+import { MapReporter } from "./map-reporter.js";
+
+/** Where the calls are made. */
+interface Place {
+  readonly origin: string;
+  readonly scheduler: string;
+  /** Undefined: in this process. */
+  readonly client?: Client;
+  /** Lets go of the client, and ends a cluster that was started for the map. */
+  readonly leave?: () => Promise<void>;
+}
+
+/** An error that is thrown later, such as why the container could not be finished. */
+type Unfinished = { readonly error: unknown } | undefined;
+
+/**
+ * An async iterator over the outcomes of a map, in completion order; returned by {@link ParallelMap.run}.
+ *
+ * @example
+ * ```ts
+ * const run = new ParallelMap(simulate, seeds).run({ output: "memory", onError: "continue" });
+ * for await (const call of run) {
+ *   if (call.status === "done") console.log(call.index, call.value);
+ * }
+ * console.log(run.report.failed, "failed");
+ * ```
+ */
+export class MapRun<R, O extends Output = "files">
+  implements AsyncIterableIterator<CallResult<R, O>, undefined>
+{
+  #plan: MapPlan;
+  readonly #name: string;
+  #rules: MapRules;
+  readonly #storage: ReturnType<typeof storageRules>;
+  readonly #report: RunningReport;
+  readonly #printer: RunPrinter;
+  readonly #outcomes = this.#oneByOne();
+  /** Batches of outcomes that nobody has taken yet; their length is bounded by the core. */
+  #untaken: (readonly CallResult<R, O>[])[] = [];
+  /** Nothing follows them, but for an error, which is thrown once. */
+  #ended: { readonly error?: unknown } | undefined;
+  #wake = () => {};
+  readonly #left = new AbortController();
+  readonly #interrupt = new AbortController();
+  #driving: Promise<void> | undefined;
+  #folder: RunFolder | undefined;
+  #calls: RunCalls | undefined;
+
+  /** @internal @throws ArgumentError for options that make no sense, and programs that could not be called */
+  constructor(plan: MapPlan) {
+    const { fn, inputs, options, isHere } = plan;
+    const argumentsOf = inputs.isLazy ? undefined : (i: number) => callArguments(inputs, i);
+    this.#plan = plan;
+    this.#name = fn.name || "anonymous";
+    try {
+      this.#storage = storageRules(options);
+      checkCallsPerProcess(plan);
+      this.#rules = { ...mapRules(options), ...(isHere && localRules) };
+      if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
+      packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
+    } catch (error) {
+      throw adviseReader(error, options.advice);
+    }
+    this.#report = new RunningReport(inputs.count);
+    this.#printer = new RunPrinter(this.#name, this.#report, {
+      prints: !isHere && options.progress !== false,
+      verbose: options.verbose,
+    });
+  }
+
+  /** The current progress and failures of the run. */
+  get report(): MapReport {
+    return this.#report;
+  }
+
+  /** Path of the HDF5 container; undefined before it exists, and with `output: "memory"`. */
+  get resultsContainer(): string | undefined {
+    return this.#folder?.container;
+  }
+
+  /**
+   * Returns the next outcome. The first call starts the run.
+   *
+   * @throws MapError after the last outcome, if calls failed and `onError` is not `"continue"`; the
+   *   signal's reason; what `ParallelMap.compute` throws
+   */
+  next(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
+    this.#driving ??= this.#drive().then(
+      () => this.#end({}),
+      (error: unknown) => this.#end({ error }),
+    );
+    return this.#outcomes.next();
+  }
+
+  /** Cancels the unfinished calls and waits for cleanup. Leaving a `for await` loop calls this. */
+  async return(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
+    this.#left.abort(new ClosedRunError());
+    await this.#driving;
+    this.#driving ??= Promise.resolve();
+    this.#end({});
+    return { done: true, value: undefined };
+  }
+
+  #end(how: { readonly error?: unknown }): void {
+    this.#ended = how;
+    this.#wake();
+  }
+
+  async *#oneByOne(): AsyncGenerator<CallResult<R, O>, undefined> {
+    for (;;) {
+      for (const outcome of this.#untaken.splice(0).flat()) {
+        this.#calls?.taken();
+        yield outcome;
+      }
+      if (this.#untaken.length > 0) continue;
+      if (this.#ended !== undefined) break;
+      await new Promise<void>((resolve) => {
+        this.#wake = resolve;
+      });
+    }
+    if ("error" in this.#ended) throw this.#ended.error;
+  }
+
+  /** Cancels the unfinished calls at the end of an `await using` block. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return();
+  }
+
+  /** Returns this object, for use in `for await`. */
+  [Symbol.asyncIterator](): this {
+    return this;
+  }
+
+  /** @internal Another run of the same calls, with the values that this one has captured. */
+  again(): MapRun<R, O> {
+    return new MapRun(this.#plan);
+  }
+
+  /** @internal What `compute` gives, from what every call came to, in input order. */
+  async conclusion(results: readonly unknown[]): Promise<unknown> {
+    const { output } = this.#plan.options;
+    const { layout } = this.#storage;
+    if (output === "none") return undefined;
+    if (this.#plan.options.resume?.plan) return [];
+    if (output === "single") return [this.resultsContainer];
+    if (output !== "memory" || layout === null) return results;
+    return stackValues(layout, results as Parameters<typeof stackValues>[1]);
+  }
+
+  /** @internal What an update would do. Nothing is computed or changed. */
+  async planned(): Promise<UpdatePlan> {
+    const { signal = new AbortController().signal } = this.#plan.options;
+    const withoutPython = await this.#choosePython();
+    return (await this.#planOnly(withoutPython, this.#hashOnCluster(signal))).plan;
+  }
+
+  /** @throws why the calls of a Python function cannot be made, if there would be any */
+  async #planOnly(withoutPython: Unfinished, hash: HashFiles): Promise<PlanReport> {
+    const report = await planOnly(this.#plan, hash);
+    const hasCalls = report.plan.kept < this.#plan.inputs.count;
+    if (withoutPython !== undefined && hasCalls) throw withoutPython.error;
+    return report;
+  }
+
+  /** Makes all calls. @throws MapError, OutputExistsError, the reason of the signal that ended it, … */
+  async #drive(): Promise<void> {
+    const { isHere, options } = this.#plan;
+    const { signal, handleSignals } = options;
+    signal?.throwIfAborted();
+    const signals = [this.#left.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
+    const computing = this.#compute(AbortSignal.any(signals));
+    const interrupt = async (name: string) => {
+      this.#printer.interrupted(name);
+      this.#interrupt.abort(new InterruptedError(name));
+      await computing.catch(() => {});
+      await this.#tellWhatIsDone();
+    };
+    const unhandle = isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
+    try {
+      await computing;
+    } catch (thrown) {
+      const error = adviseReader(inWordsOfMap(thrown, this.#plan), options.advice);
+      this.#printer.thrown(error);
+      if (!this.#interrupt.signal.aborted) throw error;
+    } finally {
+      unhandle?.();
+      await this.#printer.log?.written();
+    }
+    // The process ends; whoever waits for results is not to go on as if it did not.
+    if (this.#interrupt.signal.aborted) await new Promise<never>(() => {});
+  }
+
+  async #compute(stop: AbortSignal): Promise<void> {
+    const withoutPython = await this.#choosePython();
+    const { fn, inputs, options, isHere } = this.#plan;
+    const logfile = isHere ? false : options.logfile;
+    await checkLogfile(logfile);
+    const hash = isHere ? hashHere : this.#hashOnCluster(stop);
+    if (options.resume?.plan) {
+      const { plan, lines } = await this.#planOnly(withoutPython, hash);
+      for (const line of [...plan.warnings, ...lines]) standardError.write(`acme: ${line}\n`);
+      return this.#report.end("complete");
+    }
+    if (leavesFiles(options.output ?? "files"))
+      this.#folder = await RunFolder.open(this.#plan, hash);
+    else refuseMissingNeeds(this.#plan);
+    const calls = this.#newCalls();
+    this.#calls = calls;
+    try {
+      this.#introduce(logfile);
+      const known = this.#folder?.found ?? 0;
+      if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
+      if (withoutPython !== undefined) throw withoutPython.error;
+      if (isRestored(fn)) this.#printer.say(storedFunctionText(fn, options.advice));
+      if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
+      else await this.#onCluster(calls, stop);
+    } catch (error) {
+      if (this.#report.status === "waiting") this.#report.end("failed");
+      // Nothing was sent: the next try is to find the place as this one did.
+      if (!calls.hasBegun) await this.#folder?.discard();
+      throw error;
+    }
+  }
+
+  /**
+   * Settles where the calls of a Python function are made, before the options are recorded.
+   *
+   * @returns why they cannot be, which matters only if there are any left to make
+   */
+  async #choosePython(): Promise<Unfinished> {
+    // A coordinator has the interpreter of the submission, and the files may have been edited since.
+    if (pythonFacts(this.#plan.fn) === undefined || this.#plan.coordinator) return undefined;
+    try {
+      const python = await interpreterOf(this.#plan);
+      // Each call is a task of Dask's.
+      if (python === undefined) this.#rules = { ...this.#rules, alone: true };
+      else this.#plan = { ...this.#plan, options: { ...this.#plan.options, python } };
+      return undefined;
+    } catch (error) {
+      return { error };
+    }
+  }
+
+  /** Before the calls are known, so on a cluster of its own unless the map has been given one. */
+  #hashOnCluster(signal: AbortSignal): HashFiles {
+    const { options } = this.#plan;
+    return (paths) => {
+      this.#printer.say(
+        `large files have new timestamps: workers are comparing the content of ${paths.length}`,
+      );
+      const wish = clusterWish(options, paths.length, undefined);
+      const cluster = { ...options, wish, signal, stopClient: "auto" } as const;
+      return withClient(cluster, (client) => hashOnWorkers(client)(paths));
+    };
+  }
+
+  #newCalls(): RunCalls {
+    return new RunCalls({
+      plan: this.#plan,
+      rules: this.#rules,
+      report: this.#report,
+      printer: this.#printer,
+      folder: this.#folder,
+      // Where results become one array, they come as parts of it.
+      isPickled: pythonFacts(this.#plan.fn) !== undefined && this.#storage.layout === null,
+      onResults: (results) => {
+        this.#untaken.push(results as readonly CallResult<R, O>[]);
+        this.#wake();
+      },
+    });
+  }
+
+  /** Says where the results and the log will be, and what is odd about those that are there. */
+  #introduce(logfile: MapPlan["options"]["logfile"]): void {
+    const { fn, inputs, options, onContainer } = this.#plan;
+    onContainer?.(this.#folder?.container);
+    const { folder, name = fileNameOf(fn) } = this.#folder?.paths ?? {};
+    const log = logPath({ logfile, folder, name });
+    if (log !== undefined) this.#printer.log = new LogFile(log);
+    const known = this.#folder?.found ?? 0;
+    this.#showWarnings();
+    for (const line of this.#folder?.planLines ?? []) this.#printer.say(line);
+    if (inputs.isLazy && known > 0) {
+      this.#printer.say(uncomparedText(known, options.advice), "WARNING");
+    }
+  }
+
+  #showWarnings(): void {
+    for (const text of this.#folder?.takeWarnings() ?? []) this.#printer.say(text, "WARNING");
+  }
+
+  /** Every result is there from earlier sessions, or there are no calls: no cluster is needed. */
+  async #handOut(calls: RunCalls, known: number): Promise<void> {
+    if (this.#plan.inputs.count === 0) {
+      this.#printer.say("there are no calls to make: an input list is empty");
+      this.#report.end("complete");
+      return this.#close("complete");
+    }
+    await this.#folder?.accept();
+    this.#report.begin();
+    this.#printer.say(`all ${known} results already exist`);
+    let unfinished: Unfinished;
+    try {
+      calls.handOut();
+    } finally {
+      this.#report.end("complete");
+      unfinished = await this.#tryToClose("complete");
+    }
+    if (unfinished !== undefined) throw unfinished.error;
+    this.#conclude();
+  }
+
+  async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
+    const { fn, inputs, options, estimateMemory, note, coordinator } = this.#plan;
+    if (note !== undefined) this.#printer.say(note);
+    const estimate = inputs.isLazy ? undefined : estimateMemory;
+    const known = this.#folder?.found ?? 0;
+    const wish = clusterWish(
+      options,
+      inputs.count - known,
+      estimate && this.#printer.estimated(estimate),
+    );
+    const { kept, batchSystem } = coordinator ?? wish;
+    const local = coordinator ? batchSystem === undefined : options.local;
+    const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
+    await withClient(cluster, async (client, { origin, isOwn }, leave) => {
+      const scheduler = client.schedulerAddress;
+      const { cluster: handle } = client.session;
+      // A cluster that stays may have work to come of which nobody knows yet.
+      if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
+      const notes = [
+        ...[...this.#storage.notes, ...(this.#folder?.notes ?? [])],
+        ...clusterNotes(options, handle, isOwn ? undefined : origin),
+        ...commandNotes(fn, inputs.count),
+      ];
+      await coordinator?.onBegin(client.session.dashboard);
+      const where = `${origin} (${scheduler})`;
+      this.#printer.begin(inputs, { where, cluster: client.session, notes, known });
+      await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);
+    });
+  }
+
+  async #makeCalls(calls: RunCalls, place: Place, stop: AbortSignal): Promise<void> {
+    const { client, leave, ...where } = place;
+    const folder = this.#folder;
+    const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
+    this.#report.begin();
+    await folder?.begin(where, client);
+    const run = { name: this.#name, report: this.#report, calls, folder };
+    const reporter = client && new MapReporter(client.session, run);
+    let end: MapEnd | undefined;
+    let unfinished: Unfinished;
+    try {
+      end = await calls.make(client, stopOrLost);
+    } finally {
+      this.#report.end(end ?? "failed");
+      await reporter?.end();
+      this.#printer.end();
+      if (calls.hasBegun || end === "complete") {
+        // Workers that are gone make no results that the container would lack; how that went is told later.
+        if (calls.hasGivenUp) await leave?.().catch(() => {});
+        unfinished = await this.#tryToClose(end);
+      }
+    }
+    if (end === "cancelled") throw stopOrLost.reason;
+    // What failed first is what people want to know: a disk that is full fails the container too.
+    this.#conclude();
+    if (unfinished !== undefined) throw unfinished.error;
+  }
+
+  /** The container first: with its records the run is let go, and others may go on with it. */
+  async #close(end: MapEnd | undefined): Promise<void> {
+    this.#printer.log?.begin();
+    const { failed, total } = this.#report;
+    const complete = failed > 0 ? "failed" : "done";
+    const goesOn = this.#calls?.hasGivenUp === true;
+    await this.#folder?.close(end === "complete" ? complete : "cancelled", total, { goesOn });
+  }
+
+  /** For a `finally`, whose own error would hide the one that came first. */
+  #tryToClose(end: MapEnd | undefined): Promise<Unfinished> {
+    return this.#close(end).then(
+      () => undefined,
+      (error: unknown) => ({ error }),
+    );
+  }
+
+  #conclude(): void {
+    const advice = this.#calls?.usages.advice(this.#plan.options);
+    if (advice !== undefined) this.#printer.say(advice);
+    this.#tellOfLinks();
+    this.#showWarnings();
+    if (this.#report.failed > 0) {
+      const run = {
+        ...this.#report.facts,
+        name: this.#name,
+        resultsContainer: this.resultsContainer,
+        failuresFile: this.#folder?.paths.failures,
+        howToGoOn: this.#howToGoOn(),
+      };
+      if (this.#rules.onError !== "continue") throw mapError(run);
+      this.#printer.failures(run);
+    }
+    if (this.#folder !== undefined) this.#printer.results(this.#folder, this.#plan.options.advice);
+  }
+
+  /** Said before the container is copied home alone, and its folder deleted. */
+  #tellOfLinks(): void {
+    const { linkedBecause, paths, lacksView } = this.#folder ?? {};
+    if (linkedBecause === undefined || paths === undefined) return;
+    const text = linksText(paths, linkedBecause, lacksView);
+    this.#printer.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
+    // Too large is documented and foreseeable; a full disk is told even to who wants no progress.
+    if (linkedBecause === "disk-full" && this.#plan.options.progress === false)
+      standardError.write(`acme: ${text}\n`);
+  }
+
+  #howToGoOn(): string {
+    if (this.#folder === undefined) return "";
+    const { paths, nameInFolder } = this.#folder;
+    return howToGoOn(paths.folder, this.#plan.options.advice, nameInFolder);
+  }
+
+  /** Calls may end while they are cancelled, so that only their folder knows them all. */
+  async #tellWhatIsDone(): Promise<void> {
+    const { folder, name } = this.#folder?.paths ?? {};
+    const ended = folder && name ? await countEnded(folder, name) : undefined;
+    // A run that had not begun is gone again: there is nothing to go on with.
+    this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());
+  }
+}
+
+function refuseTooManyFiles(count: number): void {
+  if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
+  throw new ArgumentError(
+    (spell) =>
+      `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
+      `have: let one call do more, split the map, or give ${spell('`output: "memory"`', "--output memory")}`,
+  );
+}
+
+displayAs(MapRun, ({ report, resultsContainer: results = "in the program" }) => {
+  const { status, done, failed, total } = report;
+  const of = Number.isFinite(total) ? ` of ${total}` : "";
+  const failures = failed === 0 ? "" : `, ${failed} failed`;
+  return { name: "MapRun", summary: `${status}, ${done}${of} done${failures}`, rows: { results } };
+});

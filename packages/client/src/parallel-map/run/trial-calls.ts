@@ -1,0 +1,200 @@
+// Tries calls of a map on this machine before all are sent: one in this process, or a few in a worker
+// to estimate time and memory. Nothing of their results is kept.
+import { randomInt } from "node:crypto";
+import { LocalCluster } from "@acme/cluster";
+import { ArgumentError } from "@acme/protocol";
+import { fileNameOf } from "@acme/runs";
+import { askUser, hasTerminal } from "../../ask-user.js";
+import { Client } from "../../client.js";
+import { UsageMeter } from "../../command/usage-meter.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import type { All } from "../../known-options.js";
+import { mapLimits } from "../../limits.js";
+import { programContext } from "../../task-context.js";
+import { awaitResult } from "../calls/call-once.js";
+import { CurrentCall } from "../calls/current-call.js";
+import type { CallJob } from "../calls/make-calls.js";
+import { interpreterOf, jobInProcess } from "../dispatch/python-route.js";
+import { DryRunDeclinedError } from "../errors/map-errors.js";
+import { callArguments, zipInputs } from "../inputs/inputs.js";
+import type { CallResult, ComputeMapOptions, MapPlan } from "../options/compute-options.js";
+import { MapRun } from "./map-run.js";
+
+/** Time and memory of one trial call; returned by {@link ParallelMap.dryRun}. */
+export interface DryRunReport {
+  /** Position of the call among the inputs. */
+  readonly index: number;
+  /** Duration of the call in seconds. */
+  readonly seconds: number;
+  /** Memory growth of this process in bytes; for a program or Python function, the peak of its own processes. */
+  readonly memoryBytes: number;
+}
+
+/** @throws what the call throws; ArgumentError if there is none */
+export async function dryRun(plan: TriedMap): Promise<DryRunReport> {
+  const { fn, inputs } = plan;
+  if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
+  const index = Number.isFinite(inputs.count) ? randomInt(inputs.count) : 0;
+  const args = callArguments(inputs, index) as never[];
+  const rules = { name: fileNameOf(fn), seed: 0, outputDir: null, logs: null, isShown: false };
+  const call = new CurrentCall(rules, { index, attempt: 1, timeLimitMs: undefined });
+  const python = await inPython(plan);
+  await call.run(() => python?.prepare?.());
+  const before = process.memoryUsage.rss();
+  const startMs = performance.now();
+  await call.run(() => awaitResult((python?.fn ?? fn)(...args)));
+  const seconds = (performance.now() - startMs) / 1_000;
+  const grown = Math.max(0, process.memoryUsage.rss() - before);
+  return { index, seconds, memoryBytes: call.usage?.peakBytes ?? grown };
+}
+
+type TriedMap = Pick<MapPlan, "fn" | "inputs" | "options" | "cwd">;
+
+/** Undefined for a function that is not Python's. */
+async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
+  const plan = { fn, inputs, cwd, options: { python, output: "none" }, isHere: true } as const;
+  const executable = await interpreterOf(plan);
+  return executable === undefined ? undefined : jobInProcess(plan, executable);
+}
+
+/** `one call, number 3, took 0.20 s and 12 MB` */
+export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): string {
+  const megabytes = memoryBytes / 1e6;
+  const memory =
+    megabytes > 1_000 ? `${(megabytes / 1_000).toFixed(2)} GB` : `${megabytes.toFixed(0)} MB`;
+  return `one call, number ${index}, took ${seconds.toFixed(2)} s and ${memory} on this machine`;
+}
+
+/** Asks on a terminal whether to go on; elsewhere the answer is yes. @throws DryRunDeclinedError */
+export async function askToGoOn(isInteractive: boolean): Promise<void> {
+  if (!isInteractive || !hasTerminal()) return;
+  const { answerMs: waitMs } = mapLimits;
+  const question = { text: "acme: run all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };
+  if ((await askUser(question)) === "n") throw new DryRunDeclinedError();
+}
+
+/** Options of {@link ParallelMap.estimate}. */
+export interface EstimateOptions extends Pick<ComputeMapOptions, "python"> {
+  /** Number of calls to sample; default 5. */
+  readonly sample?: number | undefined;
+  /** Seconds after which a sampled call is stopped; default 30. */
+  readonly seconds?: number | undefined;
+}
+
+export const estimateNames = Object.keys({
+  sample: true,
+  seconds: true,
+  python: true,
+} satisfies All<EstimateOptions>);
+
+/** Estimated resource use of a map; returned by {@link ParallelMap.estimate}. */
+export interface MapEstimate {
+  /** Peak memory in bytes of a worker running one call, including child processes. */
+  readonly memoryPerTask: number;
+  /** Mean duration of a call in seconds; a lower bound if some were stopped. */
+  readonly seconds: number;
+  /** Estimated core hours for all calls. */
+  readonly coreHours: number;
+  /** Indexes of the sampled calls. */
+  readonly sampled: readonly number[];
+  /** Indexes of the sampled calls that were stopped for taking too long. */
+  readonly cut: readonly number[];
+}
+
+type Measure = Omit<DryRunReport, "index">;
+
+/** @throws ArgumentError for inputs that come only when they are read; what a call throws */
+export async function estimateMap(
+  plan: TriedMap,
+  { sample = 5, seconds = 30 }: EstimateOptions,
+): Promise<MapEstimate> {
+  const { fn, inputs } = plan;
+  if (!Number.isSafeInteger(sample) || sample < 1 || !(seconds > 0)) {
+    throw new ArgumentError(
+      "estimate() takes a whole number of calls of at least 1, and seconds above 0",
+    );
+  }
+  if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");
+  const sampled = spread(inputs.count, Math.min(sample, inputs.count));
+  const rows = sampled.map((index) => callArguments(inputs, index));
+  const called = (await inPython(plan)) ?? { fn };
+  const cluster = await LocalCluster.start({
+    nWorkers: 1,
+    threadsPerWorker: 1,
+    logLevel: "silent",
+  });
+  try {
+    const client = await Client.connect(cluster);
+    try {
+      // From outside, since a call may wait for its child processes without yielding its thread.
+      const meter = new UsageMeter(await client.submit(() => process.pid, []).result()).start();
+      const measuring = measureAll(client, called, rows, seconds);
+      await measuring.catch(() => {});
+      const { peakBytes = 0 } = await meter.stop();
+      return summary(inputs.count, sampled, await measuring, peakBytes);
+    } finally {
+      await client.close();
+    }
+  } finally {
+    await cluster.close();
+  }
+}
+
+async function measureAll(
+  client: Client,
+  { fn, prepare }: Pick<CallJob, "fn" | "prepare">,
+  rows: readonly (readonly unknown[])[],
+  seconds: number,
+): Promise<Measure[]> {
+  const measured = async (args: readonly unknown[]): Promise<Measure> => {
+    await prepare?.();
+    const startMs = performance.now();
+    await (fn as (...args: readonly unknown[]) => unknown)(...args);
+    const ofPrograms = programContext().usage?.peakBytes ?? 0;
+    const memoryBytes = process.resourceUsage().maxRSS * 1_024 + ofPrograms;
+    return { seconds: (performance.now() - startMs) / 1_000, memoryBytes };
+  };
+  const run = new MapRun<Measure, "memory">({
+    fn: measured as AnyFunction,
+    inputs: zipInputs(measured as AnyFunction, [rows]),
+    options: {
+      client,
+      output: "memory",
+      onError: "continue",
+      timeLimitMs: seconds * 1_000,
+      progress: false,
+    },
+  });
+  const measures: Measure[] = [];
+  for await (const call of run) measures[call.index] = measureOf(call, seconds);
+  return measures;
+}
+
+function measureOf(call: CallResult<Measure, "memory">, seconds: number): Measure {
+  if (call.status === "done") return call.value;
+  if ((call.error as { code?: unknown }).code === "CALL_TIMEOUT")
+    return { seconds, memoryBytes: 0 };
+  throw call.error;
+}
+
+function summary(
+  count: number,
+  sampled: readonly number[],
+  measures: readonly Measure[],
+  peakBytes: number,
+) {
+  const seconds = measures.reduce((sum, each) => sum + each.seconds, 0) / measures.length;
+  return {
+    memoryPerTask: Math.max(peakBytes, ...measures.map(({ memoryBytes }) => memoryBytes)),
+    seconds,
+    coreHours: (count * seconds) / 3_600,
+    sampled,
+    cut: sampled.filter((_, at) => measures[at]?.memoryBytes === 0),
+  };
+}
+
+/** Calls from the first to the last, evenly: inputs often grow along their lists. */
+function spread(count: number, sample: number): number[] {
+  if (sample === 1) return [count - 1];
+  return Array.from({ length: sample }, (_, at) => Math.round((at * (count - 1)) / (sample - 1)));
+}

@@ -1,0 +1,73 @@
+// Accepts the plan of a run that has been opened. First every result gets its own file and its line, so that
+// none is lost with the container; then the records are switched. Makes no calls.
+
+import { mkdir, rename } from "node:fs/promises";
+import {
+  acceptPlan,
+  Journal,
+  type KnownRun,
+  mergeObservations,
+  onlyInContainer,
+  type StoredResult,
+  secureResults,
+} from "@acme/runs";
+import type { OpenRun } from "./open-run.js";
+import type { SessionFiles } from "./session-files.js";
+
+/** A container that is all that is left of some results, and so is kept until they are there again. */
+export interface KeptContainer {
+  readonly path: string;
+  /** The numbers of their calls. */
+  readonly ids: readonly number[];
+}
+
+export interface AcceptedRun {
+  readonly journal: Journal;
+  /** The newest result of each call that has one, by its number. */
+  readonly results: ReadonlyMap<number, StoredResult>;
+  readonly keptContainer: KeptContainer | undefined;
+}
+
+/**
+ * @param next - the run as it is to be written
+ * @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system
+ */
+export async function acceptRun(
+  run: OpenRun,
+  next: KnownRun,
+  files: SessionFiles,
+): Promise<AcceptedRun> {
+  const { state, calls, planned, isInside } = run;
+  const journal = await Journal.open(next.paths.journal);
+  try {
+    // The workers of a detached run go on between its coordinators.
+    const removes = planned === undefined ? "broken" : "left-over";
+    const results = await secureResults(state, calls, journal, { restores: !isInside, removes });
+    const keptContainer = await keepContainer(run);
+    if (planned !== undefined) {
+      const { code, inputs } = planned;
+      await mergeObservations(next.paths, files.ownLines);
+      const records = { code, inputs, sources: files.sources, files: files.record };
+      await acceptPlan({ before: state.known, next, ...records });
+    }
+    await mkdir(next.paths.payload, { recursive: true });
+    if (run.kept.size !== next.run.count) await mkdir(next.paths.written, { recursive: true });
+    return { journal, results, keptContainer };
+  } catch (error) {
+    await journal.close();
+    throw error;
+  }
+}
+
+async function keepContainer({
+  state,
+  calls,
+  isInside,
+}: OpenRun): Promise<KeptContainer | undefined> {
+  const ids = isInside ? [] : await onlyInContainer(state, calls);
+  if (ids.length === 0) return undefined;
+  const { container } = state.known.paths;
+  const path = container.replace(/\.h5$/, `.before-${state.journal.sessions + 1}.h5`);
+  await rename(container, path);
+  return { path, ids };
+}

@@ -1,0 +1,122 @@
+// Folders as earlier versions left them, recorded once: they are read, gone on with and told of as
+// ever.
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { inflateRawSync } from "node:zlib";
+import { codePath, readResults, verify, writeFrames } from "@acme/runs";
+import { codeHash, mapTexts, packFunction } from "@acme/serialize";
+import { beforeEach, expect, test } from "vitest";
+import { command } from "../../command/command.js";
+import { runH5py } from "../fixtures/h5py.js";
+import { storeResult } from "../fixtures/store-result.js";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { zipInputs } from "../inputs/inputs.js";
+import { restoreRun } from "../rerun/restore-run.js";
+import { describeRun } from "../status/describe-run.js";
+import { RunFolder } from "./run-folder.js";
+
+/** By path, deflated; three functions in one folder, one with a call that failed. */
+const recorded = JSON.parse(
+  readFileSync(join(import.meta.dirname, "..", "fixtures", "earlier-runs.json"), "utf8"),
+) as Readonly<Record<string, string>>;
+
+let folder: string;
+
+beforeEach(() => {
+  folder = temporaryFolder();
+  for (const [path, content] of Object.entries(recorded)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), inflateRawSync(Buffer.from(content, "base64")));
+  }
+});
+
+async function goOn(name: string) {
+  const { fn, inputs, options } = await restoreRun(folder, { name });
+  return RunFolder.open({ fn, inputs, options });
+}
+
+test("runs of earlier versions are told of", async () => {
+  const facts = { done: 3, failed: 0, missing: 0, notHdf5: 0, computedBy: null };
+  expect(await describeRun(folder, { name: "größe" })).toMatchObject({ name: "gr__e", ...facts });
+  expect(await describeRun(folder, { name: "power" })).toMatchObject({
+    output: "single",
+    ...facts,
+  });
+  expect(await describeRun(folder, { name: "score" })).toMatchObject({
+    ...{ calls: 4, done: 3, failed: 1, shape: [4, 2] },
+    failures: [{ index: 2, error: "Error: no scan" }],
+  });
+  const holding = ["score", "gr__e", "power"].map((name) => describeRun(folder, { name }));
+  expect((await Promise.all(holding)).map((run) => run.holdsResults)).toEqual([false, false, true]);
+  for (const name of ["gr__e", "power"]) {
+    expect(await verify(folder, { name })).toMatchObject({ ok: true, present: 3 });
+  }
+});
+
+test("their tables are whole", async () => {
+  const given = { weight: 0.5, host: "node7" };
+  expect((await (await readResults(folder, { name: "score" })).rows()).slice(2)).toMatchObject([
+    { call: 2, subject: "s03", ...given, status: "failed", error: "Error: no scan", seconds: null },
+    { call: 3, subject: "Jürgen", ...given, result_1: "seen Jürgen", seconds: 0.023771 },
+  ]);
+  const single = await readResults(folder, { name: "power" });
+  expect((await single.rows()).map((row) => `${row.x} ${row.result_0}`)).toEqual([
+    "1 1",
+    "2 4",
+    "3 9",
+  ]);
+  expect(await single.value(2)).toBe(9);
+});
+
+test("a view of an earlier version is known to lack what its files had", async () => {
+  rmSync(join(folder, "score_payload", "score_1.h5"));
+  expect(await describeRun(folder, { name: "score" })).toMatchObject({ done: 2, lost: 1 });
+});
+
+test("they are gone on with, and what was done is in the container with the rest", async (context) => {
+  for (const name of ["gr__e", "power"]) {
+    const files = await goOn(name);
+    expect(files.container).toBe(join(folder, `${name}.h5`));
+    expect([...files.done.keys()]).toEqual([0, 1, 2]);
+    await files.close("done", 3);
+  }
+  const files = await goOn("score");
+  expect([...files.done.keys()]).toEqual([0, 1, 3]);
+  const written = await storeResult(files.job, 2, [Float64Array.of(3, 0.5), "seen at last"]);
+  files.finished(2, written);
+  await files.close("done", 4);
+  const code = `
+f, g, p = [h5py.File(path, "r") for path in paths]
+result = [shown(f["result_0"]), [f[f"comp_{i}/result_1"].asstr()[()] for i in range(4)],
+          f["completed"][()].tolist(), shown(g["comp_2/result_0"]), shown(p["comp_2/result_0"])]`;
+  const containers = ["score", "gr__e", "power"].map((name) => join(folder, `${name}.h5`));
+  expect(runH5py(context, code, ...containers)).toEqual([
+    [3, 0.5, 3, 0.5, 3, 0.5, 6, 0.5],
+    ["seen s01", "seen s02", "seen at last", "seen Jürgen"],
+    [true, true, true, true],
+    [6],
+    [9],
+  ]);
+});
+
+test("a command that was packed as a function of another installation goes on", async () => {
+  const outputDir = temporaryFolder();
+  const echo = () => command("echo", ["{0}"]);
+  const inputs = zipInputs(echo(), [["a", "b"]]);
+  const first = await RunFolder.open({ fn: echo(), inputs, options: { outputDir } });
+  first.finished(0, await storeResult(first.job, 0, "a"));
+  await first.close("cancelled", 2);
+  const gone = (text: string) => text.replace(/^file:.*/, "file:///gone/part-1.js");
+  const frames = mapTexts((await packFunction(echo())).frames, gone);
+  const sha256 = codeHash(frames);
+  await writeFrames(codePath(first.paths, sha256), frames);
+  const { place: _, ...run } = JSON.parse(readFileSync(first.paths.run, "utf8"));
+  for (const restores of [true, false]) {
+    writeFileSync(first.paths.run, JSON.stringify({ ...run, code: [{ sha256, since: "" }] }));
+    const fn = restores ? (await restoreRun(outputDir, {})).fn : echo();
+    const next = await RunFolder.open({ fn, inputs, options: { outputDir } });
+    expect([next.found, next.origin.codeHash]).toEqual([1, sha256]);
+    expect(await (fn as (word: string) => unknown)("b")).toBe("b");
+    await next.close("cancelled", 2);
+  }
+});

@@ -1,0 +1,71 @@
+// The files that keep the error of each failed call, with its stack and arguments.
+// Whether a call is made again is not decided here.
+import { mkdir, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { publishBytes } from "@acme/hdf5";
+import type { FailedEntry, RunPaths } from "@acme/runs";
+import { argumentsRecord, recordLimits } from "@acme/runs";
+import type { MapFailure } from "../errors/map-errors.js";
+import { readJson } from "../status/records.js";
+
+/**
+ * One JSON file per failed call, `.acme/errors/<f>_<i>.json`: what it threw, where. Written in the background,
+ * a bounded number of them; those of calls that are done by now are removed.
+ */
+export class ErrorFiles {
+  readonly #paths: RunPaths;
+  /** Calls that have a file. */
+  readonly #there = new Set<number>();
+  #work: Promise<void> = Promise.resolve();
+
+  constructor(paths: RunPaths, names: readonly string[]) {
+    this.#paths = paths;
+    for (const name of names) {
+      const digits = /_(\d+)\.json$/.exec(name)?.[1];
+      if (digits !== undefined) this.#there.add(Number(digits));
+    }
+  }
+
+  keep({ index: position, taskId: index = position, error, args, ...facts }: MapFailure): void {
+    if (this.#there.size >= recordLimits.errorFiles && !this.#there.has(index)) return;
+    this.#there.add(index);
+    const { name, message, stack } = error;
+    const code = "code" in error ? { code: String(error.code) } : {};
+    const what = { index, failed: new Date().toISOString(), name, message, ...code, stack };
+    // At once, since what was given may be large, and is let go of when the call has ended.
+    const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
+    this.#then(async () => {
+      const text = `${JSON.stringify(record, null, 2)}\n`;
+      await mkdir(this.#paths.errors, { recursive: true });
+      const how = { replace: true, syncsFile: false };
+      await publishBytes(this.#path(index), [Buffer.from(text)], how);
+    });
+  }
+
+  /** The failure that a line of the journal tells of, with the stack and output if it has a file. */
+  recall({ i, error: text, attempt = 1, worker = "", host = "", job = "" }: FailedEntry) {
+    const [name = "Error", ...words] = text.split(": ");
+    const kept = readJson<{ code?: string; stack?: string; logTail?: string }>(this.#path(i));
+    const { code, stack = text, logTail = "" } = kept ?? {};
+    const error = Object.assign(new Error(words.join(": ")), { name, stack }, code && { code });
+    return { error, attempts: attempt, worker, host, jobId: job, logTail };
+  }
+
+  forget(index: number): void {
+    if (this.#there.delete(index)) this.#then(() => unlink(this.#path(index)));
+  }
+
+  /** Everything is written that could be. */
+  async written(): Promise<void> {
+    await this.#work;
+  }
+
+  /** A file that cannot be written costs no run: the error is in the report all the same. */
+  #then(act: () => Promise<void>): void {
+    this.#work = this.#work.then(act).catch(() => undefined);
+  }
+
+  #path(index: number): string {
+    return join(this.#paths.errors, `${this.#paths.name}_${index}.json`);
+  }
+}

@@ -1,0 +1,174 @@
+// Opens a run for a map: becomes its owner and plans it, which changes nothing that a reader sees. The plan is
+// accepted later, once the function and the cluster have been, so that a refused update costs nothing. The
+// coordinator of a detached run does not plan: it continues the plan that was accepted at submission.
+
+import { existsSync } from "node:fs";
+import { mkdir, readdir, rm, rmdir, unlink } from "node:fs/promises";
+import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import {
+  type CallState,
+  discardRunFolder,
+  earlierAttributes,
+  isCopied,
+  isInContainer,
+  type KnownRun,
+  knownRun,
+  NoRunError,
+  OwnerToken,
+  ownAttributes,
+  type RunFile,
+  type RunPaths,
+  RunState,
+  readRunFile,
+  refuseLinks,
+  removeTemporaries,
+  type StoredResult,
+  taskIdAt,
+} from "@acme/runs";
+import { takeOverDetached } from "../status/take-over.js";
+import {
+  allCalls,
+  type MapOnDisk,
+  needsRevision,
+  newRun,
+  nextRun,
+  type PackedMap,
+  type PlannedRun,
+  packMap,
+  placeInFolder,
+  planRun,
+} from "./plan-run.js";
+
+/** A run that this process owns. */
+export interface OpenRun {
+  readonly owner: OwnerToken;
+  /** The folder as it was found, and its calls with the removed ones. */
+  readonly state: RunState;
+  readonly calls: readonly CallState[];
+  /** The run with its plan, accepted or about to be. */
+  readonly known: KnownRun;
+  /** Undefined for a coordinator. */
+  readonly planned: (PackedMap & Pick<PlannedRun, "compared">) | undefined;
+  /** The results that count, by position. */
+  readonly kept: ReadonlyMap<number, StoredResult>;
+  /** Nothing of the run was there before. */
+  readonly isNew: boolean;
+  /** The container has all results and stays as it is, and the files of the calls may be gone. */
+  readonly isInside: boolean;
+  /** The container has all results and says all that it would say if it were written again. */
+  readonly isSettled: boolean;
+}
+
+/**
+ * @throws OutputExistsError if there are results without records; RunInUseError, RunDetachedError,
+ *   InputsChangedError, CodeChangedError, DeclaredFileError, FunctionShipError
+ */
+export async function openRun(map: MapOnDisk): Promise<OpenRun> {
+  const packed = map.coordinator === undefined ? await packMap(map) : undefined;
+  const { paths, isGuest } = await placeInFolder(map);
+  refuseLinks(paths);
+  if (map.coordinator === undefined) await takeOverDetached(paths);
+  await mkdir(paths.records, { recursive: true });
+  const owner = await OwnerToken.claim(paths.records);
+  try {
+    await removeTemporaries(paths.records);
+    await removeTemporaries(map.folder, [paths.container, paths.provenance]);
+    const before = await readRunFile(paths.run);
+    const run = before ?? (packed && newRun(map, packed.inputs));
+    if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
+    const known = await knownRun(run, map.folder, isGuest);
+    const opened = packed ? await withPlan(map, packed, known) : await withAcceptedPlan(map, known);
+    return { ...opened, owner, isNew: before === undefined };
+  } catch (error) {
+    if (existsSync(paths.run)) await owner.release();
+    else await removeRecords(owner, paths);
+    throw error;
+  }
+}
+
+type Opened = Omit<OpenRun, "owner" | "isNew">;
+
+async function withPlan(map: MapOnDisk, packed: PackedMap, known: KnownRun): Promise<Opened> {
+  let planned = await planRun(map, packed, known);
+  const { state, compared } = planned;
+  if (compared.refusal !== undefined) throw compared.refusal;
+  const isComplete = (one: PlannedRun) =>
+    !needsRevision(one) && one.compared.plan.pending.length === 0;
+  const isSettled =
+    isComplete(planned) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
+  if (!isSettled && copiesResults(map, known, planned.calls)) {
+    // Nothing damaged is to be copied over a result that the container has.
+    const calls = await allCalls(state, -1);
+    planned = { ...planned, calls, compared: { ...compared, plan: compared.planFor(calls) } };
+  }
+  const isInside = isComplete(planned) && (await isAllInside(state));
+  const next = nextRun(map, packed, planned, isInside);
+  const pending = new Set(planned.compared.plan.pending);
+  const newest = new Map(planned.calls.map((call) => [call.id, call.newest]));
+  const kept = new Map<number, StoredResult>();
+  for (let at = 0; newest.size > 0 && at < (next.run.count ?? state.count); at++) {
+    const id = taskIdAt(next.calls, at);
+    const result = pending.has(id) ? undefined : newest.get(id);
+    if (result !== undefined) kept.set(at, result);
+  }
+  const { calls } = planned;
+  const ofPlan = { ...packed, compared: planned.compared };
+  return { state, calls, known: next, planned: ofPlan, kept, isInside, isSettled };
+}
+
+async function withAcceptedPlan(map: MapOnDisk, known: KnownRun): Promise<Opened> {
+  const state = await RunState.load(known);
+  let calls = await allCalls(state, state.lastWriteMs);
+  if (copiesResults(map, known, calls)) calls = await allCalls(state, -1);
+  const kept = new Map<number, StoredResult>();
+  for (const { at, result } of calls) if (at !== undefined && result) kept.set(at, result);
+  const isInside = kept.size === state.count && (await isAllInside(state));
+  return { state, calls, known, planned: undefined, kept, isInside, isSettled: false };
+}
+
+const isAllInside = async (state: RunState): Promise<boolean> =>
+  isInContainer(state.known.run) && (await state.held())?.isWhole === true;
+
+/** The files of the calls go once the container has everything. */
+export const cleansUp = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
+  options.cleanupPayload === true || output === "single";
+
+function copiesResults(map: MapOnDisk, { run }: KnownRun, calls: readonly CallState[]): boolean {
+  const results = calls.flatMap(({ newest }) => newest?.written ?? []);
+  const isLinked = map.options.container === "linked";
+  return results.length > 0 && (cleansUp(map, run) || isCopied(run, results, isLinked));
+}
+
+async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<boolean> {
+  const { run, paths } = state.known;
+  if (cleansUp(map, run) || !(await state.held())?.isWhole) return false;
+  const earlier = await earlierAttributes(paths.attributes);
+  const ofSession = ["started", "acme_version", "node_version"];
+  return Object.entries(ownAttributes(map.fn, map.inputs, map.options)).every(
+    ([name, value]) => ofSession.includes(name) || isDeepStrictEqual(earlier[name], value),
+  );
+}
+
+/** Removes what there is of a run that could not begin, unless an earlier session did. */
+export async function discardRun(
+  { owner, known: { paths }, isNew }: OpenRun,
+  how: { readonly withContainer: boolean },
+): Promise<void> {
+  if (!isNew) return owner.release();
+  await rm(paths.provenance, { force: true });
+  await removeRecords(owner, paths);
+  await discardRunFolder(paths, how);
+}
+
+/** Removes the records of a run that could not begin. Guests keep theirs, which are folders in this one. */
+async function removeRecords(owner: OwnerToken, paths: RunPaths): Promise<void> {
+  const { records, errors, observed, sources } = paths;
+  await owner.abandon();
+  for (const folder of [errors, observed, sources])
+    await rm(folder, { recursive: true, force: true });
+  for (const entry of await readdir(records, { withFileTypes: true })) {
+    if (entry.isFile()) await unlink(join(records, entry.name));
+  }
+  await rmdir(records).catch(() => undefined);
+}

@@ -1,0 +1,215 @@
+// Plans a map against the run in its folder: finds its place there, loads the run's state, has the two
+// compared, and works out the records that accepting the plan would write. Changes nothing, and owns nothing.
+
+import { randomInt, randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import {
+  type CallState,
+  currentSchema,
+  describedRun,
+  type EncodedInputs,
+  encodeInputs,
+  fileNameOf,
+  givenFolder,
+  type HashFiles,
+  isOlderRun,
+  type KnownRun,
+  knownRun,
+  mainRecords,
+  migratedRun,
+  OutputExistsError,
+  placeOf,
+  ResultListing,
+  type RunFile,
+  type RunPaths,
+  RunState,
+  readRunFile,
+  recordedName,
+  rulesAsBegun,
+  runPaths,
+  type StorageRules,
+  storedRules,
+} from "@acme/runs";
+import type { Wording } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+import { pythonFacts, sourceFile } from "../../python/python-function.js";
+import { InputsChangedError } from "../errors/map-errors.js";
+import { type MapPlan, storageRules } from "../options/compute-options.js";
+import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
+import { type PlanReport, planReport } from "../rerun/plan-report.js";
+import type { MapInFolder } from "../rerun/run-files.js";
+import { storedCodeOf } from "../rerun/stored-code.js";
+
+/** A map whose results are to be files, and where. */
+export interface MapOnDisk extends MapInFolder {
+  readonly rules: StorageRules;
+  readonly folder: string;
+  /** Of the function in file names. */
+  readonly name: string;
+  readonly hashElsewhere: HashFiles;
+}
+
+export type PackedMap = Pick<RunAndMap, "code" | "inputs">;
+
+/** A plan, and what it was made from. */
+export interface PlannedRun {
+  readonly state: RunState;
+  /** As the state has found them, also the removed ones. */
+  readonly calls: readonly CallState[];
+  readonly compared: Comparison;
+  /** How results are stored, if that differs from what a run without results was begun with. */
+  readonly storage: Partial<RunFile>;
+}
+
+export async function mapOnDisk(
+  plan: MapPlan,
+  hashElsewhere: HashFiles,
+): Promise<Omit<MapOnDisk, "folder">> {
+  const { fn, options, cwd = process.cwd() } = plan;
+  const { outputDir } = options;
+  const name =
+    outputDir === undefined ? fileNameOf(fn) : await recordedName(fn, givenFolder(outputDir));
+  return { ...plan, rules: storageRules(options), cwd, name, hashElsewhere };
+}
+
+export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
+  return { code: await storedCodeOf(fn, inputs.snapshot), inputs: await encodeInputs(inputs) };
+}
+
+/** What an update would do. */
+export async function planOnly(asked: MapPlan, hashElsewhere: HashFiles): Promise<PlanReport> {
+  // A map without a folder has nothing to compare with, like one whose folder is not there.
+  const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
+  const map = { ...(await mapOnDisk(asked, hashElsewhere)), folder };
+  const packed = await packMap(map);
+  const { paths, isGuest } = await placeInFolder(map);
+  const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
+  const { compared } = await planRun(map, packed, await knownRun(run, folder, isGuest));
+  return planReport(map, compared, ignoredBy(map, run));
+}
+
+/** The records of this function: the main ones unless another function has them. @throws OutputExistsError */
+export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk) {
+  const first = await readRunFile(runPaths(folder, { name }).run);
+  const isGuest = first !== undefined && first.name !== name;
+  const paths = runPaths(folder, { name, kind, isGuest });
+  if ((await readRunFile(paths.run)) !== undefined) return { paths, isGuest };
+  // Files that a run without a folder of its own would write over.
+  const places =
+    kind === "serialized" ? await resultFilesIn(paths) : [paths.payload, paths.container];
+  for (const path of places) if (existsSync(path)) throw new OutputExistsError(path);
+  return { paths, isGuest };
+}
+
+async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
+  const listing = await ResultListing.read(payload, name, mapLimits.callsOnDisk);
+  const last = listing.fileOf(listing.end - 1);
+  return last === undefined ? [] : [join(payload, last)];
+}
+
+/** Without code: that is added as for any run whose code is new. */
+export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
+  const { fn, inputs, rules, name, options } = map;
+  return {
+    schema: currentSchema,
+    runId: randomUUID(),
+    function: fn.name || "anonymous",
+    name,
+    count: Number.isFinite(inputs.count) ? inputs.count : null,
+    created: new Date().toISOString(),
+    ...storedRules(rules),
+    fsync: options.fsync ?? true,
+    seed: options.seed ?? randomInt(mapLimits.seeds),
+    code: [],
+    inputs: encoded.facts,
+  };
+}
+
+/** @throws InputsChangedError, DeclaredFileError, ArgumentError where no update could help */
+export async function planRun(
+  map: MapOnDisk,
+  packed: PackedMap,
+  known: KnownRun,
+): Promise<PlannedRun> {
+  const state = await RunState.load(known);
+  const calls = await allCalls(state, state.lastWriteMs);
+  const storage = otherStorage(map, known, calls);
+  const redoesAll = Object.keys(storage).length > 0;
+  const { hashElsewhere } = map;
+  const compared = await compareRun({ ...packed, map, state, calls, redoesAll, hashElsewhere });
+  return { state, calls, compared, storage };
+}
+
+export async function allCalls(state: RunState, checksSinceMs: number): Promise<CallState[]> {
+  // A new run has nothing to look for.
+  if (state.known.run.code.length === 0) return [];
+  const scrutiny = { checksSinceMs };
+  return [...(await state.calls(scrutiny)), ...(await state.removedCalls(scrutiny))];
+}
+
+/** Results that were stored or made otherwise do not belong together. @throws InputsChangedError */
+function otherStorage(
+  { rules, options }: MapOnDisk,
+  { run, paths }: KnownRun,
+  calls: readonly CallState[],
+): Partial<RunFile> {
+  const { resultShape, resultDtype, output = "files", seed = 0 } = run;
+  const now = storedRules(rulesAsBegun(rules, run));
+  const isSame = JSON.stringify(now) === JSON.stringify({ resultShape, resultDtype, output });
+  if (isSame && (options.seed ?? seed) === seed) return {};
+  const hasSamePlaces = (now.output === "serialized") === (output === "serialized");
+  if (hasSamePlaces && calls.every(({ newest, entry }) => !newest && !entry)) {
+    return { ...storedRules(rules), seed: options.seed ?? seed };
+  }
+  const why: Wording = (spell) =>
+    isSame
+      ? `the seed was ${seed}, not ${options.seed}`
+      : `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
+  throw new InputsChangedError(paths.records, why);
+}
+
+export const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
+  options.ignore === undefined ? run.ignore : [options.ignore].flat();
+
+/** Whether the plan needs a revision of its own. */
+export function needsRevision({ state, compared }: PlannedRun): boolean {
+  const { run } = state.known;
+  if (run.code.length === 0) return false;
+  // In an older folder a file may have the name of a pending call.
+  const migrates = isOlderRun(run) && compared.plan.pending.length > 0;
+  return compared.calls.isRevised || compared.plan.isRevised || migrates;
+}
+
+/** The run as it is once the plan has been accepted. @param staysInside - its container is not replaced */
+export function nextRun(
+  map: MapOnDisk,
+  packed: PackedMap,
+  planned: PlannedRun,
+  staysInside: boolean,
+): KnownRun {
+  const { state, compared, storage } = planned;
+  const { run: before, paths, calls: callsBefore } = state.known;
+  const { tidied, ...migrated } = migratedRun(before);
+  const isRevised = needsRevision(planned);
+  const revision = (before.revision ?? 0) + Number(isRevised);
+  const target = pythonFacts(map.fn)?.target;
+  const count = map.inputs.isLazy ? before.count : map.inputs.count;
+  const run: RunFile = {
+    ...migrated,
+    ...storage,
+    ...(isRevised && { revision, count, inputs: packed.inputs.facts }),
+    ...(staysInside && tidied && { tidied }),
+    fsync: before.fsync && (map.options.fsync ?? true),
+    place: placeOf(map.cwd, paths.folder),
+    ...(target && { pythonFile: sourceFile(target) }),
+    code: compared.code.versions(revision),
+    ignore: ignoredBy(map, before),
+  };
+  const { ids, keys, removed } = compared.calls;
+  const { pending, forced } = compared.plan;
+  const isNew = before.code.length === 0;
+  const revised = { ids, keys, removed, ...(isRevised && { pending, forced }) };
+  const isGuest = paths.records !== mainRecords(paths.folder);
+  return describedRun(run, paths.folder, isGuest, isNew || isRevised ? revised : callsBefore);
+}

@@ -1,0 +1,336 @@
+// Going on with a run, here in this process: what counts as done, what is refused, what is tidied.
+import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { runPaths } from "@acme/runs";
+import { expect, test } from "vitest";
+import { storeResult } from "../fixtures/store-result.js";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { zipInputs } from "../inputs/inputs.js";
+import { range } from "../inputs/ranges.js";
+import { restoreRun } from "../rerun/restore-run.js";
+import { storedCodeOf } from "../rerun/stored-code.js";
+import { describeRun } from "../status/describe-run.js";
+import { RunFolder } from "./run-folder.js";
+
+type F = (x: number, y?: unknown) => unknown;
+
+function double(x: number, _all?: unknown): unknown {
+  return x === 3 ? { not: "hdf5" } : Float64Array.of(x, 2 * x);
+}
+
+async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1, 2, 3, 4]]) {
+  const inputs = zipInputs(fn as never, args);
+  const files = await RunFolder.open({ fn, inputs, options: { outputDir } });
+  const compute = async (...indexes: number[]) => {
+    for (const i of indexes) {
+      const written = await storeResult(files.job, i, fn(inputs.row(i)[0] as number));
+      files.finished(i, written, { worker: "w", ms: 1 });
+    }
+  };
+  const end = () => files.close("done", inputs.count);
+  return { files, compute, end };
+}
+
+const missing = ({ done }: RunFolder) => range(5).filter((i) => !done.has(i));
+
+test("a second session does what the first left", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir);
+  expect(missing(first.files)).toEqual([0, 1, 2, 3, 4]);
+  await first.compute(1, 3);
+  await first.end();
+  const second = await begin(outputDir);
+  expect(missing(second.files)).toEqual([0, 2, 4]);
+  expect(second.files).toMatchObject({ isNew: false, session: 1 });
+  await second.compute(0, 2, 4);
+  await second.end();
+  const third = await begin(outputDir);
+  expect(missing(third.files)).toEqual([]);
+  expect(third.files.results.map((result) => result?.file)).toEqual(
+    [0, 1, 2, 3, 4].map((i) => (i === 3 ? "double_3.msgpack" : `double_${i}.h5`)),
+  );
+  await third.end();
+});
+
+test("a run of an earlier version, which made everything float64, goes on as it began", async () => {
+  const outputDir = temporaryFolder();
+  const session = async (resultDtype: string | undefined, i: number) => {
+    const inputs = zipInputs(double as never, [[0, 1]]);
+    const options = { outputDir, resultShape: [null, 2], resultDtype };
+    const files = await RunFolder.open({ fn: double, inputs, options });
+    try {
+      files.finished(i, await storeResult(files.job, i, Float32Array.of(i, 1)));
+    } finally {
+      await files.close("done", 2);
+    }
+    return files.results.flatMap((result) => (result ? [result.dtype ?? "float64"] : []));
+  };
+  expect(await session("float64", 0)).toEqual(["float64"]);
+  expect(await session(undefined, 1)).toEqual(["float64", "float64"]);
+  await expect(session("float32", 1)).rejects.toThrow("resultDtype has changed");
+});
+
+test("files count, not the journal", async () => {
+  const outputDir = temporaryFolder();
+  const { journal: manifest } = runPaths(outputDir, { name: "double" });
+  const first = await begin(outputDir);
+  await first.compute(0, 1, 2, 3);
+  await first.end();
+  const payload = join(outputDir, "double_payload");
+  truncateSync(join(payload, "double_0.h5"), 100);
+  writeFileSync(join(payload, ".double_4.h5.host.1.0.tmp"), "half");
+  const tops = [".double.h5.host.1.0.tmp", ".provenance.json.host.1.0.tmp", ".g.h5.host.1.0.tmp"];
+  for (const name of tops) writeFileSync(join(outputDir, name), "half");
+  const lines = readFileSync(manifest, "utf8").split("\n");
+  // Nothing of 1 and 3, half a line of 2, and a result that is not there.
+  const kept = lines.filter((line) => !/"i":[123],/.test(line));
+  const torn = lines.find((line) => line.includes('"i":2,'))?.slice(0, 60);
+  const lie = lines
+    .find((line) => line.includes('"i":2,'))
+    ?.replace(/_2|"i":2/g, (x) => x.replace("2", "4"));
+  writeFileSync(manifest, [...kept, lie, torn].join("\n"));
+  const second = await begin(outputDir);
+  expect(missing(second.files)).toEqual([0, 4]);
+  // The last is of another function, whose process may live.
+  expect(readdirSync(outputDir).filter((name) => name.endsWith(".tmp"))).toEqual(tops.slice(2));
+  expect(second.files.done.get(2)).toMatchObject({ shapes: [[2]] });
+  expect(readdirSync(payload).sort()).toEqual(["double_1.h5", "double_2.h5", "double_3.msgpack"]);
+  await second.compute(0, 4);
+  await second.end();
+  const adopted = readFileSync(manifest, "utf8")
+    .split("\n")
+    .filter((line) => line.includes('"adopted":true'));
+  expect(adopted).toHaveLength(3);
+  const third = await begin(outputDir);
+  expect(missing(third.files)).toEqual([]);
+  await third.end();
+});
+
+test("other inputs are refused, and the first that differs is named", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir, double, [[0, 1, 2, 3, 4], { a: 1 }]);
+  await first.compute(0);
+  await first.end();
+  const other = (args: unknown[]) => begin(outputDir, double, args);
+  await expect(other([[0, 1, 7, 3, 9], { a: 1 }])).rejects.toMatchObject({
+    code: "INPUTS_CHANGED",
+    index: 2,
+    message: expect.stringContaining("call 2 has other arguments"),
+  });
+  await expect(other([[0, 1], { a: 1 }])).rejects.toThrow("5 calls then, 2 now");
+  await expect(other([[0, 1, 2, 3, 4], { a: 2 }])).rejects.toThrow(
+    "the shared arguments have changed",
+  );
+  await (await other([[0, 1, 2, 3, 4], { a: 1 }])).end();
+});
+
+test("another function is refused unless it is accepted, and results say who made them", async () => {
+  const outputDir = temporaryFolder();
+  const named = (fn: F) => Object.defineProperty(fn, "name", { value: "f" });
+  const first = await begin(
+    outputDir,
+    named((x) => x),
+  );
+  await first.compute(0);
+  await first.end();
+  const fixed = named((x) => x + 0);
+  await expect(begin(outputDir, fixed)).rejects.toMatchObject({
+    code: "CODE_CHANGED",
+    message: expect.stringMatching(/its source was edited.* acceptNewCode: true/),
+  });
+  const inputs = zipInputs(fixed as never, [[0, 1, 2, 3, 4]]);
+  const options = { outputDir, resume: { acceptNewCode: true } };
+  const second = await RunFolder.open({ fn: fixed, inputs, options });
+  expect(missing(second)).toEqual([1, 2, 3, 4]);
+  const hashes = [second.done.get(0)?.codeHash, second.origin.codeHash];
+  expect(new Set(hashes).size).toBe(2);
+  await second.close("cancelled", 5);
+  const third = await begin(outputDir, fixed);
+  expect(third.files.done.get(0)?.codeHash).toBe(hashes[0]);
+  await third.end();
+});
+
+test("the message tells which captured variable makes a function another one", async () => {
+  const outputDir = temporaryFolder();
+  const begun = (started: Date, factor: Float64Array, same = { a: [new Date(0)] }) =>
+    begin(outputDir, function f(x) {
+      return started.getTime() * (factor[0] ?? 0) * same.a.length * x;
+    });
+  const first = await begun(new Date(1), new Float64Array(500));
+  await first.compute(0);
+  await first.end();
+  const changed = (name: string) =>
+    `of f (the captured variable '${name}' has a different value). Give`;
+  await expect(begun(new Date(2), new Float64Array(500))).rejects.toThrow(changed("started"));
+  await expect(begun(new Date(1), new Float64Array(500).fill(1))).rejects.toThrow(
+    changed("factor"),
+  );
+  await (await begun(new Date(1), new Float64Array(500))).end();
+});
+
+test("a run that knows its function by the former hash goes on, and by the whole one from then on", async () => {
+  const outputDir = temporaryFolder();
+  const usesModules = (x: number) => zipInputs.length + x;
+  const first = await begin(outputDir, usesModules);
+  await first.compute(0);
+  await first.end();
+  const path = join(outputDir, ".acme/run.json");
+  const run = () => JSON.parse(readFileSync(path, "utf8"));
+  const { hash, formerHash } = await storedCodeOf(usesModules);
+  expect(formerHash).not.toBe(hash);
+  writeFileSync(path, JSON.stringify({ ...run(), code: [{ sha256: formerHash, since: "" }] }));
+  await (await begin(outputDir, usesModules)).end();
+  expect(run().code).toMatchObject([{ sha256: formerHash, stored: hash }]);
+});
+
+test("a run whose owner lives is refused; one whose owner is dead is taken over", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir);
+  await expect(begin(outputDir)).rejects.toMatchObject({ code: "RUN_IN_USE", pid: process.pid });
+  const path = join(outputDir, ".acme", "owner-1.json");
+  const token = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
+  // A process that was given the id of one that is dead, and one of another host, silent for long.
+  writeFileSync(path, JSON.stringify({ ...token, birth: `${token.birth}1` }));
+  const second = await begin(outputDir);
+  await first.end();
+  expect(first.files.lost.reason).toMatchObject({
+    code: "RUN_FOLDER_LOST",
+    message: expect.stringContaining("another process has taken the run over"),
+  });
+  await second.end();
+});
+
+test("two who find a dead owner at the same moment do not both take over", async () => {
+  const outputDir = temporaryFolder();
+  await (await begin(outputDir)).end();
+  const tries = await Promise.allSettled(Array.from({ length: 8 }, () => begin(outputDir)));
+  const won = tries.filter(({ status }) => status === "fulfilled");
+  expect(won).toHaveLength(1);
+  for (const one of tries) {
+    if (one.status === "rejected") expect(one.reason).toMatchObject({ code: "RUN_IN_USE" });
+    else await one.value.end();
+  }
+});
+
+test("functions that share a folder have records of their own", async () => {
+  const outputDir = temporaryFolder();
+  const triple = (x: number) => 3 * x;
+  const first = await begin(outputDir);
+  const second = await begin(outputDir, triple);
+  await first.compute(0);
+  await second.compute(0, 1);
+  await first.end();
+  await second.end();
+  const again = [await begin(outputDir), await begin(outputDir, triple)];
+  expect(again.map(({ files }) => missing(files).join())).toEqual(["1,2,3,4", "2,3,4"]);
+  for (const { end } of again) await end();
+  await expect(restoreRun(outputDir, {})).rejects.toThrow("holds runs of double, triple");
+  const ways = 'say which, as in { name: "double" } or --name double';
+  await expect(restoreRun(outputDir, {})).rejects.toThrow(ways);
+  expect((await restoreRun(outputDir, { name: "triple" })).fn(2 as never)).toBe(6);
+  expect([first.files.nameInFolder, second.files.nameInFolder]).toEqual([undefined, "triple"]);
+});
+
+test("functions that share a folder tell of their failures in files of their own", async () => {
+  const outputDir = temporaryFolder();
+  const run = async (fn: F, error?: Error) => {
+    const { files, end } = await begin(outputDir, fn);
+    const where = { attempts: 1, worker: "w", host: "h", jobId: "", logTail: "" };
+    if (error !== undefined) files.failed({ index: 2, args: [2], error, ...where });
+    await end();
+    return readdirSync(outputDir).filter((name) => name.startsWith("failures"));
+  };
+  const plot = (x: number) => x;
+  expect(await run(double, new Error("no fit"))).toEqual(["failures.json"]);
+  expect(await run(plot)).toEqual(["failures.json"]);
+  expect(await run(plot, new Error("no ink"))).toEqual(["failures.json", "failures_plot.json"]);
+  const told = readFileSync(join(outputDir, "failures_plot.json"), "utf8");
+  expect(JSON.parse(told)).toMatchObject({ function: "plot", failed: 1 });
+  expect((await describeRun(outputDir, { name: "plot" })).failuresFile).toMatch(/failures_plot/);
+  expect(await run(double)).toEqual(["failures_plot.json"]);
+});
+
+test("function and inputs come back from the folder", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir, double, [[0, 1, 2, 3, 4], new Map([["a", 1n]])]);
+  await first.compute(2);
+  await first.end();
+  const { fn, inputs, options } = await restoreRun(outputDir, {});
+  expect(fn(4 as never)).toEqual(Float64Array.of(4, 8));
+  expect(inputs.row(3)).toEqual([3]);
+  expect(inputs.shared).toEqual([new Map([["a", 1n]])]);
+  const files = await RunFolder.open({ fn, inputs, options });
+  expect(missing(files)).toEqual([0, 1, 3, 4]);
+  await files.close("done", 5);
+});
+
+test("a folder that is not there is told from one without a run", async () => {
+  const folder = temporaryFolder();
+  await expect(restoreRun(folder, {})).rejects.toThrow("holds no run");
+  await expect(restoreRun(join(folder, "x"), {})).rejects.toThrow("there is no such folder");
+});
+
+test("without flushing, what the journal does not vouch for is computed again", async () => {
+  const outputDir = temporaryFolder();
+  const inputs = zipInputs(double as never, [[0, 1, 2]]);
+  const options = { outputDir, fsync: false };
+  const files = await RunFolder.open({ fn: double, inputs, options });
+  for (const i of [0, 1, 2]) {
+    const written = await storeResult(files.job, i, double(i));
+    if (i < 2) files.finished(i, written);
+  }
+  await files.close("cancelled", 3);
+  const damaged = join(outputDir, "double_payload", "double_1.h5");
+  const bytes = readFileSync(damaged);
+  bytes.fill(0, 48, 64);
+  writeFileSync(damaged, bytes);
+  const again = await RunFolder.open({ fn: double, inputs, options });
+  expect(missing(again)).toEqual([1, 2, 3, 4]);
+  await again.close("cancelled", 3);
+});
+
+test("who made the results is written beside them, session after session", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir);
+  await first.files.begin({ scheduler: "tls://here:1", origin: "a test" });
+  await first.compute(0);
+  const where = { attempts: 1, worker: "w", host: "node7", jobId: "", logTail: "" };
+  first.files.failed({ index: 1, args: [1], error: new RangeError("too far"), ...where });
+  await first.end();
+  const second = await begin(outputDir);
+  await second.files.begin({ scheduler: "tls://here:2" });
+  await second.compute(1);
+  await second.end();
+  const told = JSON.parse(readFileSync(join(outputDir, "provenance.json"), "utf8"));
+  expect(told).toMatchObject({
+    function: "double",
+    count: 5,
+    seed: first.files.origin.seed,
+    inputs: { sha256: expect.stringMatching(/^[0-9a-f]{64}$/) },
+    sessions: [
+      {
+        session: 1,
+        scheduler: "tls://here:1",
+        found: 0,
+        calls: { computed: 1, failed: 1, hosts: ["node7"] },
+      },
+      { session: 2, scheduler: "tls://here:2", found: 1, calls: { computed: 1, failed: 0 } },
+    ],
+  });
+  expect(readdirSync(join(outputDir, ".acme", "errors"))).toEqual([]);
+});
+
+test("a journal that somebody else appended to is read as far as it makes sense", async () => {
+  const outputDir = temporaryFolder();
+  const first = await begin(outputDir);
+  await first.compute(0, 1);
+  await first.end();
+  const { journal: manifest } = runPaths(outputDir, { name: "double" });
+  appendFileSync(
+    manifest,
+    'null\n{"state":"done","i":"x"}\n{"state":"done","i":1,"file":3}\n[]\n{"sta',
+  );
+  const second = await begin(outputDir);
+  expect(missing(second.files)).toEqual([2, 3, 4]);
+  await second.end();
+});

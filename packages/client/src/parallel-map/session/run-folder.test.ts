@@ -1,0 +1,142 @@
+// The place of a run: names, what is refused, what is left behind when a run cannot begin.
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { fileNameOf } from "@acme/runs";
+import { expect, onTestFinished, test } from "vitest";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { repeatInputs } from "../inputs/inputs.js";
+import { describeRun } from "../status/describe-run.js";
+import { openRun } from "./open-run.js";
+import { RunFolder } from "./run-folder.js";
+import { hashHere } from "./session-files.js";
+
+const named = (name: string) => Object.defineProperty(() => {}, "name", { value: name });
+
+const inputs = repeatInputs(2, () => 0, []);
+
+const map = { fn: named("f"), inputs };
+const rules = { layout: null, dtype: null };
+const here = { scheduler: "tls://here:1" };
+
+test.each([
+  ["square", "square"],
+  ["", "anonymous"],
+  ["../x y", "_._x_y-46c740c6"],
+  ["-rf", "_rf-686c39ac"],
+  ["ümläut", "_ml_ut-c88c6b29"],
+  ["bound g", "bound_g"],
+])("the function %j makes files named %s", (name, expected) => {
+  expect(fileNameOf(named(name))).toBe(expected);
+});
+
+test("two functions whose names no file can have are two in one folder", async () => {
+  const outputDir = temporaryFolder();
+  const names = [
+    "größe",
+    "grüße",
+    "σ",
+    "μ",
+    "bound g",
+    "bound_g",
+    "errors",
+    "logs",
+    "x".repeat(101),
+  ];
+  const containers = new Set<string | undefined>();
+  for (const session of [1, 2]) {
+    for (const name of [...names, "x".repeat(102)]) {
+      const files = await RunFolder.open({ inputs, fn: named(name), options: { outputDir } });
+      expect(files.isNew, name).toBe(session === 1);
+      containers.add(files.container);
+      await files.close("done", 2);
+    }
+  }
+  expect(containers.size).toBe(10);
+  expect(await describeRun(outputDir, { name: "μ" })).toMatchObject({ function: "μ" });
+  expect(await describeRun(outputDir, { name: "logs" })).toMatchObject({ function: "logs" });
+});
+
+test("a run whose files were named by an earlier version keeps them", async () => {
+  const outputDir = temporaryFolder();
+  const fn = named("größe");
+  const options = { outputDir };
+  const place = { cwd: process.cwd(), folder: outputDir, name: "gr__e", hashElsewhere: hashHere };
+  const { owner, journal } = await openRun({ fn, inputs, options, rules, ...place });
+  await journal.close();
+  await owner.release();
+  const again = await RunFolder.open({ fn, inputs, options });
+  expect(again.container).toBe(join(outputDir, "gr__e.h5"));
+  expect(again.isNew).toBe(false);
+  await again.close("cancelled", 2);
+  const other = await RunFolder.open({ fn: named("grüße"), inputs, options });
+  expect(other.isNew).toBe(true);
+  await other.close("cancelled", 2);
+});
+
+test("an output folder is made with all above it, and used as given", async () => {
+  const outputDir = join(temporaryFolder(), "a", "b");
+  const files = await RunFolder.open({ ...map, options: { outputDir } });
+  await files.begin(here);
+  expect(files.container).toBe(join(outputDir, "f.h5"));
+  const names = [".acme", "f.h5", "f_payload", "provenance.json"];
+  expect(readdirSync(outputDir).sort()).toEqual(names);
+  await files.close("done", 2);
+});
+
+test("without one a new folder with a time stamp is made each time", async () => {
+  const folder = temporaryFolder();
+  const before = process.cwd();
+  process.chdir(folder);
+  onTestFinished(() => process.chdir(before));
+  const first = await RunFolder.open({ ...map, options: {} });
+  const second = await RunFolder.open({ ...map, options: {} });
+  expect(second.container).not.toBe(first.container);
+  await Promise.all([first.begin(here), second.begin(here)]);
+  for (const name of readdirSync(folder)) expect(name).toMatch(/^ACME_\d{8}-\d{6}-\d{6}$/);
+  await first.discard();
+  expect(existsSync(join(first.container as string, ".."))).toBe(false);
+  expect(existsSync(second.container as string)).toBe(true);
+  await second.close("done", 2);
+});
+
+test("an existing payload folder is refused and left alone", async () => {
+  const outputDir = temporaryFolder();
+  mkdirSync(join(outputDir, "f_payload"));
+  writeFileSync(join(outputDir, "f_payload", "f_0.h5"), "mine");
+  await expect(RunFolder.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
+    code: "OUTPUT_EXISTS",
+    path: join(outputDir, "f_payload"),
+  });
+  expect(readFileSync(join(outputDir, "f_payload", "f_0.h5"), "utf8")).toBe("mine");
+});
+
+test("an existing container is refused, and no folder is left behind", async () => {
+  const outputDir = temporaryFolder();
+  writeFileSync(join(outputDir, "f.h5"), "mine");
+  await expect(RunFolder.open({ ...map, options: { outputDir } })).rejects.toMatchObject({
+    code: "OUTPUT_EXISTS",
+  });
+  expect(readdirSync(outputDir)).toEqual(["f.h5"]);
+  expect(readFileSync(join(outputDir, "f.h5"), "utf8")).toBe("mine");
+});
+
+test("a container that somebody else makes meanwhile stays as it is", async () => {
+  const outputDir = temporaryFolder();
+  const files = await RunFolder.open({ ...map, options: { outputDir } });
+  writeFileSync(join(outputDir, "f.h5"), "mine");
+  await expect(files.begin(here)).rejects.toMatchObject({ code: "OUTPUT_EXISTS" });
+  await files.discard();
+  expect(readdirSync(outputDir)).toEqual(["f.h5"]);
+  expect(readFileSync(join(outputDir, "f.h5"), "utf8")).toBe("mine");
+});
+
+test("attributes that cannot be stored leave nothing behind", async () => {
+  const outputDir = temporaryFolder();
+  const attributes = { ragged: [[1, 2], [3]] };
+  await expect(RunFolder.open({ ...map, options: { outputDir, attributes } })).rejects.toThrow(
+    /ragged|not/,
+  );
+  const taken = RunFolder.open({ ...map, options: { outputDir, attributes: { started: "now" } } });
+  await expect(taken).rejects.toThrow("started is written by acme");
+  expect(readdirSync(outputDir)).toEqual([]);
+});

@@ -1,0 +1,595 @@
+// The folder of one run while this process computes it: what became of each call goes into its
+// journal once, and the container, `failures.json` and `provenance.json` are made from that. How
+// calls are made is not known here.
+
+import { existsSync } from "node:fs";
+import { rm, rmdir, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { type Attributes, encodeFile, file, inspectFile, syncFolder } from "@acme/hdf5";
+import type { CallFacts, HashFiles } from "@acme/runs";
+import {
+  argumentColumns,
+  beginContainer,
+  type CallList,
+  type ContainerContent,
+  type ContainerFields,
+  callsIn,
+  EarlyGroups,
+  earlierAttributes,
+  endContainer,
+  FolderWatch,
+  fieldsIn,
+  holdsNothing,
+  holdsSeveral,
+  isSafeView,
+  type Journal,
+  type LinkReason,
+  linkResults,
+  makeRunFolder,
+  namesIn,
+  ownAttributes,
+  promote,
+  provenanceAttributes,
+  type ResultOrigin,
+  type RunPaths,
+  type RunWarning,
+  readTaken,
+  recordColumns,
+  removeCopied,
+  removeIfEmpty,
+  removeTemporaries,
+  type SessionFacts,
+  type SessionStart,
+  type StoredResult,
+  type StorePlace,
+  sessionStart,
+  TakenArguments,
+  type TakenEntries,
+  takenColumns,
+  taskIdAt,
+  tidyRunFolders,
+  type WrittenResult,
+  warningsOf,
+  writeFrames,
+  writeProvenance,
+} from "@acme/runs";
+import { encodeValue } from "@acme/serialize";
+import type { Client } from "../../client.js";
+import { mapLimits } from "../../limits.js";
+import type { JobSize } from "../core/state.js";
+import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { CallUsages } from "../report/call-usages.js";
+import { type FailureRecord, recordOf } from "../report/failure-text.js";
+import { planReport } from "../rerun/plan-report.js";
+import { checkRestorable } from "../rerun/restore-run.js";
+import { type AcceptedRun, acceptRun } from "./accept-run.js";
+import { ErrorFiles } from "./error-files.js";
+import { askWhoSees } from "./folder-views.js";
+import { collectLateResults } from "./late-results.js";
+import { cleansUp, discardRun, type OpenRun, openRun } from "./open-run.js";
+import { type MapOnDisk, mapOnDisk } from "./plan-run.js";
+import { damageNotes, StoredRun, warningsOfPlan } from "./run-warnings.js";
+import { hashHere, SessionFiles } from "./session-files.js";
+
+/** How a session ended; `done` and `failed`: every call has. */
+export type RunOutcome = "done" | "failed" | "cancelled";
+
+/** What is known of a run when it has been opened. */
+interface Opened {
+  readonly map: MapOnDisk;
+  readonly run: OpenRun;
+  readonly files: SessionFiles;
+  readonly warnings: RunWarning[];
+  readonly start: SessionStart;
+  readonly attributes: Attributes;
+  readonly errorFiles: readonly string[];
+  readonly taken: TakenEntries | undefined;
+}
+
+export class RunFolder {
+  /** What there is to tell about the place. */
+  notes: readonly string[] = [];
+  /** Why the container has only links to the results; undefined if it has them, or is not finished. */
+  linkedBecause: LinkReason | undefined;
+  /** What the finished container has of the objects that calls returned. */
+  fields: ContainerFields | undefined;
+  /** The function's name in file names, where the folder holds runs of several. */
+  nameInFolder: string | undefined;
+  /** For the attributes of results; travels with the calls. */
+  readonly origin: ResultOrigin;
+  /** Nothing of the run was there before. */
+  readonly isNew: boolean;
+  /** Counts how often this run was begun: 1 for a new one. */
+  readonly session: number;
+  /** How many results there were from earlier sessions. */
+  readonly found: number;
+  readonly files: SessionFiles;
+  readonly usages = new CallUsages();
+  /** What is on disk, whole, of each call that is done; by position. */
+  readonly done = new Map<number, WrittenResult>();
+  readonly #opened: Opened;
+  readonly #watch: FolderWatch;
+  readonly #errors: ErrorFiles;
+  readonly #stored: StoredRun;
+  readonly #shown: Set<string>;
+  #accepted: AcceptedRun | undefined;
+  readonly #failures: FailureRecord[] = [];
+  #failed = 0;
+  #where: SessionFacts | undefined;
+  #content: ContainerContent;
+  #hasMadeContainer = false;
+  #elementsKept = 0;
+  /** Of inputs that come only when they are read. */
+  readonly #taken: TakenArguments | undefined;
+  #holdsNothing: (result: WrittenResult) => boolean = () => false;
+
+  private constructor(opened: Opened) {
+    const { map, run, attributes } = opened;
+    const { known, state, kept } = run;
+    const { paths, rules, calls } = known;
+    const { runId, code, fsync, seed = 0 } = known.run;
+    this.#opened = opened;
+    this.isNew = run.isNew;
+    this.session = 1 + state.journal.sessions;
+    this.found = kept.size;
+    this.files = opened.files;
+    this.#stored = new StoredRun(known, opened.warnings);
+    this.#shown = new Set(map.options.inputWarnings);
+    this.#watch = new FolderWatch(run.owner);
+    this.#errors = new ErrorFiles(paths, opened.errorFiles);
+    for (const [at, { written, entry }] of kept) {
+      this.done.set(at, written);
+      this.usages.set(taskIdAt(calls, at), entry);
+    }
+    const codeHash = code.at(-1)?.sha256 ?? "";
+    this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
+    const { layout, kind = "files" } = rules;
+    const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
+    const inputs = argumentColumns(map.inputs);
+    this.#taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
+    const isLinked = map.options.container === "linked";
+    const outdated = new Set(calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined));
+    for (const { id, newest } of run.calls)
+      if (newest && newest.place !== "payload") outdated.add(id);
+    const { usages } = this;
+    this.#content = {
+      paths,
+      layout,
+      kind,
+      count,
+      calls,
+      outdated,
+      usages,
+      attributes,
+      inputs,
+      isLinked,
+    };
+    const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
+    const early = inputs && hasGroups && !isLinked ? new EarlyGroups(this.#content) : undefined;
+    this.#content = { ...this.#content, early };
+  }
+
+  /**
+   * Makes the folder of a run, or plans how to go on with the run that is in it. Such a run is not changed
+   * before its plan is accepted.
+   *
+   * @throws OutputExistsError if there are results without records; RunInUseError, InputsChangedError,
+   *   CodeChangedError, FunctionShipError; ArgumentError, Hdf5Error for attributes that cannot be stored
+   */
+  static async open(plan: MapPlan, hashElsewhere: HashFiles = hashHere): Promise<RunFolder> {
+    const { outputDir, cleanupThresholdDays, advice } = plan.options;
+    const named = await mapOnDisk(plan, hashElsewhere);
+    const own = ownAttributes(plan.fn, plan.inputs, plan.options);
+    const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
+    const place = await makeRunFolder(outputDir);
+    const map = { ...named, folder: place };
+    const starting = sessionStart(plan.coordinator?.command);
+    let run: OpenRun | undefined;
+    let folder: RunFolder | undefined;
+    try {
+      run = await openRun(map);
+      const { paths } = run.known;
+      const start = await starting;
+      const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
+      const { inputs_revision: _, ...said } = earlier;
+      const attributes = { ...said, ...provenanceAttributes(run.known.run, start), ...own };
+      // Whoever waits for a cluster is not to learn afterwards that they cannot be written.
+      encodeFile(file({ attributes }));
+      const [errorFiles, taken] = [await namesIn(paths.errors), await readTaken(paths)];
+      const [files, warnings] = [await SessionFiles.of(map, run), await warningsOfPlan(map, run)];
+      folder = new RunFolder({ map, run, files, warnings, start, attributes, errorFiles, taken });
+      folder.notes = notes;
+      // A new run has nothing to lose, and can be looked at while it waits for its cluster.
+      if (run.isNew) await folder.accept();
+      if (await holdsSeveral(place)) folder.nameInFolder = paths.name;
+      return folder;
+    } catch (error) {
+      // A run that is there already, perhaps in other hands, is none of ours to tidy up.
+      if (run === undefined) await removeIfEmpty(place);
+      else await (folder?.discard() ?? discardRun(run, { withContainer: false }));
+      throw error;
+    }
+  }
+
+  /** Makes the plan that of the run. Beginning, closing and handing over do so if nobody has. */
+  async accept(): Promise<void> {
+    if (this.#accepted !== undefined) return;
+    const { known, kept } = this.#run;
+    this.#accepted = await acceptRun(this.#run, { ...known, run: this.#stored.run }, this.files);
+    this.#watch.add(known.paths.payload);
+    // Those that were written back from the container have other checksums.
+    for (const at of kept.keys()) {
+      const result = this.#accepted.results.get(taskIdAt(known.calls, at)) as StoredResult;
+      this.done.set(at, result.written);
+    }
+    const { frames } = await encodeValue(this.#opened.attributes);
+    await writeFrames(known.paths.attributes, frames, { replace: true });
+    if (this.#content.inputs) await recordColumns(known, this.#content.inputs);
+  }
+
+  /** @throws NoRunError, FunctionShipError unless a coordinator could make the map again from its records */
+  async checkRestorable(): Promise<void> {
+    const { planned, known } = this.#run;
+    if (planned !== undefined) await checkRestorable(planned, known);
+  }
+
+  /** The plan in words, if an update was asked for. */
+  get planLines(): readonly string[] {
+    const { map, run } = this.#opened;
+    const { update, redo } = map.options.resume ?? {};
+    if (!run.planned || !(update || redo)) return [];
+    return planReport(map, run.planned.compared, run.known.run.ignore).lines;
+  }
+
+  /** What makes the results doubtful, and what was wrong with their files; each only once. */
+  takeWarnings(): string[] {
+    const all = [...warningsOf(this.#stored.run), ...damageNotes(this.#run)];
+    return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
+  }
+
+  /** Stores a warning about the calls of this session, which has been shown. */
+  warn(text: string): void {
+    this.#shown.add(text);
+    this.#stored.warn(text);
+  }
+
+  get calls(): CallList {
+    return this.#run.known.calls;
+  }
+
+  get #run(): OpenRun {
+    return this.#opened.run;
+  }
+
+  get #journal(): Journal {
+    return (this.#accepted as AcceptedRun).journal;
+  }
+
+  get paths(): RunPaths {
+    return this.#run.known.paths;
+  }
+
+  /** The container had all results when the run was opened: the files of the calls may be gone. */
+  get isInside(): boolean {
+    return this.#run.isInside;
+  }
+
+  /**
+   * Aborted when going on makes no sense: the folder is gone, or another process has taken the run over.
+   * The reason is the error to throw.
+   */
+  get lost(): AbortSignal {
+    return this.#watch.lost;
+  }
+
+  /** Undefined where there is none: with `"serialized"`. */
+  get container(): string | undefined {
+    return this.#content.kind === "serialized" ? undefined : this.paths.container;
+  }
+
+  /** What workers must know to store results. */
+  get job(): StorePlace {
+    const { name, written } = this.paths;
+    return { name, payload: written, ...this.#run.known.rules, origin: this.origin };
+  }
+
+  /**
+   * Accepts the plan, writes down that calls are about to be sent, and makes the container, so that results
+   * can be looked at while there are more to come.
+   *
+   * @param client - its workers are asked whether they see the folder
+   * @throws FolderNotSharedError; OutputExistsError if somebody else has made the container meanwhile
+   */
+  async begin(where: SessionFacts, client?: Client): Promise<void> {
+    const { session, paths, isNew } = this;
+    this.#where = where;
+    // The payload folder of a tidied run comes back with the plan.
+    const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
+    const sign = { run: paths.run, runId: this.origin.runId, payload };
+    // The workers of an earlier coordinator have answered already, and are busy.
+    const isTakeOver = session > (this.#opened.map.coordinator?.session ?? session) + 1;
+    const views = client && !isTakeOver ? await askWhoSees(client, sign) : undefined;
+    // A new run makes its container meanwhile, since that can be undone.
+    if (!isNew) await views?.checked;
+    await this.accept();
+    await this.files.save();
+    this.files.begin(client);
+    this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
+    await Promise.all([this.#journal.sync(), this.#writeProvenance()]);
+    const both = await Promise.allSettled([views?.checked, this.#makeContainer()]);
+    for (const one of both) if (one.status === "rejected") throw one.reason;
+  }
+
+  async #makeContainer(): Promise<void> {
+    if (this.#content.kind !== "files" || this.isInside) return;
+    if (!this.isNew) {
+      const count = this.#content.count || callsIn(this.done);
+      return linkResults(this.#contentOf(count));
+    }
+    await beginContainer(this.#content);
+    this.#hasMadeContainer = true;
+  }
+
+  /** With the results that there are now; of inputs that come as they are read, also their number. */
+  #contentOf(count: number): ContainerContent {
+    const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
+    const inputs = this.#taken ? takenColumns(this.#taken.taken, count) : this.#content.inputs;
+    const results = Array.from({ length: count }, (_, i) => this.done.get(i));
+    return { ...this.#content, count, attributes, inputs, results };
+  }
+
+  /** The files of the calls go once the container has everything. */
+  get #cleansUp(): boolean {
+    return cleansUp(this.#opened.map, this.#run.known.run);
+  }
+
+  /** Of each call, by its position. */
+  get results(): (WrittenResult | undefined)[] {
+    return Array.from({ length: this.#content.count }, (_, i) => this.done.get(i));
+  }
+
+  /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
+  finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
+    const { small, ...kept } = written;
+    const { codeHash: code = this.origin.codeHash, isRows: _, ...result } = kept;
+    const { ms, ...where } = facts;
+    const { paths, done } = this;
+    const i = taskIdAt(this.calls, index);
+    const { revision = 0 } = this.#run.known.run;
+    const entry = {
+      state: "done",
+      i,
+      ...result,
+      t: Date.now(),
+      ...where,
+      code,
+      revision,
+      ms,
+    } as const;
+    const olderParts = this.#accepted?.results.get(i)?.written.apart ?? [];
+    if (paths.written === paths.payload) this.#journal.add(entry);
+    else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });
+    this.usages.set(i, entry);
+    this.#errors.forget(i);
+    const isEncoded = this.#content.early?.add(index, written) === true;
+    for (const { values } of isEncoded ? [] : (small?.arrays ?? [])) {
+      this.#elementsKept += values.length;
+    }
+    const isKept = !isEncoded && this.#elementsKept <= mapLimits.elementsKept;
+    done.set(index, isKept ? written : kept);
+  }
+
+  /** A call failed for good. */
+  failed(failure: MapFailure): void {
+    const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
+    const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
+    const where = { attempt: failure.attempts, worker, host, job, code: this.origin.codeHash, ms };
+    this.#journal.add({ state: "failed", i, ...why, ...where });
+    this.#errors.keep(failure);
+    this.#failed += 1;
+    if (this.#failures.length < mapLimits.failuresWritten) this.#failures.push(recordOf(failure));
+    // That the folder is gone may be the reason, and then the other calls need not be tried.
+    this.#watch.lookSoon();
+  }
+
+  /** A call was killed, and goes on in a larger job. */
+  grown(index: number, attempt: number, size: JobSize): void {
+    const i = taskIdAt(this.calls, index);
+    this.#journal.add({ state: "larger", t: Date.now(), i, attempt, size });
+  }
+
+  /** How a call has fared under the earlier coordinators of a detached run: one that failed is not made again. */
+  setback(index: number) {
+    const since = this.#opened.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
+    const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
+    if (entry === undefined || entry.session < since) return undefined;
+    if (entry.state === "failed") return this.#errors.recall(entry);
+    return { attempts: entry.attempt, size: entry.size };
+  }
+
+  /**
+   * What a call was given, where that is not known beforehand.
+   *
+   * @throws InputsChangedError if the result of an earlier start was made from other arguments
+   */
+  take(index: number, args: () => readonly unknown[]): void {
+    if (this.done.has(index) && this.#taken?.differs(index, args())) {
+      throw new InputsChangedError(this.paths.records, `call ${index} has other arguments`, index);
+    }
+    // A result of an earlier start stays with the arguments that made it.
+    if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
+  }
+
+  /** Path of one result. */
+  path({ file, shapes }: WrittenResult): string {
+    const isInside = this.#cleansUp || this.isInside;
+    return isInside && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
+  }
+
+  /**
+   * Files of values that are in another form than was asked for, `.msgpack` and `.pickle`; after `close`
+   * without those that have none.
+   */
+  get fallbacks(): readonly string[] {
+    const usual = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
+    return this.results.flatMap((result) => {
+      if (result === undefined || this.#holdsNothing(result)) return [];
+      return result.file.endsWith(usual) ? (result.apart ?? []) : [result.file];
+    });
+  }
+
+  /** The container is linked, and has no `result_0` although a shape was given. */
+  get lacksView(): boolean {
+    const { isLinked, layout, count } = this.#content;
+    return isLinked === true && layout !== null && !isSafeView(count, this.results);
+  }
+
+  /** Rows and columns of what a call returned that may have been meant as a matrix. */
+  get rows(): readonly [number, number] | undefined {
+    const shapes = this.results.find((result) => result?.isRows)?.shapes;
+    return shapes && [shapes.length, shapes[0]?.[0] as number];
+  }
+
+  /**
+   * Writes what is there into the container, and what failed beside it, and lets go of the folder: others
+   * may go on with the run. Call it once, whatever happened.
+   *
+   * @param count - calls of the run; Infinity: as many as have ended, if it was cut short
+   * @param options - `goesOn`: calls that were cancelled may end all the same
+   */
+  async close(
+    outcome: RunOutcome,
+    count: number,
+    { goesOn = false }: { readonly goesOn?: boolean } = {},
+  ): Promise<void> {
+    let isAllInside = false;
+    await this.#watch.lookNow();
+    try {
+      if (!this.lost.aborted) {
+        await this.accept();
+        // Only a container has to list late results; without one their files are enough.
+        if (goesOn && this.#content.kind === "files") {
+          await collectLateResults(this.#run.known, this.done, (i, late) => this.finished(i, late));
+        }
+        await this.#reviewFiles({ waits: outcome !== "cancelled" });
+        // The files of the calls have everything, and one file for all is not worth much before its end.
+        const isCut = outcome === "cancelled" && this.#content.kind === "single";
+        if (!isCut) isAllInside = await this.#writeResults(count);
+      }
+    } finally {
+      await this.#letGo(outcome);
+    }
+    if (outcome !== "cancelled" && this.#cleansUp && isAllInside) {
+      await removeCopied(this.#run.known, { withRemoved: false });
+    }
+  }
+
+  /** Says what has changed while calls ran, and drops an older container that is no longer the only copy. */
+  async #reviewFiles(how: { readonly waits: boolean }): Promise<void> {
+    const { known, kept } = this.#run;
+    const made = { revision: known.run.revision ?? 0, codeHash: this.origin.codeHash, endedMs: 0 };
+    const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? made]));
+    const warnings = await this.files.end(results, how);
+    if (warnings === undefined) await this.files.save();
+    else this.#stored.replaceFileWarnings(warnings);
+    const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
+    if (path === undefined) return;
+    const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(known.calls, at)));
+    if (ids.every((id) => isBack.has(id))) await rm(path, { force: true });
+    else
+      this.#stored.warn(
+        `the files of some results are gone: ${basename(path)} has what is left of them`,
+      );
+  }
+
+  /** @returns whether the container has the results of all calls, so that their files are not needed */
+  async #writeResults(count: number): Promise<boolean> {
+    const calls = Number.isFinite(count) ? count : callsIn(this.done);
+    const { isInside, isSettled } = this.#run;
+    const { paths } = this;
+    const { early, results, ...content } = this.#contentOf(calls);
+    this.#content = content;
+    // An earlier session may have been stopped while it removed files.
+    let isAllInside = isInside && this.done.size === this.found;
+    if (!isInside && !isSettled) {
+      await syncFolder(paths.payload);
+      if (content.kind !== "serialized") {
+        const ended = await endContainer({ ...content, results, early }, { holds: this.#cleansUp });
+        isAllInside = ended.isWhole;
+        this.linkedBecause = ended.linkedBecause;
+      }
+      if (this.#cleansUp && isAllInside) await this.#stored.markTidied();
+    }
+    await this.#writeFailures(calls);
+    this.#holdsNothing = await holdsNothing();
+    if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
+    return isAllInside;
+  }
+
+  /** With nothing to tell, the file of an earlier session goes. */
+  async #writeFailures(calls: number): Promise<void> {
+    const { name, failures: path } = this.paths;
+    if (this.#failed === 0) return rm(path, { force: true });
+    const failures = this.#failures.sort((a, b) => a.index - b.index);
+    const content = { schema: 1, function: name, calls, failed: this.#failed, failures };
+    await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);
+  }
+
+  /** Lets go of a run that is stored, for a coordinator to make its calls. */
+  async handOver(): Promise<void> {
+    await this.accept();
+    await this.files.save();
+    const { session, origin } = this;
+    this.#journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
+    await this.#letGo("detached");
+  }
+
+  async #letGo(outcome: RunOutcome | "detached"): Promise<void> {
+    const { paths } = this;
+    const { owner } = this.#run;
+    const journal = this.#accepted?.journal;
+    await this.#watch.end();
+    try {
+      if (this.lost.aborted || journal === undefined) return;
+      await removeTemporaries(paths.payload);
+      if (paths.written !== paths.payload) {
+        await removeTemporaries(paths.written);
+        await rmdir(paths.written).catch(() => undefined);
+      }
+      if (this.#taken !== undefined) {
+        const { frames } = await encodeValue(this.#taken.taken);
+        // On a full disk the journal matters more; the next start reads the arguments again.
+        await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
+      }
+      journal.add({ state: "ended", t: Date.now(), outcome });
+      await Promise.all([journal.sync(), this.#errors.written(), this.#stored.written()]);
+      await this.#writeProvenance({ ended: new Date().toISOString(), outcome });
+    } finally {
+      await journal?.close();
+      // Whatever went wrong, such as a full disk: whoever goes on with the run is not to wait.
+      await (this.lost.aborted ? owner.abandon() : owner.release());
+    }
+  }
+
+  /** Undoes `open`; for a run that could not begin. */
+  async discard(): Promise<void> {
+    await this.#watch.end();
+    await this.#accepted?.journal.close();
+    await discardRun(this.#run, { withContainer: this.#hasMadeContainer });
+  }
+
+  async #writeProvenance(end: { readonly ended?: string; readonly outcome?: string } = {}) {
+    const { session } = this;
+    const { client: _, signal: __, attributes: ___, ...options } = this.#opened.map.options;
+    await writeProvenance(this.#run.known, {
+      ...{ session, start: this.#opened.start, where: this.#where, options },
+      ...{
+        codeHash: this.origin.codeHash,
+        found: this.found,
+        calls: this.#journal.summary,
+        ...end,
+      },
+    });
+  }
+}

@@ -1,0 +1,132 @@
+// What makes the results of a run doubtful. It is stored with the run, so that it is also seen by whoever
+// reads the results the next morning. Prints nothing itself.
+
+import { dirname } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import {
+  damagedFiles,
+  damagedText,
+  type KnownRun,
+  type RunFile,
+  type RunWarning,
+  rerunLimits,
+  statOf,
+  writeRunFile,
+} from "@acme/runs";
+import { spellingFor } from "@acme/runtime/text";
+import { earlierOptions } from "../options/earlier-options.js";
+import type { OpenRun } from "./open-run.js";
+import type { MapOnDisk } from "./plan-run.js";
+
+/** Those of a run once its plan is accepted. */
+export async function warningsOfPlan(map: MapOnDisk, run: OpenRun): Promise<RunWarning[]> {
+  const { known, planned, state } = run;
+  const stored = Array.isArray(state.known.run.warnings) ? state.known.run.warnings : [];
+  if (planned === undefined) return stored;
+  const { warnings, keptRevisions } = planned.compared.plan;
+  const { inputWarnings } = map.options;
+  const revision = known.run.revision ?? 0;
+  // Results of a generator's calls are not in the plan.
+  const isAboutKept = (one: RunWarning) =>
+    map.inputs.isLazy || keptRevisions.has(one.revision as number);
+  const all: RunWarning[] = [
+    ...(inputWarnings?.map((text) => ({ of: "inputs", text }) as const) ??
+      stored.filter((one) => one?.of === "inputs")),
+    ...stored.filter((one) => one?.of === "calls" && isAboutKept(one)),
+    ...warnings.map((text) => ({ of: "files", text }) as const),
+  ];
+  const mixed = await otherInterpreter(map, run);
+  if (mixed === undefined) return all;
+  // It holds for as long as one of the older results stays.
+  return withWarning(all, {
+    of: "calls",
+    text: mixed,
+    revision: Math.min(revision, ...keptRevisions),
+  });
+}
+
+async function otherInterpreter(map: MapOnDisk, run: OpenRun): Promise<string | undefined> {
+  const { python: now, advice } = map.options;
+  const isMixed = run.kept.size > 0 && run.kept.size < map.inputs.count;
+  if (typeof now !== "string" || !isMixed) return undefined;
+  const { python: before } = await earlierOptions(run.known.paths);
+  if (typeof before !== "string" || isSameInterpreter(before, now)) return undefined;
+  const option = spellingFor(advice)("python");
+  return `earlier results were computed by the interpreter ${before}, and later ones by ${now}; ${option} chooses one`;
+}
+
+/** `python` and `python3` of one environment. Links into other folders lead out of a virtual one. */
+const isSameInterpreter = (a: string, b: string): boolean =>
+  dirname(a) === dirname(b) && (a === b || statOf(a)?.ino === statOf(b)?.ino);
+
+/** The same list if it has that text already, or is full. */
+function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] {
+  const isKnown = warnings.some(({ text }) => text === warning.text);
+  return isKnown || warnings.length >= rerunLimits.warnings ? warnings : [...warnings, warning];
+}
+
+/** What has become of files that were found damaged when the run was opened. */
+export function damageNotes({ calls }: OpenRun): string[] {
+  const note = (isKept: boolean, what: string) => {
+    const damaged = damagedFiles(calls.filter(({ newest }) => (newest !== undefined) === isKept));
+    return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${what}`];
+  };
+  return [...note(false, "computed again"), ...note(true, "restored from the container")];
+}
+
+/** `run.json` while a session goes on, in which it gets further warnings. */
+export class StoredRun {
+  #run: RunFile;
+  #warnings: RunWarning[];
+  readonly #path: string;
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor({ run, paths }: KnownRun, warnings: RunWarning[]) {
+    this.#run = run;
+    this.#warnings = warnings;
+    this.#path = paths.run;
+  }
+
+  get warnings(): readonly RunWarning[] {
+    return this.#warnings;
+  }
+
+  get run(): RunFile {
+    return { ...this.#run, warnings: this.#warnings.length === 0 ? undefined : this.#warnings };
+  }
+
+  warn(text: string): void {
+    const revision = this.#run.revision ?? 0;
+    this.#change(withWarning(this.#warnings, { of: "calls", text, revision }));
+  }
+
+  /** Puts what the files show now in place of what they showed before. */
+  replaceFileWarnings(texts: readonly string[]): void {
+    const others = this.#warnings.filter(({ of }) => of !== "files");
+    this.#change([...others, ...texts.map((text) => ({ of: "files", text }) as const)]);
+  }
+
+  #change(warnings: RunWarning[]): void {
+    if (isDeepStrictEqual(warnings, this.#warnings)) return;
+    this.#warnings = warnings;
+    // They are printed too, and a full disk is reported by the results that do not fit.
+    this.#write().catch(() => undefined);
+  }
+
+  /** @throws errors of the file system */
+  async markTidied(): Promise<void> {
+    if (this.#run.tidied) return;
+    this.#run = { ...this.#run, tidied: true };
+    await this.#write();
+  }
+
+  #write(): Promise<unknown> {
+    const writing = this.#writing.then(() => writeRunFile(this.#path, this.run, true));
+    this.#writing = writing.catch(() => undefined);
+    return writing;
+  }
+
+  async written(): Promise<void> {
+    await this.#writing;
+  }
+}

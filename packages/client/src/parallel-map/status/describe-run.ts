@@ -1,0 +1,176 @@
+// A run folder for those who look at it: what is done, what failed, and what is doubtful.
+// Changes nothing and computes nothing.
+
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { inspectFile } from "@acme/hdf5";
+import {
+  type ContainerFields,
+  fieldsIn,
+  findRun,
+  folderOf,
+  givenArguments,
+  holdsNothing,
+  otherTaskId,
+  ownerOf,
+  plainEntries,
+  RunState,
+  type RunTarget,
+  refersToFiles,
+  type WhichRun,
+  warningsOf,
+} from "@acme/runs";
+import { earlierOptions } from "../options/earlier-options.js";
+import { CallUsages } from "../report/call-usages.js";
+import { otherAuthorOf } from "./run-author.js";
+import { type DetachedStatus, statusOf } from "./status.js";
+import { submissionIn } from "./submission.js";
+
+/** The state of a run as recorded on disk; returned by {@link describeRun}. */
+export interface RunDescription {
+  /** Path of the run folder. */
+  readonly folder: string;
+  /** Name of the mapped function. */
+  readonly function: string;
+  /** The function's name, as used in file names. */
+  readonly name: string;
+  /** Start time of the run, in ISO 8601 format. */
+  readonly created: string;
+  /** Name of the user who owns the run; null if it is your own. */
+  readonly owner: string | null;
+  /** How the results are stored. */
+  readonly output: "files" | "single" | "serialized";
+  /** Total number of calls; null until lazy inputs are exhausted. */
+  readonly calls: number | null;
+  /** Number of successful calls. */
+  readonly done: number;
+  /** Number of failed calls. */
+  readonly failed: number;
+  /** Number of calls that are neither done nor failed; null if `calls` is. */
+  readonly missing: number | null;
+  /** Number of results stored as `.msgpack` or `.pickle` files, which {@link readSerialized} reads. */
+  readonly notHdf5: number;
+  /** Fields of object results that the container holds; null if none, as while the run is in progress. */
+  readonly fields: ContainerFields | null;
+  /** The process that is computing the run; null if there is none or it is not visible from here. */
+  readonly computedBy: { readonly host: string; readonly pid: number } | null;
+  /** Status of the detached run; null if it was not detached, or was since resumed in the foreground. */
+  readonly detached: DetachedStatus | null;
+  /** Resource usage of the calls, and what to request next time; null if there is no advice. */
+  readonly advice: string | null;
+  /** What makes its results doubtful, such as an input file that changed while calls ran; usually empty. */
+  readonly warnings: readonly string[];
+  /** Total size of all result files in bytes, including the container. */
+  readonly bytes: number;
+  /** Path of the HDF5 container; null if there is none. */
+  readonly container: string | null;
+  /** Whether the container holds the results (true) or links to the per-call files (false); null if there is none. */
+  readonly holdsResults: boolean | null;
+  /** Number of result files that the container links to but that are missing. */
+  readonly lost: number;
+  /** Shape of `result_0` in the container; null if the results are not stacked. */
+  readonly shape: readonly number[] | null;
+  /** The failed calls in input order, each with its `taskId` if an update made that differ from its index. */
+  readonly failures: readonly {
+    readonly index: number;
+    readonly taskId?: number;
+    readonly error: string;
+  }[];
+  /** Path of the file with the arguments and stack traces of failed calls; null if there is none. */
+  readonly failuresFile: string | null;
+  /** Inputs by argument name: `inputs.subject[17]` belongs to call 17. Null if not recorded or too large. */
+  readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
+  /** Paths of result files, by index of the call. */
+  readonly paths: readonly string[];
+}
+
+/**
+ * Reads the progress, failures and file locations of a run from its folder.
+ *
+ * @param target - the run folder, or the map
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const { done, calls, failures } = await describeRun("results");
+ * console.log(`${done} of ${calls}, ${failures.length} failed`);
+ * ```
+ */
+export async function describeRun(
+  target: RunTarget,
+  which: WhichRun = {},
+): Promise<RunDescription> {
+  const known = await findRun(folderOf(target), which);
+  const { run, paths } = known;
+  const { name, count: calls, created, output = "files" } = run;
+  const state = await RunState.load(known);
+  const all = await state.calls();
+  const results = all.flatMap(({ result }) => result ?? []);
+  const inFiles = results.filter(({ place }) => place !== "container");
+  const failures = all.flatMap(({ failure }, index) =>
+    failure ? { index, ...otherTaskId(known.calls, index), error: failure.error } : [],
+  );
+  const usages = new CallUsages();
+  for (const { id, result } of all) if (result) usages.set(id, result.entry);
+  const ended = results.length + failures.length;
+  const submitted = submissionIn(paths);
+  const owner = submitted ? submitted.otherOwner : otherAuthorOf(known);
+  const held = await inspectFile(paths.container, ["result_0"]);
+  const { count } = state;
+  const given = await givenArguments(known, count);
+  const lost = all.filter(({ entry, newest }) => entry !== undefined && newest === undefined);
+  const isEmpty = await holdsNothing();
+  const objects = inFiles.filter(
+    ({ written }) => !written.file.endsWith(".h5") && !isEmpty(written),
+  );
+  return {
+    folder: paths.folder,
+    function: run.function,
+    name,
+    created,
+    owner: owner ?? null,
+    output,
+    calls,
+    done: results.length,
+    failed: failures.length,
+    missing: calls === null ? null : calls - ended,
+    notHdf5: output === "files" ? objects.length : 0,
+    fields: fieldsIn(held) ?? null,
+    // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
+    computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
+    detached: submitted
+      ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
+      : null,
+    advice: usages.advice({ ...(await earlierOptions(paths)), advice: "shell" }) ?? null,
+    bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
+    container: held === undefined ? null : paths.container,
+    holdsResults: held === undefined ? null : !refersToFiles(held),
+    lost: held && refersToFiles(held) ? lost.length : 0,
+    shape: held?.datasets.find((one) => one.name === "result_0")?.shape ?? null,
+    failures,
+    failuresFile: existsSync(paths.failures) ? paths.failures : null,
+    inputs: given
+      ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
+      : null,
+    paths: inFiles.map(({ folder, written }) => join(folder, written.file)),
+    warnings: warningsOf(run),
+  };
+}
+
+/**
+ * How many calls of a run have ended.
+ *
+ * @returns undefined if there is no run, or it cannot be read
+ */
+export async function countEnded(
+  folder: string,
+  name: string,
+): Promise<Pick<RunDescription, "done" | "failed" | "calls"> | undefined> {
+  try {
+    const known = await findRun(folder, { name });
+    const calls = await (await RunState.load(known)).calls();
+    const [done, failed] = [calls.filter((one) => one.result), calls.filter((one) => one.failure)];
+    return { done: done.length, failed: failed.length, calls: known.run.count };
+  } catch {
+    return undefined;
+  }
+}

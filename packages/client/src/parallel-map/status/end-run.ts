@@ -1,0 +1,195 @@
+// Ends a detached run, whatever the outcome and whoever notices it first: its coordinator, the process
+// that watches it, or a user who cancels it or waits for it.
+
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { constants, existsSync } from "node:fs";
+import { open, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { clustersFolder } from "@acme/credentials";
+import {
+  findRun,
+  folderOf,
+  isLink,
+  isOwned,
+  mainRecords,
+  NoRunError,
+  namesIn,
+  type RunTarget,
+  refreshContainer,
+  refuseLinks,
+  releaseDead,
+  type WhichRun,
+} from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import { give } from "../../command/start-program.js";
+import { detachLimits } from "../../limits.js";
+import { OtherUsersRunError } from "../errors/map-errors.js";
+import { describeRun, type RunDescription } from "./describe-run.js";
+import {
+  logOf,
+  type Request,
+  type RunEnd,
+  read,
+  readJson,
+  requestPath,
+  type Submission,
+  write,
+} from "./records.js";
+import { otherAuthorOf } from "./run-author.js";
+import { type DetachedStatus, hasEnded, jobsOf, statusOf } from "./status.js";
+import { type FoundSubmission, submissionIn } from "./submission.js";
+
+/**
+ * @param run - from `submissionIn` or the private folder, never straight from a run folder
+ * @param ownJob - the job in which this process runs, which ends by itself
+ */
+export async function endRun(run: Submission, end: RunEnd, ownJob?: string): Promise<void> {
+  const jobs = jobsOf(run);
+  // Until the end is recorded, a successor can finish this if the time is up.
+  await jobs?.cancel(({ isCoordinator }) => !isCoordinator);
+  const isThere = isInItsFolder(run);
+  if (isThere && read(run, "-end") === undefined) {
+    // A full disk or a command that cannot start must not keep the run from ending.
+    await conclude(run, end).catch((error: Error) => {
+      standardError.write(
+        `acme: WARNING: while ending the run in ${run.folder}: ${error.message}\n`,
+      );
+    });
+  }
+  await jobs?.cancel(({ name }) => name !== ownJob);
+  try {
+    if (isThere) await write(run, "-end", end);
+  } finally {
+    await removePrivateFiles(run);
+  }
+}
+
+/** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
+const isInItsFolder = (run: Submission): boolean =>
+  ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
+
+async function conclude(run: Submission, end: RunEnd): Promise<void> {
+  const request = readJson<Request>(requestPath(run.kept.folder));
+  await releaseDead(run.records, read(run, "-state") ?? {});
+  await findRun(run.folder, run)
+    .then(refreshContainer)
+    .catch(() => {});
+  if (request?.thenCommand && (await write(run, "-then", true))) await runThen(request, end);
+}
+
+/** Removes the stored environment of a run and the credentials of its clusters. */
+export async function removePrivateFiles({ kept }: Submission): Promise<void> {
+  await remove(kept.folder);
+  for (const name of await namesIn(clustersFolder())) {
+    if (name.startsWith(kept.name)) await remove(join(clustersFolder(), name));
+  }
+}
+
+const remove = (folder: string) => rm(folder, { recursive: true, force: true });
+
+async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
+  const { calls, done, failed, container, advice, warnings } = await describeRun(run.folder, run);
+  const env = {
+    ...run.env,
+    ...{ ACME_RUN_FOLDER: run.folder, ACME_RUN_STATE: state, ACME_CONTAINER: container ?? "" },
+    ...{ ACME_CALLS: `${calls}`, ACME_DONE: `${done}`, ACME_FAILED: `${failed}` },
+  };
+  const head = `${run.folder}: ${state}, ${done} of ${calls} calls done, ${failed} failed`;
+  const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
+  const log = await open(logOf(run), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW);
+  const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
+    ...{ env, cwd: existsSync(run.cwd) ? run.cwd : run.folder },
+    stdio: ["pipe", log.fd, log.fd],
+  });
+  const summary = [head, cause, ...warnings.map((text) => `warning: ${text}`), advice];
+  if (child.stdin) give(child.stdin, `${summary.filter(Boolean).join("\n")}\n`);
+  const [code, signal] = await once(child, "exit");
+  if (code !== 0) await log.write(`acme: ${run.thenCommand} failed with ${signal ?? code}\n`);
+  await log.close();
+}
+
+/**
+ * Cancels a detached run and all its jobs. Finished results are kept, and the run can be resumed.
+ *
+ * @param dir - the run folder, or the map
+ * @returns the final state of the run; a run that had already ended is left unchanged
+ * @throws NoRunError if the run was not detached; OtherUsersRunError if it is another user's; JobClusterError if jobs
+ *   remain in the queue
+ * @example
+ * ```ts
+ * const { done, calls } = await cancelRun("fits");
+ * ```
+ */
+export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const known = await findRun(folderOf(dir), which);
+  const { paths } = known;
+  const run = submissionIn(paths);
+  const owner = run === undefined ? otherAuthorOf(known) : run.otherOwner;
+  if (owner !== undefined) {
+    throw new OtherUsersRunError(
+      paths.folder,
+      owner,
+      "only they can cancel it; nothing was changed",
+    );
+  }
+  if (run === undefined) {
+    throw new NoRunError(
+      paths.folder,
+      "is not detached: stop the process that computes it instead",
+    );
+  }
+  if (read(run, "-end") !== undefined) {
+    await removePrivateFiles(run);
+    return describeRun(dir, which);
+  }
+  refuseLinks(paths);
+  // First, so that a successor that starts now obeys it.
+  await write(run, "-cancel", true);
+  const jobs = jobsOf(run);
+  await jobs?.list();
+  const isRunning = (await statusOf(run)).state === "running";
+  // A coordinator that runs ends the run itself, with all results in the container.
+  const untilMs = performance.now() + (isRunning ? detachLimits.cancelMs : 0);
+  while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.lookMs);
+  await jobs?.cancel(() => true);
+  if (read(run, "-end") === undefined) await endRun(run, { state: "cancelled" });
+  return describeRun(dir, which);
+}
+
+/**
+ * Waits until a run, detached or not, has ended.
+ *
+ * @param dir - the run folder, or the map
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const { detached, failed } = await waitForRun("fits");
+ * console.log(detached?.state, failed);
+ * ```
+ */
+export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
+  const { paths } = await findRun(folderOf(dir), which);
+  const run = submissionIn(paths);
+  if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
+  else await watchUntil(run, () => false);
+  return describeRun(dir, which);
+}
+
+export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
+
+/** Returns when the run has ended or `isEnough` says so. It ends a run that has died unnoticed. */
+export async function watchUntil(run: FoundSubmission, isEnough: () => boolean): Promise<void> {
+  const { lookMs, queueMs } = detachLimits;
+  const startMs = performance.now();
+  for (let askAtMs = 0; !read(run, "-end") && !isEnough(); await sleep(lookMs)) {
+    const nowMs = performance.now();
+    if (nowMs < askAtMs) continue;
+    askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
+    const status = await statusOf(run);
+    if (hasEnded(status) && !read(run, "-end")) return endRun(run, endOf(status));
+  }
+  // Whoever recorded the end may have been killed right afterwards.
+  if (read(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
+}

@@ -1,0 +1,56 @@
+// Finds the detached run of a run folder without trusting the folder's record of it. Paths come from
+// where the run was found and from this user's ACME_HOME; the record contributes a validated name.
+import { realpathSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { clustersFolder } from "@acme/credentials";
+import type { RunPaths } from "@acme/runs";
+import type { KeptCluster } from "../../provide-options.js";
+import { pathOf, type Request, read, readJson, requestPath, type Submission } from "./records.js";
+import { otherOwnerOf } from "./run-author.js";
+
+/** A submission whose paths are safe to write to and to delete. */
+export interface FoundSubmission extends Submission {
+  /** Who submitted it, if that was another user. */
+  readonly otherOwner?: string | undefined;
+  /** The private folder that the record names, if it is not in this ACME_HOME. Only to be read. */
+  readonly keptElsewhere?: string | undefined;
+}
+
+/** Holds the private folder of each detached run of this user. */
+export const privateFolders = (): string => resolve(clustersFolder(), "..", "detached");
+
+/** The name and private folder of the run with this UUID. */
+export function keptOf(id: string): KeptCluster {
+  const name = `run-${id.slice(0, 13)}`;
+  return { name, folder: join(privateFolders(), name) };
+}
+
+const isUuid = (id: unknown): boolean =>
+  typeof id === "string" && /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/.test(id);
+
+/** Undefined if the run was not detached, or is a copy of one that had not ended. */
+export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
+  const { folder, records, name } = paths;
+  const told = read(paths, "");
+  if (told === undefined || !isUuid(told.id)) return undefined;
+  const kept = keptOf(told.id);
+  const request = readJson<Request>(requestPath(kept.folder));
+  // The private record decides, or a folder could claim the jobs and files of another run of this user.
+  const { id, batchSystem, inJob, host, records: place } = request ?? told;
+  const isHere = isSamePlace(place, records);
+  if (!isHere && (request !== undefined || read(paths, "-end") === undefined)) return undefined;
+  const run = { id, kept, folder, records, name, batchSystem, inJob, host };
+  // Some file systems show even a user's own files as those of another.
+  if (request !== undefined) return run;
+  const named: unknown = told.kept?.folder;
+  const keptElsewhere = typeof named === "string" && named !== kept.folder ? named : undefined;
+  return { ...run, keptElsewhere, otherOwner: otherOwnerOf([pathOf(paths, "")]) };
+}
+
+function isSamePlace(one: string, other: string): boolean {
+  try {
+    return realpathSync(one) === realpathSync(other);
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,315 @@
+// The results in a container that holds them itself, so that it can be read at once, by as many as
+// like, and sent alone: told with the result where they are small, else found in its file.
+
+import { join } from "node:path";
+import {
+  type Attributes,
+  arrayOfBytes,
+  asArray,
+  copyDataset,
+  type DatasetSummary,
+  dataset,
+  FileDraft,
+  type FilledGroupNode,
+  type FilledValue,
+  filledGroup,
+  type GroupNode,
+  group,
+  inspectFile,
+  type Member,
+  type NDArray,
+  streamedDataset,
+  textWidth,
+} from "@acme/hdf5";
+import { type CallList, taskIdAt } from "../core/match-calls.js";
+import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import type { FileOutputKind, ResultLayout } from "../files/result-values.js";
+import {
+  arrayOfSmall,
+  type ElementSource,
+  elementsInFile,
+  elementsOf,
+  type SmallArray,
+  stackedElements,
+  stackedShape,
+} from "../files/stacked-arrays.js";
+import { type ArgumentColumn, inputAttributes, inputValues } from "../inputs/given-arguments.js";
+import { storageLimits } from "../limits.js";
+import { forEachFile, type RunPaths } from "../records/run-paths.js";
+import type { UsageColumns } from "../records/usage-columns.js";
+
+/** The result of each call that is done. */
+export type WrittenResults = readonly (WrittenResult | undefined)[];
+
+/** What the container says about a run. */
+export interface ContainerContent {
+  readonly paths: RunPaths;
+  readonly layout: ResultLayout | null;
+  readonly kind: FileOutputKind;
+  readonly count: number;
+  /** The numbers of the calls; everything else here is by position. */
+  readonly calls: CallList;
+  /** By their numbers: calls whose files do not count. */
+  readonly outdated?: ReadonlySet<number> | undefined;
+  readonly attributes: Attributes;
+  /** What the calls were given; undefined if nobody knows any more. */
+  readonly inputs?: readonly ArgumentColumn[] | undefined;
+  /** An entry per call; undefined: nothing is known yet, and everything may come. */
+  readonly results?: WrittenResults | undefined;
+  readonly usages?: UsageColumns | undefined;
+  /** What was encoded of them while the run went on. */
+  readonly early?: EarlyGroups | undefined;
+  /** The user has asked for links to the results instead of a copy. */
+  readonly isLinked?: boolean | undefined;
+}
+
+/** Members of a container, and the calls whose files could not be read. */
+interface HeldMembers {
+  readonly members: Map<string, Member>;
+  readonly lost: ReadonlySet<number>;
+}
+
+/** `comp_<i>/result_<k>`, and a stacked `result_0`. */
+export async function heldMembers(
+  content: ContainerContent,
+  results: WrittenResults,
+): Promise<HeldMembers> {
+  const { paths, layout, early } = content;
+  const members = new Map<string, Member>();
+  // What is known need not be looked for.
+  const isAllKnown = early !== undefined && early.size === results.length;
+  const later = () => results.map((one, i) => (early?.groupOf(i) ? undefined : one));
+  const found = isAllKnown ? [] : await arraysOf(paths.payload, early ? later() : results);
+  if (layout !== null) members.set("result_0", stackOf(layout, found));
+  const components = new Components(content);
+  const lost = new Set<number>();
+  for (let i = 0; i < results.length; i++) {
+    const result = found[i];
+    if (result === undefined && results[i]?.shapes !== undefined && !early?.groupOf(i)) lost.add(i);
+    const member = early?.groupOf(i) ?? (result && components.make(i, result));
+    if (member !== undefined) members.set(`comp_${i}`, await member);
+  }
+  return { members, lost };
+}
+
+function stackOf(layout: ResultLayout, found: readonly (FoundResult | undefined)[]): Member {
+  const sources = found.map((result) => result?.arrays[0]?.elements);
+  const { dtype, blocks } = stackedElements(layout, sources);
+  return streamedDataset({ shape: stackedShape(layout, sources), dtype, blocks });
+}
+
+/** Groups of calls that are encoded while others are made, so that the end of a run has less to do. */
+export class EarlyGroups {
+  readonly draft = new FileDraft();
+  readonly #groups = new Map<number, Member>();
+  readonly #components: Components;
+
+  constructor(content: ContainerContent) {
+    this.#components = new Components(content);
+  }
+
+  /** @returns false for a result that is not small */
+  add(index: number, result: WrittenResult): boolean {
+    if (result.small === undefined || result.small.arrays.length > patternMembersMax) return false;
+    const made = this.#components.make(index, smallResult(result)) as FilledGroupNode;
+    this.#groups.set(index, this.draft.add(made));
+    return true;
+  }
+
+  get size(): number {
+    return this.#groups.size;
+  }
+
+  groupOf(index: number): Member | undefined {
+    return this.#groups.get(index);
+  }
+}
+
+/** Members of a group that is made by a pattern. */
+const patternMembersMax = 32;
+
+/** Makes a group per call; those that are alike but for their numbers are made by one pattern. */
+class Components {
+  readonly #content: ContainerContent;
+  readonly #inputs: readonly ArgumentColumn[];
+  readonly #patterns = new Map<string, GroupNode>();
+
+  constructor(content: ContainerContent) {
+    this.#content = content;
+    this.#inputs = content.inputs ?? [];
+  }
+
+  /** Undefined if the one array over all calls has everything. */
+  make(index: number, result: FoundResult): Member | Promise<Member> | undefined {
+    const from = this.#content.layout === null ? 0 : 1;
+    const arrays = from === 0 ? result.arrays : result.arrays.slice(from);
+    if (from > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
+    const kept = arrays.map((array) => array.kept);
+    if (
+      arrays.length > patternMembersMax ||
+      kept.includes(undefined) ||
+      result.apart !== undefined
+    ) {
+      return this.#group(index, { ...result, arrays });
+    }
+    return this.#byPattern(index, { ...result, arrays }, kept as readonly KeptElements[]);
+  }
+
+  #byPattern(index: number, result: FoundResult, arrays: readonly KeptElements[]): Member {
+    let key = `${result.host} ${result.codeHash}`;
+    for (const { dtype, shape } of arrays) key += ` ${dtype}[${shape}]`;
+    let pattern = this.#patterns.get(key);
+    if (pattern === undefined) {
+      const members = result.arrays.map((array): [string, Member] => [
+        array.name,
+        array.copy() as Member,
+      ]);
+      pattern = group({ members: new Map(members), attributes: this.#attributes(index, result) });
+      this.#patterns.set(key, pattern);
+    }
+    const values: FilledValue[] = arrays.map((array) => array.values);
+    // A whole number below 2^53 in two halves, which no typed array of 64 bits takes as quickly.
+    const id = taskIdAt(this.#content.calls, index);
+    const taskId = Uint32Array.of(id % 2 ** 32, Math.floor(id / 2 ** 32));
+    values.push(taskId, undefined, undefined, undefined);
+    values.push(...inputValues(this.#inputs, index));
+    return filledGroup(pattern, values);
+  }
+
+  async #group(index: number, result: FoundResult): Promise<Member> {
+    const members = new Map<string, Member>();
+    for (const array of result.arrays) {
+      const copied = await array.copy();
+      if (copied !== undefined) members.set(array.name, copied);
+    }
+    return group({ members, attributes: this.#attributes(index, result) });
+  }
+
+  /** As the file of the call has them. */
+  #attributes(index: number, { host, codeHash, apart }: FoundResult): Attributes {
+    const { attributes, paths } = this.#content;
+    return {
+      task_id: asArray(BigInt(taskIdAt(this.#content.calls, index))),
+      host,
+      run_id: String(attributes.run_id),
+      code_hash: codeHash ?? String(attributes.code_hash),
+      ...inputAttributes(this.#inputs, index),
+      ...outputsApart(apart, `${paths.payloadName}/`),
+    };
+  }
+}
+
+/** One array of a result. */
+export interface FoundArray {
+  readonly name: string;
+  /** Where it is little: its type, its shape and all its elements, numbers of float64 in a plain list. */
+  readonly kept?: KeptElements | undefined;
+  /** Its elements; undefined if they cannot be part of a larger array. */
+  readonly elements: ElementSource | undefined;
+  /** A copy for another file. */
+  copy(): Member | undefined | Promise<Member | undefined>;
+}
+
+export interface KeptElements {
+  readonly dtype: string;
+  readonly shape: readonly number[];
+  readonly values: Exclude<FilledValue, string | undefined>;
+}
+
+/** A result as it is on disk. */
+export interface FoundResult {
+  readonly host: string;
+  /** The code that made it, where the result says so. */
+  readonly codeHash: string | undefined;
+  /** Files of outputs that HDF5 cannot hold. */
+  readonly apart?: readonly string[] | undefined;
+  readonly arrays: readonly FoundArray[];
+}
+
+/** The arrays of each result that is HDF5; undefined for the others, and for lost ones. */
+async function arraysOf(
+  payload: string,
+  results: WrittenResults,
+): Promise<(FoundResult | undefined)[]> {
+  const found = new Array<FoundResult | undefined>(results.length);
+  let room: number = storageLimits.stackBytes;
+  const inFiles: number[] = [];
+  for (const [at, result] of results.entries()) {
+    if (result?.small !== undefined) found[at] = smallResult(result);
+    else if (result?.shapes !== undefined) inFiles.push(at);
+  }
+  await forEachFile(inFiles.reverse(), async (at) => {
+    const { file, apart } = results[at] as WrittenResult;
+    const path = join(payload, file);
+    const summary = await inspectFile(path);
+    if (summary === undefined) return;
+    const [host, codeHash] = ["host", "code_hash"].map((name) => summary.attributes.get(name));
+    const arrays = summary.datasets.map((one) => {
+      room -= one.elements?.length ?? 0;
+      return arrayInFile(path, room > 0 ? one : withoutElements(one));
+    });
+    found[at] = { host: String(host ?? ""), codeHash: codeHash as string, apart, arrays };
+  });
+  return found;
+}
+
+function withoutElements({ elements: _, ...summary }: DatasetSummary): DatasetSummary {
+  return summary;
+}
+
+/** What a worker told of a small result. */
+function smallResult({ small, shapes, codeHash }: WrittenResult): FoundResult {
+  const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
+  const found = arrays.map((one, k) => {
+    const shape = shapes?.[k] ?? [];
+    return new KnownArray(`result_${k}`, { ...one, shape }, () => arrayOfSmall(one, shape));
+  });
+  return { host, codeHash, arrays: found };
+}
+
+/** One in memory. There may be a hundred thousand, so that little is made beforehand. */
+class KnownArray implements FoundArray {
+  readonly name: string;
+  readonly #small: SmallArray & { readonly shape: readonly number[] };
+  readonly #array: () => NDArray;
+
+  constructor(
+    name: string,
+    small: SmallArray & { readonly shape: readonly number[] },
+    array: () => NDArray,
+  ) {
+    this.name = name;
+    this.#small = small;
+    this.#array = array;
+  }
+
+  get kept(): KeptElements {
+    const { dtype, shape, values } = this.#small;
+    const isPlain = dtype === "float64" || textWidth(dtype) !== undefined;
+    return {
+      dtype,
+      shape,
+      values: (isPlain ? values : this.#array().data) as KeptElements["values"],
+    };
+  }
+
+  get elements(): ElementSource {
+    return elementsOf(this.#array());
+  }
+
+  copy(): Member {
+    return dataset(this.#array());
+  }
+}
+
+function arrayInFile(path: string, summary: DatasetSummary): FoundArray {
+  const { name, shape, elements, contiguous } = summary;
+  const dtype = summary.dtype ?? summary.textType;
+  if (elements !== undefined && dtype !== undefined) {
+    const array = arrayOfBytes(elements, dtype, shape);
+    return new KnownArray(name, { dtype, shape, values: array.data as never }, () => array);
+  }
+  const copy = () => copyDataset(path, summary);
+  if (contiguous === undefined || dtype === undefined) return { name, elements: undefined, copy };
+  return { name, elements: elementsInFile(path, contiguous.at ?? 0, { shape, dtype }), copy };
+}

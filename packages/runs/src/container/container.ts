@@ -1,0 +1,392 @@
+// The container `<f>.h5` of a run, which people open: with the results in it, or with links to the
+// files of the calls while there are more to come, and where they are not to be there twice.
+
+import { rm, rmdir } from "node:fs/promises";
+import { join } from "node:path";
+import {
+  type Attributes,
+  dataset,
+  externalLink,
+  type FileSummary,
+  file,
+  type GroupNode,
+  group,
+  Hdf5Error,
+  type Member,
+  publishFile,
+  textWidth,
+  type VirtualDatasetNode,
+  virtualDataset,
+} from "@acme/hdf5";
+import { ArgumentError } from "@acme/protocol";
+import { taskIdAt } from "../core/match-calls.js";
+import { OutputExistsError, systemCodeOf } from "../errors.js";
+import { outputsApart, payloadFile, type WrittenResult } from "../files/result-files.js";
+import { commonDtype, type ResultLayout } from "../files/result-values.js";
+import { raggedLengths } from "../files/stacked-arrays.js";
+import type { CallInputs } from "../inputs/call-layout.js";
+import { inputsGroup } from "../inputs/given-arguments.js";
+import { storageLimits } from "../limits.js";
+import { version } from "../records/provenance.js";
+import type { KnownRun, RunFile } from "../records/run-description.js";
+import { namesIn } from "../records/run-paths.js";
+import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
+import { collectFields } from "./field-collector.js";
+import { addFieldGroups } from "./field-groups.js";
+
+/**
+ * Writes the container of a run that begins; links lead nowhere yet.
+ *
+ * @throws OutputExistsError if a file has its name already, Hdf5Error for impossible attributes
+ */
+export async function beginContainer(content: ContainerContent): Promise<void> {
+  const { container } = content.paths;
+  const { tree } = await containerTree({ ...content, results: undefined }, "begun");
+  if (!(await publishFile(container, tree)).published) throw new OutputExistsError(container);
+}
+
+/** Replaces the container of a run that goes on by one that says what is there, and links to it. */
+export async function linkResults(content: ContainerContent): Promise<void> {
+  await replaceContainer(content, "begun");
+}
+
+/**
+ * Puts all results into the container, however large they are.
+ *
+ * @returns whether it has one of every call, so that their files are not needed
+ */
+export const holdResults = (content: ContainerContent): Promise<boolean> =>
+  replaceContainer(content, "copied");
+
+/** `begun`: links alone; `linked`: also the fields of objects, but for large arrays; `copied`: everything. */
+type ContainerForm = "begun" | "linked" | "copied";
+
+async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
+  const { tree, isWhole } = await containerTree(content, form);
+  await publishFile(content.paths.container, tree, { replace: true, checksums: false });
+  return isWhole;
+}
+
+export type LinkReason = "asked" | "disk-full" | "too-large";
+
+/**
+ * Replaces the container at the end of a run.
+ *
+ * @param options - `holds`: the results are to be in it, however large they are
+ * @returns whether the results of every call are in it, and why it has only links, if so
+ */
+export async function endContainer(
+  content: ContainerContent,
+  { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
+): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
+  let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
+  if (holds || (!content.isLinked && hasRoom(content))) {
+    try {
+      return { isWhole: await holdResults(content) };
+    } catch (error) {
+      // Links need next to no room, and what they lead to is there.
+      if (!isDiskFull(error) || content.kind === "single") throw error;
+      linkedBecause = "disk-full";
+    }
+  }
+  await replaceContainer(content, "linked").catch((error: unknown) => {
+    if (!isDiskFull(error)) throw error;
+    linkedBecause = "disk-full";
+    return linkResults(content);
+  });
+  return { isWhole: false, linkedBecause };
+}
+
+const isDiskFull = (error: unknown): boolean =>
+  error instanceof Hdf5Error && error.code === "disk-full";
+
+/** Whether the container of a run with these results is going to get a copy of them, unasked. */
+export function isCopied(
+  run: RunFile,
+  results: readonly WrittenResult[],
+  isLinked: boolean,
+): boolean {
+  const arrays = results.filter(({ shapes }) => shapes !== undefined);
+  // The fields of objects are in every container.
+  if (arrays.length < results.length) return true;
+  if (isLinked) return false;
+  if (run.resultShape !== null && (run.count ?? arrays.length) > storageLimits.viewFiles)
+    return true;
+  const bytes = arrays.reduce((sum, result) => sum + result.bytes, 0);
+  return arrays.length <= storageLimits.componentsHeld && bytes <= storageLimits.containerBytes;
+}
+
+/** Whether the container is to hold the results. */
+function hasRoom({ layout, count, results = [] }: ContainerContent): boolean {
+  const arrays = results.filter((result) => result?.shapes !== undefined) as WrittenResult[];
+  let all = 0;
+  let small = 0;
+  for (const { bytes, shapes = [] } of arrays) {
+    all += bytes;
+    if (bytes <= storageLimits.smallBytes) small += elementsOf(shapes) * elementBytes;
+  }
+  if (layout !== null && !isSafeView(count, results)) return true;
+  if (layout === null && arrays.length > storageLimits.componentsHeld) return false;
+  return all <= storageLimits.containerBytes && small <= storageLimits.componentsBytes;
+}
+
+/** A view shows NaN for the files that a reader cannot open besides the others, and HDF5 has none on text. */
+export const isSafeView = (count: number, results: WrittenResults = []): boolean =>
+  count <= storageLimits.viewFiles && !results.some(isText);
+
+const isText = (result: WrittenResult | undefined): boolean =>
+  textWidth(result?.dtype ?? "float64") !== undefined;
+
+/** Of most types; complex numbers have more, and nobody counts exactly here. */
+const elementBytes = 8;
+
+const elementsOf = (shapes: readonly (readonly number[])[]): number =>
+  shapes.reduce((sum, shape) => sum + shape.reduce((product, size) => product * size, 1), 0);
+
+async function containerTree(
+  content: ContainerContent,
+  form: ContainerForm,
+): Promise<{ readonly tree: GroupNode; readonly isWhole: boolean }> {
+  const { layout, count, attributes, inputs = [], paths } = content;
+  const holds = form === "copied";
+  const results = content.results ?? new Array<undefined>(count).fill(undefined);
+  const { members, lost } = holds
+    ? await heldMembers(content, results)
+    : { members: linkedMembers(content), lost: new Set<number>() };
+  const fields =
+    form === "begun"
+      ? undefined
+      : await collectFields(paths.payload, results, { copiesLarge: holds });
+  const dimension = nameDimensions(members, content);
+  const dimensions = [dimension];
+  const shapes = results.map((result) => result?.shapes?.[0]);
+  const lengths = layout === null ? undefined : raggedLengths(layout, shapes);
+  if (lengths !== undefined) {
+    const data = BigInt64Array.from(lengths, BigInt);
+    members.set("result_0_lengths", dataset(data, { dimensions }));
+  }
+  const completed = Uint8Array.from(results, (result, i) =>
+    Number(result !== undefined && !lost.has(i) && !fields?.lost.has(i)),
+  );
+  const mask = { data: completed, shape: [count], dtype: "bool" };
+  members.set("completed", dataset(mask, { dimensions }));
+  if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, dimension));
+  if (form !== "begun" && content.usages) members.set("usage", usageGroup(content, dimension));
+  const named = fields && {
+    result_fields: JSON.stringify(
+      addFieldGroups(members, fields.columns, { dimension, completed }),
+    ),
+    fields_left_out: JSON.stringify(fields.leftOut),
+  };
+  const isWhole = !completed.includes(0);
+  const whole = isWhole ? { [wholeAttribute]: 1n } : {};
+  const where = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
+  const draft = holds ? content.early?.draft : undefined;
+  const tree = file({ draft, members, attributes: { ...attributes, ...where, ...named } });
+  return { tree, isWhole };
+}
+
+/** NaN where nothing was measured. */
+function usageGroup({ usages, count, calls }: ContainerContent, dimension: string): GroupNode {
+  const column = (name: string, values: readonly number[] = [], unit = 1): [string, Member] => {
+    const at = (_: unknown, i: number) => (values[taskIdAt(calls, i)] ?? Number.NaN) / unit;
+    return [name, dataset(Float64Array.from({ length: count }, at), { dimensions: [dimension] })];
+  };
+  const members = new Map([
+    column("seconds", usages?.ms, 1e3),
+    column("cpu_seconds", usages?.cpuMs, 1e3),
+    column("peak_bytes", usages?.peakBytes),
+  ]);
+  const covers = usages?.inThread
+    ? "CPU time of the calling thread; peak memory of the worker process up to the end of the call"
+    : "the process of the call and all that it started";
+  return group({ members, attributes: { covers } });
+}
+
+/** Which fields of the objects returned by the calls are stored in the container. */
+export interface ContainerFields {
+  /** Fields stored as datasets in the group `results`. */
+  readonly stored: readonly string[];
+  /** Fields that, for some or all calls, are only in the per-call files. */
+  readonly leftOut: readonly string[];
+}
+
+/** Undefined if no call returned an object, or the container does not have them yet. */
+export function fieldsIn(container: FileSummary | undefined): ContainerFields | undefined {
+  const [stored, leftOut] = ["result_fields", "fields_left_out"].map((name) => {
+    const text = container?.attributes.get(name);
+    return typeof text === "string" ? (JSON.parse(text) as string[]) : undefined;
+  });
+  return stored && leftOut && { stored, leftOut };
+}
+
+function linksText({ paths }: ContainerContent, hasView: boolean): string {
+  const missing = hasView ? "; where one is missing, result_0 shows NaN or 0" : "";
+  return (
+    `the files of ${paths.payloadName}/, which have to stay beside this one${missing}. ` +
+    "To have them in this file: npx @acme/acme results FOLDER --consolidate"
+  );
+}
+
+/** Links to the files of calls, and a view over all first results. */
+function linkedMembers(content: ContainerContent): Map<string, Member> {
+  const members = new Map<string, Member>();
+  // Of very many calls only those that are done get a link: writing all would delay the first call.
+  const isHuge = content.count > storageLimits.linksAhead;
+  // A view that may show NaN is no place to leave results for good.
+  const hasView = !isHuge && (!content.isLinked || isSafeView(content.count, content.results));
+  const results = content.results ?? (isHuge ? [] : undefined);
+  const shown = { ...content, layout: hasView ? content.layout : null, results };
+  if (shown.layout !== null) members.set("result_0", viewOfAll(content, shown.layout));
+  for (let i = 0; i < content.count; i++) {
+    const member = linkedCall(shown, i);
+    if (member !== undefined) members.set(`comp_${i}`, member);
+  }
+  return members;
+}
+
+/** One call: its whole file, or with a stacked `result_0` what it returned besides. */
+function linkedCall(content: ContainerContent, i: number): Member | undefined {
+  const { layout, results } = content;
+  const outputs = results?.[i]?.shapes?.length;
+  if (results !== undefined && outputs === undefined) return undefined;
+  const source = sourceOf(content, i);
+  if (layout === null) return externalLink(source, "/");
+  if (outputs === undefined || outputs < 2) return undefined;
+  const apart = outputsApart(results?.[i]?.apart);
+  const count = outputs + Object.keys(apart).length;
+  const names = Array.from({ length: count - 1 }, (_, k) => `result_${k + 1}`);
+  const links = names
+    .filter((name) => !Object.hasOwn(apart, name))
+    .map((name): [string, Member] => [name, externalLink(source, `/${name}`)]);
+  return group({ members: new Map(links) });
+}
+
+function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualDatasetNode {
+  const { count, results = [] } = content;
+  const { slot, stackAt } = layout;
+  const found = results.filter((result) => result?.shapes !== undefined);
+  // Readers convert what they read, so that the type may still change while there is nothing.
+  const common = layout.dtype ?? commonDtype(found.map((result) => result?.dtype ?? "float64"));
+  // HDF5 has no views on text: it shows an error until the run has ended.
+  const dtype = textWidth(common) === undefined ? common : "float64";
+  const growsAt = slot.indexOf(Number.POSITIVE_INFINITY);
+  const lengths = raggedLengths(
+    layout,
+    results.map((result) => result?.shapes?.[0]),
+  );
+  const longest = (lengths ?? []).reduce((most, length) => Math.max(most, length), 0);
+  const withCalls = (size: number, sizes: readonly number[]) => sizes.toSpliced(stackAt, 0, size);
+  const present = slot.map((size, at) => (at === growsAt ? longest : size));
+  const zeros = slot.map(() => 0);
+  const selection = growsAt < 0 ? {} : { selection: { start: zeros, count: slot } };
+  return virtualDataset({
+    shape: withCalls(count, present),
+    maxShape: withCalls(count, slot),
+    dtype,
+    // The file of an outdated result is still there, and must not show.
+    sources: Array.from({ length: count }, (_, i) => i)
+      .filter((i) => results[i] || !content.outdated?.has(taskIdAt(content.calls, i)))
+      .map((i) => ({
+        file: sourceOf(content, i),
+        dataset: "result_0",
+        start: withCalls(i, zeros),
+        count: withCalls(1, slot),
+        ...selection,
+      })),
+  });
+}
+
+const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
+  `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
+
+/** What the user has said of the container. */
+interface ContainerOptions {
+  readonly attributes?: Attributes | undefined;
+  readonly resultDims?: readonly string[] | undefined;
+  readonly units?: string | undefined;
+}
+
+const reserved = [
+  ...["run_id", "user", "host", "command", "code_hash", "inputs_hash", "git_commit", "run_seed"],
+  ...["holds_all", "results_are_in", "result_fields", "fields_left_out"],
+];
+
+/**
+ * What the container of a map says of it, besides who computed it.
+ *
+ * @throws ArgumentError for names that are taken
+ */
+export function ownAttributes(
+  fn: { readonly name: string },
+  { count }: Pick<CallInputs, "count">,
+  { attributes = {}, resultDims, units }: ContainerOptions,
+): Attributes {
+  const own: Attributes = {
+    function: fn.name || "anonymous",
+    n_inputs: BigInt(Number.isFinite(count) ? count : 0),
+    started: new Date().toISOString(),
+    acme_version: version,
+    node_version: process.versions.node,
+    ...(resultDims === undefined ? {} : { result_dims: resultDims }),
+    ...(units === undefined ? {} : { result_units: units }),
+  };
+  const isTaken = (name: string) => Object.hasOwn(own, name) || reserved.includes(name);
+  const taken = Object.keys(attributes).filter(isTaken);
+  if (taken.length === 0) return { ...own, ...attributes };
+  throw new ArgumentError(`attributes: ${taken.join(", ")} is written by acme, use another name`);
+}
+
+/**
+ * Gives `result_0` its dimensions and its unit, and the container a scale for each.
+ *
+ * @returns name of the dimension of the calls
+ */
+function nameDimensions(
+  members: Map<string, Member>,
+  { layout, count, attributes, calls }: ContainerContent,
+): string {
+  const given = attributes.result_dims as readonly string[] | undefined;
+  const usual = (_: unknown, at: number) => (at === stackAt ? "call" : `dim_${at}`);
+  const stackAt = layout?.stackAt ?? 0;
+  const names = given ?? Array.from({ length: (layout?.slot.length ?? 0) + 1 }, usual);
+  const call = names[stackAt] as string;
+  const sizes = new Map([[call, count]]);
+  const whole = members.get("result_0");
+  if (layout !== null && whole !== undefined && "shape" in whole) {
+    for (const [at, name] of names.entries()) sizes.set(name, whole.shape[at] as number);
+    const { result_units: units } = attributes;
+    const own = units === undefined ? {} : { attributes: { units } };
+    members.set("result_0", { ...whole, dimensions: names, ...own } as Member);
+  }
+  for (const [name, length] of sizes) {
+    const indexes = Int32Array.from({ length }, (_, i) => (name === call ? taskIdAt(calls, i) : i));
+    members.set(name, dataset(indexes, { isScale: true }));
+  }
+  return call;
+}
+
+/** Attribute of a container that holds every result there is to be. */
+export const wholeAttribute = "holds_all";
+
+/**
+ * Removes the files of calls that are in the container; what HDF5 cannot hold stays.
+ *
+ * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
+ * @returns how many there were
+ */
+export async function removeCopied(
+  { paths: { payload, name: title }, calls }: KnownRun,
+  { withRemoved }: { readonly withRemoved: boolean },
+): Promise<number> {
+  const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));
+  const copied = (await namesIn(payload)).filter((name) => {
+    const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
+    return isRemoved ? withRemoved : name.endsWith(".h5");
+  });
+  for (const name of copied) await rm(join(payload, name), { force: true });
+  await rmdir(payload).catch((error: unknown) => {
+    if (systemCodeOf(error) !== "ENOTEMPTY" && systemCodeOf(error) !== "ENOENT") throw error;
+  });
+  return copied.length;
+}

@@ -1,0 +1,178 @@
+// Goes through the results that are objects, and keeps what the container needs of each field: single
+// values and small arrays themselves, and of large arrays where they are.
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { isStorableText, type NDArray } from "@acme/hdf5";
+import { sizeOf } from "@acme/runtime/values";
+import type { WrittenResult } from "../files/result-files.js";
+import { hasStorableTexts } from "../files/result-values.js";
+import {
+  copyOf,
+  type ElementSource,
+  elementsInFile,
+  elementsOf,
+  inFixedWidth,
+} from "../files/stacked-arrays.js";
+import { isLittle } from "../inputs/arguments-text.js";
+import { resultLimits, storageLimits } from "../limits.js";
+import { keyOf, type Scalar, scalarOf } from "./fields.js";
+import {
+  arrayIn,
+  hasUnread,
+  type ObjectFile,
+  objectFiles,
+  readFields,
+  type StoredFields,
+} from "./object-files.js";
+
+/** One field of one call. `texts` are too unequal in length for fields of one width. */
+export type Cell =
+  | Scalar
+  | { readonly json: string }
+  | { readonly elements: ElementSource }
+  | { readonly texts: NDArray };
+
+/** One field of all calls. */
+export interface FieldColumn {
+  readonly path: readonly string[];
+  /** By the position of the call; undefined where it has no such field, or null. */
+  readonly cells: (Cell | undefined)[];
+}
+
+/** What the objects among the results of a run hold. */
+export interface CollectedFields {
+  readonly columns: readonly FieldColumn[];
+  /** Names of fields that stay in the files of the calls, for some calls or all. */
+  readonly leftOut: readonly string[];
+  /** Positions of the calls whose files are gone or damaged. */
+  readonly lost: ReadonlySet<number>;
+}
+
+/**
+ * @param options - `copiesLarge` false: large arrays are left out
+ * @returns undefined if all results are HDF5 files
+ */
+export async function collectFields(
+  payload: string,
+  results: readonly (WrittenResult | undefined)[],
+  { copiesLarge }: { readonly copiesLarge: boolean },
+): Promise<CollectedFields | undefined> {
+  const collector = new FieldCollector(copiesLarge);
+  let count = 0;
+  for (const [at, result] of results.entries()) {
+    const files = result === undefined ? [] : objectFiles(payload, result);
+    if (files.length === 0) continue;
+    collector.add(at, files);
+    // Files are read in this thread, which has heartbeats to send.
+    if (++count % resultLimits.callsAtOnce === 0) await nextTurn();
+  }
+  return count === 0 ? undefined : collector.collected;
+}
+
+const unstorable = Symbol("unstorable");
+
+class FieldCollector {
+  readonly #copiesLarge: boolean;
+  readonly #columns = new Map<string, FieldColumn>();
+  readonly #leftOut = new Set<string>();
+  readonly #lost = new Set<number>();
+  #textRoom: number = resultLimits.textBytes;
+  #arrayRoom: number = storageLimits.stackBytes;
+  /** The array that was read again last: it is asked for piece by piece. */
+  #reread: { readonly of: object; readonly elements: ElementSource } | undefined;
+
+  constructor(copiesLarge: boolean) {
+    this.#copiesLarge = copiesLarge;
+  }
+
+  get collected(): CollectedFields {
+    // A field that is null wherever it is not left out would show as a column of nothing.
+    const columns = [...this.#columns.values()].filter(
+      ({ path, cells }) => !this.#leftOut.has(path.join(".")) || cells.some((c) => c !== undefined),
+    );
+    return { columns, leftOut: [...this.#leftOut], lost: this.#lost };
+  }
+
+  add(at: number, files: readonly ObjectFile[]): void {
+    let all: StoredFields[];
+    try {
+      all = files.map((file) => readFields(file));
+    } catch {
+      this.#lost.add(at);
+      return;
+    }
+    for (const [k, stored] of all.entries()) {
+      for (const [index, { path }] of stored.fields.entries()) {
+        const cell = this.#cellOf(files[k] as ObjectFile, stored, index);
+        const column = cell === unstorable ? undefined : this.#columnOf(path);
+        if (column !== undefined) column.cells[at] = cell as Cell | undefined;
+        else if (this.#leftOut.size < resultLimits.fields) this.#leftOut.add(path.join("."));
+      }
+    }
+  }
+
+  #columnOf(path: readonly string[]): FieldColumn | undefined {
+    const key = keyOf(path);
+    const isNew = !this.#columns.has(key) && this.#columns.size < resultLimits.fields;
+    if (isNew) this.#columns.set(key, { path, cells: [] });
+    return this.#columns.get(key);
+  }
+
+  #cellOf(file: ObjectFile, stored: StoredFields, index: number) {
+    const value = stored.fields[index]?.value;
+    if (value === undefined || value === null) return undefined;
+    const scalar = scalarOf(value);
+    if (scalar !== undefined && typeof scalar !== "string") return scalar;
+    if (scalar !== undefined && isStorableText(scalar))
+      return this.#keepText(scalar, scalar.length);
+    const array = scalar === undefined ? arrayIn(value) : undefined;
+    if (array !== undefined && hasStorableTexts(array)) {
+      return this.#arrayCell(inFixedWidth(array), { file, stored, index });
+    }
+    if (!isLittle(value, resultLimits.jsonBytes)) return unstorable;
+    const json = JSON.stringify(value);
+    return this.#keepText({ json }, json.length);
+  }
+
+  #keepText(cell: Cell, bytes: number): Cell | typeof unstorable {
+    if (bytes > this.#textRoom) return unstorable;
+    this.#textRoom -= bytes;
+    return cell;
+  }
+
+  #arrayCell(array: NDArray, place: FieldPlace): Cell | typeof unstorable {
+    const { data, shape, dtype } = array;
+    const { file, stored, index } = place;
+    if (dtype === "str") return this.#keepText({ texts: array }, data.join("").length);
+    const isTyped = ArrayBuffer.isView(data);
+    const bytes = isTyped ? data.byteLength : sizeOf(shape) * Number(dtype.slice(1));
+    if (bytes > storageLimits.smallBytes && !this.#copiesLarge) return unstorable;
+    const start = isTyped ? stored.unread.get(data.buffer) : undefined;
+    if (isTyped && start !== undefined) {
+      return { elements: elementsInFile(file.path, start + data.byteOffset, array) };
+    }
+    if (bytes <= this.#arrayRoom && !hasUnread(stored.fields[index]?.value, stored)) {
+      this.#arrayRoom -= bytes;
+      // A view would keep the whole file in memory.
+      return { elements: elementsOf({ ...array, data: copyOf(data) }) };
+    }
+    return { elements: this.#readAgain(file, index, { shape, dtype }) };
+  }
+
+  /** For an array that does not lie in its file as HDF5 has it, and is not kept in memory. */
+  #readAgain(file: ObjectFile, index: number, kind: Omit<ElementSource, "read">): ElementSource {
+    const read = (at: number, into: Uint8Array) => {
+      if (this.#reread?.of !== kind) {
+        const array = arrayIn(readFields(file, { readsAll: true }).fields[index]?.value);
+        this.#reread = { of: kind, elements: elementsOf(inFixedWidth(array as NDArray)) };
+      }
+      this.#reread.elements.read(at, into);
+    };
+    return { ...kind, read };
+  }
+}
+
+interface FieldPlace {
+  readonly file: ObjectFile;
+  readonly stored: StoredFields;
+  readonly index: number;
+}

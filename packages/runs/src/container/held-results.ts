@@ -1,0 +1,113 @@
+// The results that a container holds itself, of which it may have the only copy. Reads what
+// `container.ts` writes, by the positions of the calls. Changes nothing.
+import { statSync } from "node:fs";
+import {
+  type DatasetSummary,
+  type FileSummary,
+  type GroupIndex,
+  indexGroups,
+  inspectFile,
+  type NDArray,
+  readDataset,
+} from "@acme/hdf5";
+import type { KnownRun } from "../records/run-description.js";
+import { wholeAttribute } from "./container.js";
+import { StackedReader } from "./stacked-reader.js";
+
+/** Only views have elements that are in no one place. */
+export const refersToFiles = ({ hasLinks, datasets }: FileSummary): boolean =>
+  hasLinks || datasets.some(({ name, contiguous }) => name === "result_0" && !contiguous);
+
+/** What reads the arrays of single calls. */
+interface Readers {
+  readonly groups: GroupIndex | undefined;
+  readonly stacked: StackedReader | undefined;
+}
+
+export class HeldResults {
+  /** It has the result of every call. */
+  readonly isWhole: boolean;
+  /** Of calls that it has a place for. */
+  readonly count: number;
+  readonly #known: KnownRun;
+  /** Undefined if it is whole. */
+  readonly #completed: NDArray["data"] | undefined;
+  readonly #holdsArrays: boolean;
+  /** Tells it from one that has replaced it. */
+  readonly #stamp: string;
+  #readers: Promise<Readers> | undefined;
+
+  private constructor(known: KnownRun, summary: FileSummary, completed: NDArray | undefined) {
+    const { attributes } = summary;
+    this.isWhole = attributes.get(wholeAttribute) === 1n;
+    this.count = Number(attributes.get("n_inputs") ?? 0);
+    this.#known = known;
+    this.#completed = completed?.data;
+    this.#holdsArrays =
+      this.isWhole || (!attributes.has("results_are_in") && !refersToFiles(summary));
+    this.#stamp = stampOf(known.paths.container);
+  }
+
+  /** Undefined unless there is a container of this run and revision, whose positions are its calls'. */
+  static async open(known: KnownRun): Promise<HeldResults | undefined> {
+    const { run, paths } = known;
+    const summary = await inspectFile(paths.container, ["result_0", "completed"]);
+    if (summary?.attributes.get("run_id") !== run.runId) return undefined;
+    const revision = summary.attributes.get("inputs_revision") ?? 0n;
+    if (revision !== BigInt(run.revision ?? 0)) return undefined;
+    const mask = summary.datasets.find(({ name }) => name === "completed");
+    const isWhole = summary.attributes.get(wholeAttribute) === 1n;
+    const completed = mask && !isWhole ? await readDataset(paths.container, mask) : undefined;
+    return new HeldResults(known, summary, completed);
+  }
+
+  /** Whether it shows a call as done: by its arrays, by its fields, or by a link. */
+  shows(at: number): boolean {
+    return this.isWhole ? at < this.count : this.#completed?.[at] === 1;
+  }
+
+  /** Whether it has a copy of the arrays of a call. */
+  holds(at: number): boolean {
+    return this.#holdsArrays && this.shows(at);
+  }
+
+  readers(): Promise<Readers> {
+    this.#readers ??= (async () => ({
+      groups: await indexGroups(this.#known.paths.container),
+      stacked: await StackedReader.open(this.#known),
+    }))();
+    return this.#readers;
+  }
+
+  async #datasetsAt(at: number): Promise<readonly DatasetSummary[]> {
+    const { groups } = await this.readers();
+    return (await groups?.([`comp_${at}`]))?.get(`comp_${at}`) ?? [];
+  }
+
+  /** The shapes of the arrays of a call; none if its result is an object. */
+  async shapesAt(at: number): Promise<(readonly number[])[]> {
+    const { stacked } = await this.readers();
+    const own = (await this.#datasetsAt(at)).map(({ shape }) => shape);
+    return stacked ? [stacked.shapeAt(at), ...own] : own;
+  }
+
+  /** Some arrays of a call. @throws Error if the container has been replaced */
+  async arraysAt(at: number, names: readonly string[]): Promise<Map<string, NDArray>> {
+    const { container } = this.#known.paths;
+    const { stacked } = await this.readers();
+    const arrays = new Map<string, NDArray>();
+    const first = names.includes("result_0") && stacked?.read([at]);
+    if (first) arrays.set("result_0", first.get(at) as NDArray);
+    for (const one of arrays.size < names.length ? await this.#datasetsAt(at) : []) {
+      if (!names.includes(one.name)) continue;
+      arrays.set(one.name, (await readDataset(container, one)) as NDArray);
+    }
+    if (stampOf(container) === this.#stamp) return arrays;
+    throw new Error(`${container} has been replaced meanwhile`);
+  }
+}
+
+function stampOf(path: string): string {
+  const { ino, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
+  return `${ino} ${mtimeMs}`;
+}

@@ -1,0 +1,103 @@
+// Reads the results of single calls back from the array `result_0` of a container that holds it.
+// Which calls have a result is not known here.
+import {
+  arrayOfBytes,
+  type DatasetSummary,
+  type Dtype,
+  inspectFile,
+  missingElement,
+  type NDArray,
+  readDataset,
+  readInto,
+} from "@acme/hdf5";
+import { sizeOf } from "@acme/runtime/values";
+import type { ResultLayout } from "../files/result-values.js";
+import { storageLimits } from "../limits.js";
+import type { KnownRun } from "../records/run-description.js";
+
+interface StoredStack {
+  readonly path: string;
+  readonly whole: DatasetSummary;
+  readonly layout: ResultLayout;
+  /** Of each result, where they differ. */
+  readonly lengths: NDArray | undefined;
+}
+
+export class StackedReader {
+  /** So many neighbours may be read together. */
+  readonly callsAtOnce: number;
+  readonly #stack: StoredStack;
+  readonly #dtype: Dtype;
+  readonly #elementBytes: number;
+  /** Of one result, padded. */
+  readonly #slot: readonly number[];
+  readonly #growsAt: number;
+
+  /** @returns undefined unless the container has such an array */
+  static async open({ rules: { layout }, paths }: KnownRun): Promise<StackedReader | undefined> {
+    const path = paths.container;
+    const found = layout && (await inspectFile(path, ["result_0", "result_0_lengths"]));
+    const [whole, ragged] = found?.datasets ?? [];
+    const lengths = ragged && (await readDataset(path, ragged));
+    return layout && whole ? new StackedReader({ path, whole, layout, lengths }) : undefined;
+  }
+
+  private constructor(stack: StoredStack) {
+    const { whole, layout } = stack;
+    this.#stack = stack;
+    this.#dtype = (whole.dtype ?? whole.textType) as Dtype;
+    this.#elementBytes = missingElement(this.#dtype).length;
+    this.#slot = whole.shape.toSpliced(layout.stackAt, 1);
+    this.#growsAt = layout.slot.indexOf(Number.POSITIVE_INFINITY);
+    this.callsAtOnce = storageLimits.stackBytes / (sizeOf(this.#slot) * this.#elementBytes);
+  }
+
+  /** Of what one call returned, which may be shorter than the others. */
+  shapeAt(position: number): readonly number[] {
+    const length = this.#stack.lengths?.data[position];
+    return length === undefined ? this.#slot : this.#slot.with(this.#growsAt, Number(length));
+  }
+
+  /** @param positions - in ascending order */
+  read(positions: readonly number[]): Map<number, NDArray> {
+    const { path, whole, layout } = this.#stack;
+    const { shape, contiguous } = whole;
+    const { stackAt } = layout;
+    const [first = 0, last = 0] = [positions[0], positions.at(-1)];
+    // Each result is one piece of this size for every index of the dimensions in front of the calls.
+    const pieceBytes = sizeOf(shape.slice(stackAt + 1)) * this.#elementBytes;
+    const rows = sizeOf(shape.slice(0, stackAt));
+    const strideBytes = (shape[stackAt] as number) * pieceBytes;
+    const spanBytes = (last - first + 1) * pieceBytes;
+    const results = positions.map(() => Buffer.alloc(rows * pieceBytes));
+    // Several rows in one read: with the calls as the last dimension a row is a single element.
+    const together = Math.max(
+      1,
+      Math.min(rows, Math.floor(storageLimits.blockBytes / (strideBytes || 1))),
+    );
+    const block = Buffer.allocUnsafe((together - 1) * strideBytes + spanBytes);
+    for (let from = 0; from < rows; from += together) {
+      const count = Math.min(together, rows - from);
+      const start = (contiguous?.at ?? 0) + from * strideBytes + first * pieceBytes;
+      readInto(path, start, block.subarray(0, (count - 1) * strideBytes + spanBytes));
+      for (const [k, at] of positions.entries()) {
+        for (let row = 0; row < count; row++) {
+          const begin = row * strideBytes + (at - first) * pieceBytes;
+          block.copy(results[k] as Buffer, (from + row) * pieceBytes, begin, begin + pieceBytes);
+        }
+      }
+    }
+    return new Map(positions.map((at, k) => [at, this.#cropped(results[k] as Buffer, at)]));
+  }
+
+  #cropped(padded: Buffer, position: number): NDArray {
+    const shape = this.shapeAt(position);
+    if (this.#growsAt < 0) return arrayOfBytes(padded, this.#dtype, shape);
+    const [room = 0, used = 0] = [this.#slot, shape].map(
+      (sizes) => sizeOf(sizes.slice(this.#growsAt)) * this.#elementBytes,
+    );
+    const lines = sizeOf(shape.slice(0, this.#growsAt));
+    for (let i = 0; i < lines; i++) padded.copyWithin(i * used, i * room, i * room + used);
+    return arrayOfBytes(padded.subarray(0, lines * used), this.#dtype, shape);
+  }
+}

@@ -1,0 +1,125 @@
+// Adds up what workers have recorded: which files each result was made from, which files the run itself
+// writes, and which calls have started again. Reads no files.
+import { addTo, getOrInsert } from "@acme/runtime/values";
+import {
+  anyCall,
+  type FileRead,
+  type FilesLine,
+  type ObservedLine,
+  type PythonEnvironment,
+} from "./observed-lines.js";
+
+/** What the successful attempts of a call have read. There are several if a worker was lost. */
+export interface ObservedCall {
+  readonly revision: number;
+  readonly named: FileRead[];
+  readonly reads: FileRead[];
+  /** The lasting files of its process, and how many of them there were when it ended. */
+  readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
+  /** The files that it wrote, or may have. */
+  readonly outputs: string[];
+}
+
+/** Who has seen a file change. */
+interface Changes {
+  /** The revision in which each call saw it last. */
+  readonly calls: Map<number, number>;
+  /** One call has seen it in two revisions, which is no coincidence. */
+  isRepeated: boolean;
+}
+
+export class Observations {
+  /** By the number of the call, for its latest revision. */
+  readonly calls = new Map<number, ObservedCall>();
+  /** By revision: the hashes that each module had. */
+  readonly modules = new Map<number, Map<string, Set<string>>>();
+  readonly environments = new Map<number, PythonEnvironment[]>();
+  readonly wrote = new Set<string>();
+  readonly appeared = new Set<string>();
+  readonly changed = new Map<string, Changes>();
+  /** Files that several calls of one revision have written, such as a log. */
+  readonly commonOutputs = new Set<string>();
+  readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
+  readonly #lasting = new Map<string, FileRead[]>();
+  /** By call and revision: the attempts that may have written something. */
+  readonly #starts = new Map<number, Map<number, number>>();
+
+  add(line: ObservedLine): void {
+    if ("cwd" in line) {
+      this.#addFiles(line);
+      return;
+    }
+    const starts = getOrInsert(this.#starts, line.i, () => new Map<number, number>());
+    starts.set(
+      line.revision,
+      (starts.get(line.revision) ?? 0) + (line.state === "started" ? 1 : -1),
+    );
+  }
+
+  #addFiles(line: FilesLine): void {
+    const { i, revision, process, wrote = [], appeared = [], changed = [] } = line;
+    for (const path of wrote) this.wrote.add(path);
+    for (const path of appeared) this.appeared.add(path);
+    for (const path of changed) this.#addChange(path, line);
+    this.#addCode(line);
+    const ofProcess = process === undefined ? [] : getOrInsert(this.#lasting, process, () => []);
+    for (const read of line.lasting ?? []) ofProcess.push(read);
+    const before = this.calls.get(i);
+    if (line.state === "failed" || i === anyCall || revision < (before?.revision ?? 0)) return;
+    const call: ObservedCall =
+      before?.revision === revision
+        ? before
+        : { revision, named: [], reads: [], lasting: [], outputs: [] };
+    for (const read of line.named ?? []) call.named.push(read);
+    for (const read of line.reads ?? []) call.reads.push(read);
+    for (const path of [...wrote, ...appeared, ...changed]) {
+      call.outputs.push(path);
+      const writer = this.#lastWriters.get(path);
+      if (writer?.revision === revision && writer.i !== i) this.commonOutputs.add(path);
+      this.#lastWriters.set(path, { i, revision });
+    }
+    if (ofProcess.length > 0) call.lasting.push([ofProcess, ofProcess.length]);
+    this.calls.set(i, call);
+  }
+
+  #addChange(path: string, { i, revision }: FilesLine): void {
+    const changes = getOrInsert(this.changed, path, (): Changes => {
+      return { calls: new Map(), isRepeated: false };
+    });
+    changes.isRepeated ||= (changes.calls.get(i) ?? revision) !== revision;
+    changes.calls.set(i, revision);
+  }
+
+  #addCode({ revision, modules = [], environment }: FilesLine): void {
+    if (environment !== undefined) addTo(this.environments, revision, environment);
+    for (const [path, sha256] of modules) {
+      const ofRevision = getOrInsert(this.modules, revision, () => new Map());
+      getOrInsert(ofRevision, path, () => new Set()).add(sha256);
+    }
+  }
+
+  /** What a result was made from, if anything was recorded. */
+  of(id: number, revision: number): ObservedCall | undefined {
+    const call = this.calls.get(id);
+    return call?.revision === revision ? call : undefined;
+  }
+
+  /** Whether a later attempt may have rewritten the files that a result of this revision has made. */
+  hasRestarted(id: number, revision: number): boolean {
+    if ((this.calls.get(id)?.revision ?? 0) > revision) return true;
+    return [...(this.#starts.get(id) ?? [])].some(
+      ([later, count]) => later > revision && count > 0,
+    );
+  }
+
+  /** Each version of a file that Python has opened for some call. */
+  *reads(): Generator<FileRead> {
+    for (const { reads } of this.calls.values()) yield* reads;
+    for (const reads of this.#lasting.values()) yield* reads;
+  }
+
+  /** The modules that any call has imported. */
+  modulePaths(): Set<string> {
+    return new Set([...this.modules.values()].flatMap((modules) => [...modules.keys()]));
+  }
+}

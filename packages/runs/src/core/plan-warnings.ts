@@ -1,0 +1,55 @@
+// Says what makes the results doubtful that a plan keeps. It is told the doubts, and finds none itself.
+// Reads no files.
+import { getOrInsert } from "@acme/runtime/values";
+import type { PythonEnvironment } from "./observed-lines.js";
+import type { CallsByReason, PlanMap } from "./plan.js";
+import { firstOf, reasonTexts } from "./plan-text.js";
+
+interface Doubts {
+  /** Results that are kept although something has changed. */
+  readonly doubtful: CallsByReason;
+  readonly vanished: ReadonlySet<string>;
+  /** Files that changed while calls ran, and are taken to be their output. */
+  readonly guessedOutputs: readonly string[];
+  /** Those that the results were made in. */
+  readonly environments: readonly PythonEnvironment[];
+}
+
+export function planWarnings(
+  { shown, spell }: Pick<PlanMap, "shown" | "spell">,
+  { doubtful, vanished, guessedOutputs, environments }: Doubts,
+): string[] {
+  const warnings: string[] = [];
+  const listed = (paths: Iterable<string>) => firstOf([...paths].map(shown), ", ");
+  if (doubtful.size > 0) {
+    const what = firstOf(reasonTexts(doubtful), "; ");
+    warnings.push(`some results are outdated (${what}): ${spell("update")} computes them again`);
+  }
+  if (guessedOutputs.length > 0) {
+    warnings.push(
+      `${listed(guessedOutputs)} changed while calls ran, and so counts as output. If it is input, ` +
+        `declare it with ${spell("needs")}; otherwise ${spell("ignore")} ends this warning`,
+    );
+  }
+  const mixed = mixedVersions(environments);
+  if (mixed.length > 0) {
+    warnings.push(`results were computed with different versions of ${firstOf(mixed, "; ")}`);
+  }
+  if (vanished.size > 0) {
+    warnings.push(`input files deleted since their results were computed: ${listed(vanished)}`);
+  }
+  return warnings;
+}
+
+/** `numpy (1.26.4, 2.1.0)` */
+function mixedVersions(environments: readonly PythonEnvironment[]): string[] {
+  const versions = new Map<string, Set<string>>();
+  for (const { version, packages } of environments) {
+    for (const [name, one] of Object.entries({ Python: version, ...packages })) {
+      getOrInsert(versions, name, () => new Set()).add(one);
+    }
+  }
+  return [...versions].flatMap(([name, all]) =>
+    all.size > 1 ? `${name} (${[...all].join(", ")})` : [],
+  );
+}

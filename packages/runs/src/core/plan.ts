@@ -1,0 +1,328 @@
+// Decides which results of a run are kept for a map, which calls are made, and why. Each plan compares the
+// fingerprints of the results anew, so a result that no call has replaced counts again after an undone edit.
+// Reads and changes nothing.
+
+import { addTo } from "@acme/runtime/values";
+import { hasSameContent } from "./file-versions.js";
+import {
+  type FileChange,
+  type FileFacts,
+  type FileGroup,
+  type Fingerprint,
+  Fingerprints,
+} from "./fingerprints.js";
+import { type CallList, type MatchedCalls, taskIdAt } from "./match-calls.js";
+import { planWarnings } from "./plan-warnings.js";
+
+/** The newest complete result of a call, whether or not it counts. */
+export interface ResultFacts {
+  /** The revision of the plan under which it was made. */
+  readonly revision: number;
+  readonly codeHash: string;
+  /** When its call ended. */
+  readonly endedMs: number;
+}
+
+/** What a run folder holds. */
+export interface PlanState {
+  /** Of the last accepted plan. */
+  readonly revision: number;
+  readonly accepted: Pick<CallList, "pending" | "forced">;
+  /** By the numbers of their calls, also of removed ones. */
+  readonly results: ReadonlyMap<number, ResultFacts>;
+  readonly files: FileFacts;
+  /** No file has been recorded for the run yet, so its results are taken to be of the present ones. */
+  readonly hasNoFileTable: boolean;
+}
+
+/** What a map asks for. */
+export interface PlanMap {
+  /** Of the calls that are known in advance. */
+  readonly count: number;
+  readonly calls: MatchedCalls;
+  readonly code: {
+    /** The `code_hash` of new results. */
+    readonly version: string;
+    /** How that code differs from the last accepted. */
+    readonly change: string | undefined;
+    /** How it differs from that of older results, if nobody has said that those may stay. */
+    readonly doubt: string | undefined;
+  };
+  /** The files that a call names or needs, by its position. */
+  readonly groupsAt: (at: number) => readonly FileGroup[];
+  /** By position: says which declared output of a call has been deleted. */
+  readonly missingProducts: ReadonlyMap<number, string>;
+  /** By position, for calls that return to the inputs: their declared outputs. */
+  readonly products: ReadonlyMap<number, readonly string[]>;
+  readonly update: boolean;
+  readonly acceptsNewCode: boolean;
+  /** The numbers of calls to make again. */
+  readonly redo: ReadonlySet<number>;
+  /** A path as messages show it. */
+  readonly shown: (path: string) => string;
+  /** An option as the user would write it. */
+  readonly spell: (option: "needs" | "update" | "ignore") => string;
+}
+
+/** The numbers of calls, by a reason in words. */
+export type CallsByReason = Map<string, number[]>;
+
+export interface Plan {
+  /** How many calls keep their results. */
+  readonly kept: number;
+  /** How many have arguments that the run never had. */
+  readonly added: number;
+  /** How many the run had that failed, never ended, or were started again. */
+  readonly unfinished: number;
+  /** How many are no longer among the inputs. */
+  readonly removed: number;
+  /** The calls whose results are computed again. */
+  readonly outdated: CallsByReason;
+  /** Results that are kept although they are outdated, for reasons that stop a plain resume. */
+  readonly blocking: CallsByReason;
+  /** The same for files of the code, whose changes the user may accept. */
+  readonly blockingCode: readonly string[];
+  readonly warnings: readonly string[];
+  /** The revisions that kept results are of. */
+  readonly keptRevisions: ReadonlySet<number>;
+  /** What is stored with the plan when it is accepted. */
+  readonly pending: readonly number[];
+  readonly forced: readonly (readonly [id: number, revision: number])[];
+  /** The files whose present versions belong to it. */
+  readonly newVersions: readonly string[];
+  /** Results have to be told from those of the last accepted plan, so this one needs a new revision. */
+  readonly isRevised: boolean;
+}
+
+/** Whether a result counts under the plan that was accepted with this revision and these pending calls. */
+export const countsUnder = (
+  accepted: { readonly revision: number; readonly pending: Pick<ReadonlySet<number>, "has"> },
+  id: number,
+  revision: number,
+): boolean => revision >= accepted.revision || !accepted.pending.has(id);
+
+export function plan(state: PlanState, map: PlanMap): Plan {
+  return new Planner(state, map).plan();
+}
+
+/** Why a result is not what the map would compute now. */
+interface Staleness {
+  readonly reason: string;
+  /** `forced`: no undoing of edits helps. */
+  readonly of: "forced" | "file" | "code";
+  /** What becomes of it when the result is kept. Another version of the function is refused elsewhere. */
+  readonly unheeded: "blocks" | "warns" | "silent";
+}
+
+class Planner {
+  readonly #state: PlanState;
+  readonly #map: PlanMap;
+  readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
+  readonly #forced: Map<number, number>;
+  /** By position; undefined for a call without a result. */
+  readonly #prints: (Fingerprint | undefined)[] = [];
+  readonly #files: Fingerprints;
+  readonly #outdated: CallsByReason = new Map();
+  readonly #blocking: CallsByReason = new Map();
+  readonly #blockingCode = new Set<string>();
+  readonly #doubtful: CallsByReason = new Map();
+  readonly #pending: number[] = [];
+  readonly #keptRevisions = new Set<number>();
+  /** Each group once, and whether a call that is to be made has it. */
+  readonly #groups = new Map<FileGroup, boolean>();
+  #unfinished = 0;
+  /** Some result is to count that does not now, or the other way round. */
+  #changesResults = false;
+
+  constructor(state: PlanState, map: PlanMap) {
+    this.#state = state;
+    this.#map = map;
+    this.#accepted = { revision: state.revision, pending: new Set(state.accepted.pending) };
+    this.#forced = new Map(state.accepted.forced);
+    for (let at = 0; at < map.count; at++) {
+      const id = taskIdAt(map.calls, at);
+      const result = state.results.get(id);
+      // An earlier version knew of a removed call only the last revision that had it.
+      const revision = result && Math.min(result.revision, map.calls.returned.get(id) ?? Infinity);
+      this.#prints.push(
+        revision === undefined ? undefined : { id, revision, groups: map.groupsAt(at) },
+      );
+    }
+    const prints = this.#prints.filter((print) => print !== undefined);
+    this.#files = new Fingerprints(state.files, prints);
+  }
+
+  plan(): Plan {
+    const { calls, count, code } = this.#map;
+    for (let at = 0; at < count; at++) {
+      const isKept = this.#judge(at);
+      if (!isKept) this.#pending.push(taskIdAt(calls, at));
+      for (const group of this.#prints[at]?.groups ?? this.#map.groupsAt(at)) {
+        this.#groups.set(group, !isKept || this.#groups.get(group) === true);
+      }
+    }
+    const { newVersions, hasOtherFiles } = this.#newVersions();
+    // How many calls a generator has is not known, so some may be left.
+    const hasOtherCode = code.change !== undefined && (this.#pending.length > 0 || count === 0);
+    const { results } = this.#state;
+    return {
+      kept: count - this.#pending.length,
+      added: calls.added.size,
+      unfinished: this.#unfinished,
+      removed: calls.dropped.length,
+      outdated: this.#outdated,
+      blocking: this.#blocking,
+      blockingCode: [...this.#blockingCode],
+      keptRevisions: this.#keptRevisions,
+      warnings: planWarnings(this.#map, {
+        doubtful: this.#doubtful,
+        vanished: this.#files.vanished,
+        guessedOutputs: this.#guessedOutputs(),
+        environments: [...this.#keptRevisions].flatMap(
+          (revision) => this.#state.files.observations.environments.get(revision) ?? [],
+        ),
+      }),
+      pending: this.#pending,
+      forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
+      newVersions,
+      isRevised: this.#changesResults || hasOtherFiles || hasOtherCode,
+    };
+  }
+
+  /** @returns whether the call at this position keeps its result */
+  #judge(at: number): boolean {
+    const { calls, redo } = this.#map;
+    const id = taskIdAt(calls, at);
+    const print = this.#prints[at];
+    const result = this.#state.results.get(id);
+    const hasCounted = result !== undefined && countsUnder(this.#accepted, id, result.revision);
+    if (!print || !result || this.#state.files.observations.hasRestarted(id, result.revision)) {
+      if (!calls.added.has(id)) this.#unfinished += 1;
+      // A worker that was given up may still deliver a result, which is not the one asked for.
+      if (redo.has(id)) this.#force(id);
+      this.#changesResults ||= hasCounted;
+      return false;
+    }
+    const causes = this.#causes(at, print, result);
+    const cause = causes.find((one) => !hasCounted || this.#actsOn(one));
+    this.#changesResults ||= hasCounted === (cause !== undefined);
+    if (cause === undefined) {
+      this.#keptRevisions.add(result.revision);
+      for (const one of causes) this.#noteKept(id, one);
+      return true;
+    }
+    const isBack = calls.returned.has(id);
+    if (redo.has(id) || (isBack && causes.some(({ of }) => of === "forced"))) this.#force(id);
+    addTo(this.#outdated, cause.reason, id);
+    return false;
+  }
+
+  #force(id: number): void {
+    this.#forced.set(id, this.#state.revision + 1);
+    this.#changesResults = true;
+  }
+
+  #actsOn({ of }: Staleness): boolean {
+    const { update, acceptsNewCode } = this.#map;
+    return of === "forced" || (update && !(of === "code" && acceptsNewCode));
+  }
+
+  #noteKept(id: number, { of, unheeded, reason }: Staleness): void {
+    if (unheeded === "silent" || (of === "code" && this.#map.acceptsNewCode)) return;
+    if (unheeded === "warns") addTo(this.#doubtful, reason, id);
+    else if (of === "code") this.#blockingCode.add(reason);
+    else addTo(this.#blocking, reason, id);
+  }
+
+  /** The first that a plan acts on is the reason that it gives. */
+  #causes(at: number, print: Fingerprint, result: ResultFacts): Staleness[] {
+    const { redo, missingProducts, calls, shown } = this.#map;
+    const { id, revision } = print;
+    const causes: Staleness[] = [];
+    const force = (reason: string) => causes.push({ of: "forced", unheeded: "warns", reason });
+    const file = this.#files.fileChange(print);
+    // Its line has a later revision than it is of, so no later plan could find this change.
+    if (file && revision < result.revision) force(`${shown(file.path)} changed`);
+    else if (file) causes.push(this.#changeOf("file", file));
+    const missing = missingProducts.get(at);
+    if (missing !== undefined) causes.push({ of: "file", unheeded: "blocks", reason: missing });
+    const overwritten = calls.returned.has(id) && this.#overwrittenOutput(at, id, result);
+    if (overwritten) force(`${shown(overwritten)} was overwritten`);
+    causes.push(...this.#codeCauses(print, result));
+    if (redo.has(id) || result.revision < (this.#forced.get(id) ?? 0)) force("asked for");
+    return causes;
+  }
+
+  #codeCauses(print: Fingerprint, { codeHash }: ResultFacts): Staleness[] {
+    const { version, change, doubt } = this.#map.code;
+    const file = this.#files.codeChange(print);
+    const ofFile = file === undefined ? [] : [this.#changeOf("code", file)];
+    if (codeHash !== version) {
+      const reason = change ?? doubt ?? "made by an earlier version of the code";
+      return [
+        { of: "code", unheeded: doubt === undefined ? "silent" : "warns", reason },
+        ...ofFile,
+      ];
+    }
+    const path = this.#files.changedModule(print.revision);
+    return path ? [...ofFile, this.#changeOf("code", { path, isStrict: false })] : ofFile;
+  }
+
+  #changeOf(of: Staleness["of"], { path, isStrict }: FileChange): Staleness {
+    return {
+      of,
+      unheeded: isStrict ? "blocks" : "warns",
+      reason: `${this.#map.shown(path)} changed`,
+    };
+  }
+
+  /** While a call was not among the inputs, one with other arguments may have written its files. */
+  #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultFacts) {
+    const { observations, present } = this.#state.files;
+    const outputs = observations.of(id, revision)?.outputs ?? [];
+    const written = outputs.filter((path) => !observations.commonOutputs.has(path));
+    return [...(this.#map.products.get(at) ?? []), ...written].find(
+      (path) => Math.floor(present.get(path)?.mtimeMs ?? 0) > endedMs,
+    );
+  }
+
+  #newVersions(): { newVersions: string[]; hasOtherFiles: boolean } {
+    const { files, hasNoFileTable } = this.#state;
+    const newVersions = new Set<string>();
+    let hasOtherFiles = false;
+    for (const [group, isPending] of this.#groups) {
+      const paths = group.files.filter((path) => this.#files.counts(path, group));
+      for (const path of group.listing === undefined ? paths : [...paths, group.listing]) {
+        const [latest, now] = [files.table.latest(path), files.present.get(path)];
+        if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
+        // A named file that came after its calls had ended was probably written by them.
+        const isFirst =
+          latest === undefined &&
+          (hasNoFileTable || group.listing !== undefined || group.kind === "needed");
+        // A change of the code that was accepted is not to be refused the next time.
+        const isUsed = isPending || (group.kind === "code" && latest !== undefined);
+        if (isUsed || isFirst) newVersions.add(path);
+        hasOtherFiles ||= isUsed && latest !== undefined;
+      }
+    }
+    return { newVersions: [...newVersions], hasOtherFiles };
+  }
+
+  /** Declaring such a file settles what it is. */
+  #guessedOutputs(): string[] {
+    const { observations, isIgnored } = this.#state.files;
+    if (observations.changed.size === 0) return [];
+    const filesOf = (isNeeded: boolean) =>
+      [...this.#groups.keys()].flatMap(({ kind, files }) =>
+        (kind === "needed") === isNeeded ? files : [],
+      );
+    // Of a file that Python has opened, the version that was read is known.
+    const settled = new Set([
+      ...filesOf(true),
+      ...Array.from(observations.reads(), ([path]) => path),
+    ]);
+    return [...new Set(filesOf(false))].filter(
+      (path) => this.#files.isDoubtfulOutput(path) && !settled.has(path) && !isIgnored(path),
+    );
+  }
+}

@@ -1,0 +1,111 @@
+// The `.msgpack` files of a run: the frames of one encoded value, as a msgpack list of binaries. Large
+// frames are written without a copy, and can be located without being read.
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { type PublishOptions, publishBytes, readInto } from "@acme/hdf5";
+import { totalBytes } from "@acme/runtime/values";
+import { storageLimits } from "../limits.js";
+
+/** msgpack's first bytes of lists and binaries, by the number of bytes that their length takes. */
+const listMarks = new Map([
+  [2, 0xdc],
+  [4, 0xdd],
+]);
+const binaryMarks = new Map([
+  [1, 0xc4],
+  [2, 0xc5],
+  [4, 0xc6],
+]);
+/** A list of up to 15 entries has its length in this byte. */
+const shortListMark = 0x90;
+
+/** @throws RangeError for a length that msgpack cannot state */
+function header(marks: ReadonlyMap<number, number>, length: number): Buffer {
+  if (marks === listMarks && length < 16) return Buffer.of(shortListMark + length);
+  const [width, mark] = [...marks].find(([bytes]) => length < 256 ** bytes) ?? [];
+  if (width === undefined) throw new RangeError(`it has an array of ${length} bytes, above 4 GiB`);
+  const bytes = Buffer.alloc(1 + width, mark);
+  bytes.writeUIntBE(length, 1, width);
+  return bytes;
+}
+
+/** The content of a file of frames, piece after piece. */
+export function frameParts(frames: readonly Uint8Array[]): Uint8Array[] {
+  const framed = frames.flatMap((frame) => [header(binaryMarks, frame.length), frame]);
+  const parts = [header(listMarks, frames.length), ...framed];
+  return totalBytes(parts) <= storageLimits.smallBytes ? [Buffer.concat(parts)] : parts;
+}
+
+/** The last frame of a result that Python returned as a tuple. Decoders ignore it. */
+export const tupleFrame: Uint8Array = Buffer.from("acme tuple 1\n");
+
+/** Publishes frames durably. */
+export async function writeFrames(
+  path: string,
+  frames: readonly Uint8Array[],
+  options: PublishOptions = {},
+): Promise<void> {
+  await publishBytes(path, frameParts(frames), options);
+}
+
+/** All bytes of a small file, or the first ones of a larger one. */
+export interface FileStart {
+  readonly path: string;
+  readonly bytes: Buffer;
+  /** Of the whole file. */
+  readonly size: number;
+}
+
+/** In this thread: for a small file that is several times quicker than the thread pool. */
+export function readStart(path: string): FileStart {
+  const fd = openSync(path, "r");
+  try {
+    const { size } = fstatSync(fd);
+    const bytes = Buffer.allocUnsafe(Math.min(size, storageLimits.smallBytes));
+    return { path, size, bytes: bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)) };
+  } finally {
+    closeSync(fd);
+  }
+}
+
+/** A range of a file. */
+export interface FilePart {
+  readonly at: number;
+  readonly length: number;
+}
+
+/** @throws Error if the file ends before */
+export function readPart({ path, bytes, size }: FileStart, { at, length }: FilePart): Uint8Array {
+  if (at + length <= bytes.length) return bytes.subarray(at, at + length);
+  if (at + length > size) throw new Error("it is truncated");
+  return readInto(path, at, new Uint8Array(length));
+}
+
+/** Where the frames are. @throws Error if the file is cut, or of another kind */
+export function locateFrames(file: FileStart): FilePart[] {
+  let at = 0;
+  const take = (length: number) => {
+    at += length;
+    return readPart(file, { at: at - length, length }).reduce((sum, byte) => sum * 256 + byte, 0);
+  };
+  const takeLength = (marks: ReadonlyMap<number, number>) => {
+    const mark = take(1);
+    if (marks === listMarks && (mark & 0xf0) === shortListMark) return mark - shortListMark;
+    for (const [width, known] of marks) if (mark === known) return take(width);
+    throw new Error("it is not a msgpack list of binaries");
+  };
+  const frames: FilePart[] = [];
+  for (let left = takeLength(listMarks); left > 0; left--) {
+    const length = takeLength(binaryMarks);
+    frames.push({ at, length });
+    at += length;
+  }
+  if (at !== file.size)
+    throw new Error(at > file.size ? "it is truncated" : "it has bytes after its end");
+  return frames;
+}
+
+/** @throws errors of the file system; Error if the file is cut, or of another kind */
+export function readFrames(path: string): Uint8Array[] {
+  const file = readStart(path);
+  return locateFrames(file).map((frame) => readPart(file, frame));
+}

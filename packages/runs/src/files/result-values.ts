@@ -1,0 +1,347 @@
+// From what a function returned to arrays, by ACME's rules: a list of plain values is one, any
+// other list is one per element, and `resultShape` says what shape each has. Knows no files.
+
+import {
+  asArray,
+  convert,
+  Hdf5Error,
+  isStorableText,
+  type NDArray,
+  parseDtype,
+  textWidth,
+} from "@acme/hdf5";
+import { ArgumentError } from "@acme/protocol";
+import { type Wording, worded } from "@acme/runtime/text";
+import { ResultShapeError, ResultValueError } from "../errors.js";
+
+const brand = Symbol.for("acme.tuple");
+
+/**
+ * Marks several return values of one call, each stored as its own dataset: `result_0`, `result_1`, … A plain list is
+ * split this way only if it contains an array; a list of numbers is one dataset.
+ *
+ * @returns the same values as a list, which is what `output: "memory"` yields
+ * @example
+ * ```ts
+ * const meanAndCount = (xs: number[]) => tuple(mean(xs), xs.length);
+ * await new ParallelMap(meanAndCount, each(subjects)).compute(); // result_0 and result_1
+ * ```
+ */
+export function tuple<const T extends readonly unknown[]>(...results: T): T {
+  return Object.defineProperty(results, brand, { value: true }) as T;
+}
+
+/** Whether a list was made by {@link tuple}, by any copy of this package. */
+const isTuple = (value: unknown): value is readonly unknown[] =>
+  Array.isArray(value) && brand in value;
+
+const pythonTuple = Symbol.for("acme.pythonTuple");
+
+/**
+ * Marks a list as what a Python function has returned as a tuple, whose members are columns of the table.
+ *
+ * @param names - of a named tuple
+ */
+export const markPythonTuple = <T extends readonly unknown[]>(
+  list: T,
+  names: readonly string[] = [],
+): T => Object.defineProperty(list, pythonTuple, { value: names });
+
+/** @returns no names for a plain tuple; undefined for any other value */
+export const pythonTupleNames = (value: unknown): readonly string[] | undefined =>
+  Array.isArray(value) ? Reflect.get(value, pythonTuple) : undefined;
+
+/** The outputs that leave files of ours. */
+export type FileOutputKind = "files" | "single" | "serialized";
+
+/** How results are stored, if they are. */
+export interface StorageRules {
+  readonly layout: ResultLayout | null;
+  readonly dtype: string | null;
+  /** Default: `"files"`. */
+  readonly kind?: FileOutputKind | undefined;
+}
+
+/** Shape of the stacked results: `null` is the call axis, `Infinity` a length that varies between results. */
+export type ResultShape = readonly (number | null)[];
+
+/** How results become one array. */
+export interface ResultLayout {
+  /** Shape of one result; one entry may be `Infinity`. */
+  readonly slot: readonly number[];
+  /** Where the dimension of the calls goes among those of a result. */
+  readonly stackAt: number;
+  /** numpy name of the element type; null: that of the results. */
+  readonly dtype: string | null;
+}
+
+/**
+ * Checks what the user wants of the shape of results.
+ *
+ * @throws ArgumentError unless there is one null, at most one Infinity, else whole numbers
+ */
+export function resultLayout(shape: ResultShape, dtype: string | null): ResultLayout {
+  const wrong = (why: string) =>
+    new ArgumentError((spell) => `${spell("resultShape")} ${shapeText(shape)}: ${why}`);
+  if (!Array.isArray(shape))
+    throw new ArgumentError((spell) => `${spell("resultShape")} is not a list of dimensions`);
+  const stackAt = shape.indexOf(null);
+  const slot = shape.filter((size) => size !== null);
+  if (slot.length !== shape.length - 1) {
+    throw wrong("exactly one dimension must be null, the one along which results are stacked");
+  }
+  if (slot.filter((size) => size === Number.POSITIVE_INFINITY).length > 1) {
+    throw wrong("only one dimension may be Infinity");
+  }
+  const isSize = (size: unknown) =>
+    size === Number.POSITIVE_INFINITY || (Number.isSafeInteger(size) && (size as number) >= 0);
+  if (!slot.every(isSize)) throw wrong("dimensions must be non-negative integers");
+  return { slot, stackAt, dtype };
+}
+
+/** Names of datasets and groups that are in every container. */
+const taken = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
+
+/** @throws ArgumentError unless there is a name of its own for each dimension */
+export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
+  const wrong = (why: Wording) =>
+    new ArgumentError(
+      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${worded(why, spell)}`,
+    );
+  if (!Array.isArray(names) || names.length !== shape?.length) {
+    throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);
+  }
+  if (new Set(names).size < names.length) throw wrong("dimension names must be unique");
+  const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || taken.test(name));
+  if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} is not a valid dimension name`);
+}
+
+/** @throws ArgumentError if numpy has no such type, or it is none of numbers */
+export function resultDtype(name: string): string {
+  try {
+    const dtype = parseDtype(name);
+    if (dtype !== "str" && textWidth(dtype) === undefined) return dtype;
+  } catch (cause) {
+    throw new ArgumentError((spell) => `${spell("resultDtype")}: ${(cause as Error).message}`, {
+      cause,
+    });
+  }
+  throw new ArgumentError(
+    (spell) => `${spell("resultDtype")} "${name}" is text: give a numeric type`,
+  );
+}
+
+/** Whether a result of this shape has its place in the stack. */
+export function fitsSlot({ slot }: ResultLayout, shape: readonly number[]): boolean {
+  if (shape.length !== slot.length) return false;
+  return slot.every((size, at) => size === Number.POSITIVE_INFINITY || size === shape[at]);
+}
+
+/** The shape of a result that comes as one flat list of so many elements; undefined: it has none. */
+function filledSlot({ slot }: ResultLayout, count: number): readonly number[] | undefined {
+  const fixed = slot.filter((size) => size !== Number.POSITIVE_INFINITY);
+  const product = fixed.reduce((all, size) => all * size, 1);
+  if (fixed.length === slot.length) return product === count ? slot : undefined;
+  const rest = count / product;
+  if (!Number.isSafeInteger(rest)) return undefined;
+  return slot.map((size) => (size === Number.POSITIVE_INFINITY ? rest : size));
+}
+
+/** Most that a number takes as text. */
+const numberChars = 24;
+
+/** The type of an array over results of these types: theirs, or one that has room for all. */
+export function commonDtype(dtypes: Iterable<string | undefined>): string {
+  const all = [...new Set(dtypes)].filter((dtype) => dtype !== undefined);
+  const [only = "float64"] = all;
+  if (all.length <= 1) return only;
+  if (all.some((dtype) => textWidth(dtype) !== undefined)) {
+    // Where some calls give numbers, these are written out.
+    const widths = all.map((dtype) => textWidth(dtype) ?? numberChars);
+    return `${all.some((dtype) => dtype.startsWith("S")) ? "S" : "A"}${Math.max(...widths)}`;
+  }
+  if (all.some((dtype) => dtype.startsWith("complex"))) return "complex128";
+  const isWhole = all.every((dtype) => /^u?int|^bool/.test(dtype));
+  return isWhole && !all.includes("uint64") ? "int64" : "float64";
+}
+
+/** `"[28, 28]"`, `"[] (a single value)"`. */
+function shapeText(shape: ResultShape): string {
+  return shape.length === 0 ? "[] (a single value)" : `[${Array.from(shape, String).join(", ")}]`;
+}
+
+export interface ValueRules {
+  /** Number of the call, for messages. */
+  readonly index: number;
+  /** Results are stacked: their shape is checked, and plain values stay scalars. */
+  readonly layout: ResultLayout | null;
+  /** Element type of the first dataset; null: as it comes. */
+  readonly dtype: string | null;
+  /** Texts may be stacked too; in memory only numbers are. */
+  readonly texts?: boolean;
+}
+
+/**
+ * The arrays `result_0`, `result_1`, … of one returned value.
+ *
+ * @returns undefined for what HDF5 cannot hold: null, objects, mixed or ragged lists, text with a NUL
+ * @throws ResultShapeError, ResultValueError
+ */
+export function resultArrays(value: unknown, rules: ValueRules): NDArray[] | undefined {
+  const found = storedOutputs(value, rules);
+  return found?.others.size === 0 ? (found.arrays as NDArray[]) : undefined;
+}
+
+/** What becomes of the outputs of one call. */
+export interface StoredOutputs {
+  /** By their numbers; undefined for what is among the others. */
+  readonly arrays: readonly (NDArray | undefined)[];
+  /** What HDF5 cannot hold, by number. */
+  readonly others: ReadonlyMap<number, unknown>;
+}
+
+/**
+ * The same where objects may stand among the outputs: the others are arrays all the same.
+ *
+ * @returns undefined where HDF5 holds nothing of the value, or it is one list that HDF5 has no form for
+ * @throws ResultShapeError, ResultValueError
+ */
+export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs | undefined {
+  const { index, layout } = rules;
+  const outputs = outputsOf(value, layout);
+  const arrays = outputs.map((output) => plainArray(output, index));
+  const others = new Map<number, unknown>();
+  for (let k = 0; k < arrays.length; k++) if (arrays[k] === undefined) others.set(k, outputs[k]);
+  if (others.size > 0 && !areSeveral(value, outputs, arrays)) return undefined;
+  if (layout !== null && others.has(0)) return undefined;
+  const first = layout === null ? arrays[0] : inSlot(arrays[0], layout, index);
+  if (first === undefined) return { arrays, others };
+  const isOwn = layout === null || isTyped(outputs[0]) || (rules.texts && first.dtype === "str");
+  const dtype = rules.dtype ?? (isOwn ? first.dtype : "float64");
+  return { arrays: [converted(first, dtype, index), ...arrays.slice(1)], others };
+}
+
+/**
+ * Whether a value is a list of equally long lists of numbers, which many mean as a matrix; by ACME's rules
+ * each list is an output.
+ */
+export function isListOfRows(value: unknown): boolean {
+  if (!Array.isArray(value) || value.length < 2 || isTuple(value)) return false;
+  const rows: readonly unknown[] = value;
+  const [first] = rows;
+  const isRow = (row: unknown) =>
+    Array.isArray(row) &&
+    row.length === (first as readonly unknown[]).length &&
+    row.every((x) => typeof x === "number");
+  return Array.isArray(first) && first.length > 0 && rows.every(isRow);
+}
+
+/**
+ * Whether a list with something that HDF5 cannot hold is a list of outputs, and not one value: it has an
+ * object in it, or an array of a type of its own, and something that HDF5 can hold.
+ */
+function areSeveral(
+  value: unknown,
+  outputs: readonly unknown[],
+  arrays: readonly (NDArray | undefined)[],
+): boolean {
+  if (arrays.every((array) => array === undefined)) return false;
+  const isObject = (output: unknown) =>
+    typeof output === "object" && output !== null && !Array.isArray(output);
+  return isTuple(value) || outputs.some(isObject);
+}
+
+/** One entry per dataset. */
+function outputsOf(value: unknown, layout: ResultLayout | null): readonly unknown[] {
+  if (isTuple(value)) return value;
+  if (!Array.isArray(value)) return layout === null && isPlain(value) ? [[value]] : [value];
+  if (layout === null) return value.every(isPlain) ? [value] : value;
+  // A list is a list of outputs, as in ACME, unless only the list as a whole can fill the slot.
+  const rank = layout.slot.length;
+  const [whole, first] = [shapeOf(value), shapeOf(value[0])];
+  const isFlat = ([count, ...more]: readonly number[]) =>
+    count !== undefined && more.length === 0 && filledSlot(layout, count) !== undefined;
+  if (first.length !== rank && whole.length === rank) {
+    return isFlat(first) && !fitsSlot(layout, whole) ? value : [value];
+  }
+  return rank > 1 && isFlat(whole) && value.every(isPlain) ? [value] : value;
+}
+
+function isPlain(value: unknown): boolean {
+  const type = typeof value;
+  return type === "number" || type === "string" || type === "boolean" || type === "bigint";
+}
+
+/** As far as first elements tell. */
+function shapeOf(value: unknown): readonly number[] {
+  if (Array.isArray(value)) return [value.length, ...shapeOf(value[0])];
+  if (typeof value !== "object" || value === null) return [];
+  if (ArrayBuffer.isView(value)) return [(value as Float64Array).length];
+  return "shape" in value && Array.isArray(value.shape) ? value.shape : [];
+}
+
+/** Whether the elements have a type of their own; plain numbers have none. */
+function isTyped(value: unknown): boolean {
+  if (ArrayBuffer.isView(value)) return true;
+  if (Array.isArray(value)) return isTyped(value[0]);
+  if (typeof value !== "object" || value === null) return false;
+  return "dtype" in value || ("data" in value && isTyped(value.data));
+}
+
+/** What HDF5 cannot hold is kept in another format; a wrong array is an error of the function. */
+const unstorable = new Set(["unsupported-value", "mixed-array", "ragged-array"]);
+
+function plainArray(output: unknown, index: number): NDArray | undefined {
+  try {
+    const array = asArray(output);
+    return hasStorableTexts(array) ? array : undefined;
+  } catch (error) {
+    if (!(error instanceof Hdf5Error)) throw error;
+    if (unstorable.has(error.code)) return undefined;
+    throw new ResultValueError(index, error.message, error);
+  }
+}
+
+export const hasStorableTexts = ({ data }: NDArray): boolean =>
+  !Array.isArray(data) || data.every((text) => typeof text !== "string" || isStorableText(text));
+
+function inSlot(first: NDArray | undefined, layout: ResultLayout, index: number): NDArray {
+  if (first !== undefined && fitsSlot(layout, first.shape)) return first;
+  const [count, ...more] = first?.shape ?? [];
+  const shape = count === undefined || more.length > 0 ? undefined : filledSlot(layout, count);
+  if (first !== undefined && shape !== undefined) return { ...first, shape };
+  const got = first === undefined ? "of an empty list" : shapeText(first.shape);
+  throw new ResultShapeError(index, shapeText(layout.slot), got);
+}
+
+function converted(array: NDArray, dtype: string, index: number): NDArray {
+  try {
+    return convert(array, dtype);
+  } catch (error) {
+    if (!(error instanceof Hdf5Error)) throw error;
+    throw new ResultValueError(index, whyNot(error, dtype), error);
+  }
+}
+
+function whyNot({ code, message, fields }: Hdf5Error, dtype: string): Wording {
+  if (code !== "lossy-conversion") return message;
+  const { value, from, index: at } = fields;
+  if (value === undefined) {
+    const kind = from === "str" ? "text" : from;
+    return (spell) =>
+      `it is ${kind}, which does not convert to ${dtype}; convert it before it is returned, or ` +
+      `compute without ${spell("resultShape")} and ${spell("resultDtype")} to keep it as it is`;
+  }
+  return (spell) =>
+    `element ${at} (${value}) cannot be converted exactly from ${from} to ${dtype}; ` +
+    `give another ${spell("resultDtype")}, or round it before it is returned`;
+}
+
+/** A value that only Python knows, as the pickle that a file gets. */
+export class PickledResult {
+  readonly bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+  }
+}

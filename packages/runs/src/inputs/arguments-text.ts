@@ -1,0 +1,119 @@
+// The arguments of a call in a few words, for messages and files, whatever they are and however large.
+// Must not know why they are shown.
+import { inspect } from "node:util";
+import { shortenMiddle } from "@acme/runtime/text";
+import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { storageLimits } from "../limits.js";
+
+/** Arguments as a person reads them, shortened in the middle: paths differ at their ends. */
+export function argumentsText(args: readonly unknown[]): string {
+  const texts = args.map((value) => valueText(value, 1, storageLimits.argumentTextChars));
+  return shortenMiddle(texts.join(", "), storageLimits.argumentsChars);
+}
+
+/** The same for a file, in which every path is whole; only large data is shortened. */
+export function wholeArgumentsText(args: readonly unknown[]): string {
+  const { argumentsBytes } = storageLimits;
+  const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
+  const textOf = (value: unknown) =>
+    isLittle(value, argumentsBytes)
+      ? inspect(withFloatsShown(value), all)
+      : valueText(value, 1, argumentsBytes);
+  return args.map(textOf).join(", ");
+}
+
+/** A copy of little, plain data in which `inspect` shows `1.0` instead of `[Number: 1]`. */
+function withFloatsShown(value: unknown): unknown {
+  if (isWholeFloat(value)) return { [inspect.custom]: () => floatText(value) };
+  if (Array.isArray(value)) return value.map(withFloatsShown);
+  if (!isPlainObject(value)) return value;
+  const fields = Object.entries(value).map(([name, field]) => [name, withFloatsShown(field)]);
+  return Object.fromEntries(fields);
+}
+
+/** Arguments for a file of JSON: themselves where they are little and plain, else their text. */
+export function argumentsRecord(args: readonly unknown[]): readonly unknown[] | string {
+  try {
+    return isLittle(args, storageLimits.argumentsBytes) ? args : wholeArgumentsText(args);
+  } catch {
+    return wholeArgumentsText(args);
+  }
+}
+
+/** Whether a value would take no more bytes as JSON, and come back from it as it is. */
+export function isLittle(value: unknown, bytes: number): boolean {
+  try {
+    return value !== undefined && bytesLeft(value, bytes) > 0;
+  } catch {
+    return false;
+  }
+}
+
+/** `inspect` would tell every field of an object, which takes seconds where there are many. */
+function valueText(value: unknown, depth: number, chars: number): string {
+  try {
+    if (typeof value === "string")
+      return inspect(shortenMiddle(value, chars), { breakLength: Infinity });
+    if (isWholeFloat(value)) return floatText(value);
+    if (depth >= 0 && Array.isArray(value)) return listText(value, depth, chars);
+    if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth, chars);
+    const isInner = Array.isArray(value) || isPlainObject(value);
+    const rest = {
+      maxArrayLength: storageLimits.argumentEntries,
+      maxStringLength: chars,
+      breakLength: Infinity,
+    };
+    return inspect(value, { depth: isInner ? -1 : 0, ...rest });
+  } catch {
+    // Getters, and what classes say of themselves, are the user's code.
+    return `[${typeof value}]`;
+  }
+}
+
+function listText(list: readonly unknown[], depth: number, chars: number): string {
+  const shown = list.slice(0, storageLimits.argumentEntries);
+  const texts = shown.map((value) => valueText(value, depth - 1, chars));
+  const more = list.length - shown.length;
+  if (more > 0) texts.push(`... ${more} more item${more > 1 ? "s" : ""}`);
+  return texts.length === 0 ? "[]" : `[ ${texts.join(", ")} ]`;
+}
+
+function fieldsText(
+  fields: Readonly<Record<string, unknown>>,
+  depth: number,
+  chars: number,
+): string {
+  const texts: string[] = [];
+  for (const name in fields) {
+    if (texts.length === storageLimits.argumentFields) {
+      texts.push("...");
+      break;
+    }
+    const title = /^[A-Za-z_$][\w$]*$/.test(name) ? name : inspect(name);
+    texts.push(`${title}: ${valueText(fields[name], depth - 1, chars)}`);
+  }
+  return texts.length === 0 ? "{}" : `{ ${texts.join(", ")} }`;
+}
+
+/**
+ * Looks at no more than there is room for, so that neither large nor circular values take long.
+ *
+ * @returns 0 or less for what is larger, or would not come back from JSON as it is
+ */
+function bytesLeft(value: unknown, bytes: number): number {
+  if (value === null || typeof value === "boolean") return bytes - 5;
+  if (typeof value === "number") return Number.isFinite(value) ? bytes - 8 : 0;
+  if (isWholeFloat(value)) return bytesLeft(value.valueOf(), bytes);
+  if (typeof value === "string") return bytes - value.length - 2;
+  let left = bytes - 2;
+  if (Array.isArray(value)) {
+    for (let i = 0; i < value.length && left > 0; i++) left = bytesLeft(value[i], left);
+    return left;
+  }
+  if (!isPlainObject(value)) return 0;
+  for (const name in value) {
+    left = bytesLeft(value[name], left - name.length - 2);
+    if (left <= 0) break;
+  }
+  return left;
+}

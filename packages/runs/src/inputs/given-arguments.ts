@@ -1,0 +1,277 @@
+// What calls were given, as one column per argument, for the container and for those who ask. Bounded; where
+// it is shown, others decide.
+
+import { isDeepStrictEqual } from "node:util";
+import {
+  type Attributes,
+  asArray,
+  dataset,
+  type FilledValue,
+  type GroupNode,
+  group,
+  isStorableText,
+  type Member,
+  type NDArray,
+  repeatedDataset,
+  textWidth,
+} from "@acme/hdf5";
+import { shortenEnd } from "@acme/runtime/text";
+import { isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { inFixedWidth } from "../files/stacked-arrays.js";
+import { storageLimits } from "../limits.js";
+import { argumentsText, isLittle } from "./arguments-text.js";
+import type { ArgumentSource, CallInputs } from "./call-layout.js";
+import { areLazy, rawNumber } from "./call-layout.js";
+
+/** One argument of all calls. */
+export interface ArgumentColumn {
+  readonly name: string;
+  /** An entry per call; a single one, without a dimension, where all calls got the same. */
+  readonly array: NDArray;
+  /** The texts are JSON. */
+  readonly isJson: boolean;
+}
+
+/** A value that is neither a number nor a text. */
+interface Json {
+  readonly json: string;
+}
+
+type Entry = number | bigint | string | Json | undefined;
+
+function entryOf(value: unknown): Entry {
+  if (typeof value === "number" || typeof value === "bigint") return value;
+  if (isWholeFloat(value)) return value.valueOf();
+  if (typeof value === "string" && isStorableText(value)) return cut(value);
+  return { json: rawNumber(value) ?? jsonOf(value) };
+}
+
+const cut = (text: string): string => shortenEnd(text, storageLimits.inputChars);
+
+function jsonOf(value: unknown): string {
+  const isTyped = ArrayBuffer.isView(value) && !(value instanceof DataView);
+  const isShort = isTyped && (value as Uint8Array).length <= storageLimits.argumentEntries;
+  const plain = isShort ? Array.from(value as Uint8Array, Number) : value;
+  return isLittle(plain, storageLimits.inputChars)
+    ? JSON.stringify(plain)
+    : argumentsText([value]).replaceAll("\0", "\\0");
+}
+
+/** The columns of all arguments; undefined for inputs that come only when they are read. */
+export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] | undefined {
+  if (areLazy(inputs)) return undefined;
+  const names = argumentNames(inputs);
+  const columns = inputs.layout.arguments.flatMap((source, k) => {
+    const name = names[k] as string;
+    if (source.from === "shared") {
+      return column(name, [entryOf(inputs.shared[source.at])], { isShared: true });
+    }
+    const values = source.from === "own" ? inputs.columns[source.at]?.values : undefined;
+    if (ArrayBuffer.isView(values)) return { name, array: asArray(values), isJson: false };
+    const given = Array.from({ length: inputs.count }, (_, i) =>
+      values === undefined ? fieldsOf(source, inputs, i) : values[i],
+    );
+    const fields = isNameless(name) ? commonFields(given) : undefined;
+    if (fields === undefined) return boundedColumn(name, given);
+    return fields.map((field) => {
+      const values = given.map((one) => (one as Record<string, unknown>)[field]);
+      return boundedColumn(field.replaceAll("/", "_"), values);
+    });
+  });
+  const isClear = new Set(columns.map(({ name }) => name)).size === columns.length;
+  return isClear ? columns : columns.map((one, at) => ({ ...one, name: `input_${at + 1}` }));
+}
+
+/** Of texts that take too much there is only a word. */
+function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn {
+  let room: number = storageLimits.inputsBytes;
+  const entries: Entry[] = [];
+  for (const value of values) {
+    const entry = entryOf(value);
+    if (typeof entry === "string") room -= entry.length;
+    else if (typeof entry === "object") room -= entry.json.length;
+    if (room < 0) return column(name, ["too large to show"], { isShared: true });
+    entries.push(entry);
+  }
+  return column(name, entries);
+}
+
+/** An argument without a name of its own is taken apart where it arrives: its fields have the names. */
+const isNameless = (name: string): boolean => /^argument_\d+$/.test(name);
+
+function commonFields(values: readonly unknown[]): readonly string[] | undefined {
+  const [first] = values;
+  const fields = isPlainObject(first) ? Object.keys(first) : [];
+  const isAlike = (value: unknown) =>
+    isPlainObject(value) && Object.keys(value).join("\0") === fields.join("\0");
+  const isFew = fields.length > 0 && fields.length <= storageLimits.argumentFields;
+  const areNames = fields.every((field) => /^[^.\0][^\0]*$/.test(field));
+  return isFew && areNames && values.every(isAlike) ? fields : undefined;
+}
+
+function fieldsOf(source: ArgumentSource, { columns, shared }: CallInputs, i: number): object {
+  const own = source.from === "fields" ? source.own : [];
+  const fields = own.map(([field, at]) => [field, columns[at]?.values?.[i]]);
+  return { ...(shared[source.at] as object), ...Object.fromEntries(fields) };
+}
+
+function column(
+  name: string,
+  entries: readonly Entry[],
+  { isShared = false }: { readonly isShared?: boolean } = {},
+): ArgumentColumn {
+  const shape = isShared ? [] : [entries.length];
+  const known = entries.filter((entry) => entry !== undefined);
+  const are = (type: string) => known.every((entry) => typeof entry === type);
+  if (are("number")) {
+    const data = Float64Array.from(entries as number[], (entry) => entry ?? Number.NaN);
+    return { name, array: { data, shape, dtype: "float64" }, isJson: false };
+  }
+  const is64 = (entry: unknown) => BigInt.asIntN(64, entry as bigint) === entry;
+  if (are("bigint") && known.length === entries.length && known.every(is64)) {
+    const data = BigInt64Array.from(entries as bigint[]);
+    return { name, array: { data, shape, dtype: "int64" }, isJson: false };
+  }
+  const isJson = !are("string");
+  const data = entries.map((entry) => {
+    if (entry === undefined) return "";
+    if (typeof entry === "object") return entry.json;
+    return isJson && typeof entry === "string" ? JSON.stringify(entry) : String(entry);
+  });
+  return { name, array: { data, shape, dtype: "str" }, isJson };
+}
+
+/** As the function calls them, one name each; `argument_2` for patterns. */
+export function argumentNames({
+  layout,
+  description,
+}: Pick<CallInputs, "layout" | "description">): string[] {
+  const notes = description.split(" · ").map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
+  // Fields of one argument are told one after the other.
+  const names = notes.filter((name, at) => name !== notes[at - 1]);
+  const { length } = layout.arguments;
+  const isClear = names.length === length && new Set(names).size === length;
+  return Array.from({ length }, (_, k) => {
+    return isClear ? (names[k] as string).replaceAll(/[\s/]/g, "_") : `argument_${k + 1}`;
+  });
+}
+
+/** The names of the arguments, and for each an entry per call; plain data, to be stored with the run. */
+export interface TakenEntries {
+  readonly names: readonly string[];
+  readonly entries: Entry[][];
+}
+
+/** Takes down what calls are given whose inputs come only when they are read. */
+export class TakenArguments {
+  readonly taken: TakenEntries;
+
+  /** @param earlier - what was taken down before the run was resumed */
+  constructor(inputs: CallInputs, earlier?: TakenEntries) {
+    const names = argumentNames(inputs);
+    this.taken = { names, entries: names.map((_, k) => earlier?.entries[k] ?? []) };
+  }
+
+  has(index: number): boolean {
+    return this.taken.entries[0]?.[index] !== undefined;
+  }
+
+  /** False if nothing is known of the call. */
+  differs(index: number, args: readonly unknown[]): boolean {
+    const isOther = (entries: Entry[], k: number) =>
+      !isDeepStrictEqual(entries[index], entryOf(args[k]));
+    return this.has(index) && this.taken.entries.some(isOther);
+  }
+
+  add(index: number, args: readonly unknown[]): void {
+    if (index >= storageLimits.inputsTaken) return;
+    for (const [k, entries] of this.taken.entries.entries()) entries[index] = entryOf(args[k]);
+  }
+}
+
+/** Undefined if there were too many to be kept. */
+export function takenColumns(
+  { names, entries }: TakenEntries,
+  count: number,
+): readonly ArgumentColumn[] | undefined {
+  if (count > storageLimits.inputsTaken) return undefined;
+  return names.map((name, k) => {
+    const all = Array.from({ length: count }, (_, i) => entries[k]?.[i]);
+    return column(name, all);
+  });
+}
+
+/** The entries as a program has them: numbers, texts, and what JSON gives back. */
+export function plainEntries({ array, isJson }: ArgumentColumn, count: number): unknown[] {
+  const entries = Array.from(array.data as ArrayLike<unknown>, (entry) => {
+    if (typeof entry === "bigint")
+      return Number.isSafeInteger(Number(entry)) ? Number(entry) : `${entry}`;
+    return isJson ? parsed(entry as string) : entry;
+  });
+  return array.shape.length === 0 ? new Array(count).fill(entries[0]) : entries;
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+/** One dataset per argument, with an entry per call. @param dimension - name of that of the calls */
+export function inputsGroup(
+  columns: readonly ArgumentColumn[],
+  count: number,
+  dimension: string,
+): GroupNode {
+  const members = new Map<string, Member>();
+  const leftOut: string[] = [];
+  for (const { name, array } of columns) {
+    const member = entries(array, count, [dimension]);
+    if (member === undefined) leftOut.push(name);
+    else members.set(name, member);
+  }
+  const attributes = leftOut.length === 0 ? {} : { left_out_as_too_large: leftOut.join(", ") };
+  return group({ members, attributes });
+}
+
+function entries(given: NDArray, count: number, dimensions: readonly string[]): Member | undefined {
+  const isShared = given.shape.length === 0;
+  if (isShared && ArrayBuffer.isView(given.data))
+    return repeatedDataset(given, [count], { dimensions });
+  const array = inFixedWidth(given);
+  const width = textWidth(array.dtype) ?? Buffer.byteLength(String(array.data[0]));
+  if (width * count > storageLimits.inputsBytes) return isShared ? dataset(array) : undefined;
+  if (!isShared) return dataset(array, { dimensions });
+  const data = new Array<string>(count).fill(array.data[0] as string);
+  return dataset({ ...array, data, shape: [count] }, { dimensions });
+}
+
+/** Attributes of a call that say something else. */
+const taken = /^(?:task_id|host|run_id|code_hash|result_\d+)$/;
+
+/** The arguments of one call as attributes. */
+export function inputAttributes(columns: readonly ArgumentColumn[], index: number): Attributes {
+  return Object.fromEntries(
+    columns.map(({ name, array }) => {
+      const data = entryAt(array, index);
+      const one = { data: typeof data === "string" ? [data] : data, shape: [], dtype: array.dtype };
+      return [taken.test(name) ? `input_${name}` : name, one as NDArray];
+    }),
+  );
+}
+
+/** The same for a pattern that was made with those of another call. */
+export const inputValues = (columns: readonly ArgumentColumn[], index: number): FilledValue[] =>
+  columns.map(({ array }) => {
+    if (array.shape.length === 0) return undefined;
+    const isPlain = array.dtype === "float64";
+    return isPlain ? [(array.data as Float64Array)[index] as number] : entryAt(array, index);
+  });
+
+function entryAt({ data, shape }: NDArray, index: number): Exclude<FilledValue, undefined> {
+  const at = shape.length === 0 ? 0 : index;
+  if (!ArrayBuffer.isView(data)) return (data as readonly string[])[at] ?? "";
+  return (data as Float64Array).subarray(at, at + 1);
+}

@@ -1,0 +1,213 @@
+// What a run is, written before its first call: `run.json` and the numbers of its calls.
+// Comparing them with those of a later map is not done here.
+
+import { readFile } from "node:fs/promises";
+import { publishBytes } from "@acme/hdf5";
+import { decodeValue } from "@acme/serialize";
+import type { CallList } from "../core/match-calls.js";
+import { NoRunError, systemCodeOf } from "../errors.js";
+import { readFrames } from "../files/frame-files.js";
+import type { FileOutputKind, ResultLayout, StorageRules } from "../files/result-values.js";
+import { firstPlace, isReadableSchema } from "./migration.js";
+import type { RunPlace } from "./project-move.js";
+import {
+  fileNameOf,
+  markedFileNameOf,
+  plainFileNameOf,
+  type RunPaths,
+  runPaths,
+} from "./run-paths.js";
+import { isCount, isFileName } from "./run-trust.js";
+
+/** What is written; `schema` changes when an older reader would misunderstand. */
+export interface RunFile {
+  /** The older ones are explained in `migration.ts`. */
+  readonly schema: 1 | 2 | 3;
+  /** The last revision that an earlier version has planned. */
+  readonly migratedAt?: number;
+  readonly runId: string;
+  /** The function's own name, and its name in file names. */
+  readonly function: string;
+  readonly name: string;
+  /** null: as many as came. */
+  readonly count: number | null;
+  readonly created: string;
+  readonly resultShape: { readonly slot: readonly (number | "inf")[]; readonly at: number } | null;
+  readonly resultDtype: string | null;
+  /** Default: `"files"`. */
+  readonly output?: FileOutputKind;
+  readonly fsync: boolean;
+  /** The container holds all results, and the files of the calls may be gone. */
+  readonly tidied?: true;
+  /** From which the seeds of calls are made; default 0. */
+  readonly seed?: number;
+  /** Counts the accepted plans that differed from the one before; default 0. */
+  readonly revision?: number;
+  /** Where it was started last; the paths in its function and inputs are those of that place. */
+  readonly place?: RunPlace | undefined;
+  /** The file of a Python function whose text is stored. */
+  readonly pythonFile?: string | undefined;
+  /** Every version of the code that was accepted, the newest last. */
+  readonly code: readonly CodeVersion[];
+  /** Patterns of files that are no dependencies. */
+  readonly ignore?: readonly string[] | undefined;
+  /** What makes its results doubtful. */
+  readonly warnings?: readonly RunWarning[] | undefined;
+  readonly inputs: {
+    readonly sha256: string;
+    readonly bytes: number;
+    /** False: too large to keep, so that a run goes on only where its inputs are made again. */
+    readonly stored: boolean;
+  };
+}
+
+export interface CodeVersion {
+  /** The `code_hash` of its results. */
+  readonly sha256: string;
+  /** The hash in the name of the function's file; default: the same. */
+  readonly stored?: string;
+  /** The hash of the function and its files as they were last seen, if that is not `sha256`. */
+  readonly alias?: string;
+  readonly since: string;
+  /** The first revision that had it; default 0. */
+  readonly revision?: number;
+  /** What had changed, if a plain resume took it over with a warning. */
+  readonly doubt?: string;
+}
+
+export interface RunWarning {
+  /** `files`: each plan finds these anew. `inputs`: of how they were read. `calls`: of what they did. */
+  readonly of: "files" | "inputs" | "calls";
+  readonly text: string;
+  /** The revision whose results it is about, for those of calls. */
+  readonly revision?: number;
+}
+
+/** A run as its folder tells it. */
+export interface KnownRun {
+  readonly run: RunFile;
+  readonly rules: StorageRules;
+  readonly paths: RunPaths;
+  readonly calls: CallList;
+}
+
+/** @param isGuest - another function was in the folder first @throws NoRunError */
+export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<KnownRun> {
+  const { name, output: kind, revision } = run;
+  const paths = runPaths(folder, { name, kind, isGuest, revision });
+  const place = run.place ?? (await firstPlace(paths));
+  let calls: CallList = { removed: [] };
+  try {
+    calls = (await decodeValue(readFrames(paths.calls), { onlyData: true })) as CallList;
+  } catch (error) {
+    if (revision)
+      throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
+  }
+  // They become parts of file names.
+  if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isCount)) {
+    throw new NoRunError(paths.calls, "is damaged: the number of a call is not valid");
+  }
+  return describedRun({ ...run, place }, folder, isGuest, calls);
+}
+
+/** A run by records that may not have been written yet. */
+export function describedRun(
+  run: RunFile,
+  folder: string,
+  isGuest: boolean,
+  calls: CallList,
+): KnownRun {
+  const { name, output: kind, revision } = run;
+  const paths = runPaths(folder, { name, kind, isGuest, revision });
+  return { run, rules: rulesOf(run), paths, calls };
+}
+
+/** @returns undefined if there is none */
+export async function readRunFile(path: string): Promise<RunFile | undefined> {
+  let text: string;
+  try {
+    text = await readFile(path, "utf8");
+  } catch (error) {
+    if (systemCodeOf(error) === "ENOENT" || systemCodeOf(error) === "ENOTDIR") return undefined;
+    throw error;
+  }
+  let run: RunFile;
+  try {
+    run = JSON.parse(text) as RunFile;
+  } catch (error) {
+    throw new NoRunError(
+      path,
+      (spell) => `is damaged: give another folder (${spell("outputDir")})`,
+      error,
+    );
+  }
+  if (!isReadableSchema(run.schema)) {
+    const why = `was written by a newer version (schema ${run.schema}): use that one`;
+    throw new NoRunError(path, why);
+  }
+  // Paths are made of these, which must not lead out of the folder.
+  const isHash = (hash: unknown) => hash === undefined || isFileName(hash);
+  const hasCode =
+    Array.isArray(run.code) &&
+    run.code.every((one) => one && isHash(one.sha256) && isHash(one.stored));
+  if (!isCount(run.revision ?? 0) || !hasCode) {
+    throw new NoRunError(path, "is damaged: its revision or the hash of its code is not valid");
+  }
+  if (fileNameOf({ name: String(run.name) }) === run.name) return run;
+  throw new NoRunError(
+    path,
+    `has files named ${JSON.stringify(run.name)}, which is not a valid name`,
+  );
+}
+
+/**
+ * The name of a function in the files of a folder, where runs may be: that of its own run, which an earlier
+ * version may have named otherwise, and never that of another function.
+ */
+export async function recordedName(
+  fn: { readonly name: string },
+  runFolder: string,
+): Promise<string> {
+  const [usual, former] = [fileNameOf(fn), plainFileNameOf(fn)];
+  const title = fn.name || "anonymous";
+  // What is wrong with the folder is told by whoever makes the run.
+  const read = (name: string, isGuest: boolean) =>
+    readRunFile(runPaths(runFolder, { name, isGuest }).run).catch(() => undefined);
+  const main = await read(usual, false);
+  for (const name of new Set([usual, former])) {
+    const guest = await read(name, true);
+    const found = [main, guest].find((run) => run?.name === name);
+    if (found?.function === title) return name;
+    if (found !== undefined && name === usual) return markedFileNameOf(fn);
+  }
+  return usual;
+}
+
+/** @returns false if there is one already and it is not to be replaced */
+export async function writeRunFile(path: string, run: RunFile, replace: boolean): Promise<boolean> {
+  const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
+  return (await publishBytes(path, [content], { replace })).published;
+}
+
+/** Whether results are to be looked for in the container, and not in files of their own. */
+export const isInContainer = ({ output, tidied }: RunFile): boolean =>
+  output === "single" || tidied === true;
+
+/** How results are stored, as JSON can say it. */
+export function storedRules({ layout, dtype, kind = "files" }: StorageRules) {
+  const slot = layout?.slot.map((size) => (size === Number.POSITIVE_INFINITY ? "inf" : size));
+  const resultShape = layout === null || slot === undefined ? null : { slot, at: layout.stackAt };
+  return { resultShape, resultDtype: dtype, output: kind } as const;
+}
+
+function rulesOf(run: RunFile): StorageRules {
+  const { resultShape, resultDtype: dtype, output: kind } = run;
+  if (resultShape === null) return { layout: null, dtype, kind };
+  const slot = resultShape.slot.map((size) => (size === "inf" ? Number.POSITIVE_INFINITY : size));
+  const layout: ResultLayout = { slot, stackAt: resultShape.at, dtype };
+  return { layout, dtype, kind };
+}
+
+/** The stored warnings of a run. They are shown on terminals, and somebody else may have written them. */
+export const warningsOf = ({ warnings }: RunFile): string[] =>
+  Array.isArray(warnings) ? warnings.map((one) => `${one?.text}`.replaceAll(/\p{Cc}/gu, " ")) : [];

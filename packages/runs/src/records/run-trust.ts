@@ -1,0 +1,55 @@
+// A run folder is data that somebody else may have written. This file recognizes the names and links
+// in it that would lead a write or a deletion outside of it. It reads no records.
+import { existsSync, lstatSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { RunFolderLinkError } from "../errors.js";
+import { mainRecords, type RunPaths } from "./run-paths.js";
+
+/** Whether a value is the name of a file, and no path. */
+export const isFileName = (name: unknown): name is string =>
+  typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";
+
+/** Whether a value can be the number of a call or of a revision, which become parts of paths. */
+export const isCount = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && (value as number) >= 0;
+
+/** Undefined also where a folder on the way is a file, or may not be entered. */
+export function entryAt(path: string) {
+  try {
+    return lstatSync(path);
+  } catch {
+    return undefined;
+  }
+}
+
+export const isLink = (path: string): boolean => entryAt(path)?.isSymbolicLink() === true;
+
+/** The paths of the links in a folder whose names start with `prefix`. */
+function linksIn(folder: string, prefix = ""): string[] {
+  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
+  return readdirSync(folder, { withFileTypes: true })
+    .filter((entry) => entry.isSymbolicLink() && entry.name.startsWith(prefix))
+    .map(({ name }) => join(folder, name));
+}
+
+/**
+ * A symbolic link through which working on the run would write or delete. Results and the container may
+ * be links: they are only ever replaced or removed, which does not touch what they point to.
+ */
+function linkInRun(paths: RunPaths): string | undefined {
+  const { folder, records, payload, failures, logs, name } = paths;
+  const main = mainRecords(folder);
+  // The folder itself is the user's choice, and may be a link.
+  const places = [main, records, payload, failures].filter((path) => path !== folder);
+  const inRecords = [...new Set([main, records, logs, paths.observed, paths.sources])].flatMap(
+    (one) => linksIn(one),
+  );
+  const [log, staging] = [linksIn(folder, `ACME_${name}_`), linksIn(payload, `.${name}.next-`)];
+  return places.find(isLink) ?? [...inRecords, ...log, ...staging][0];
+}
+
+/** To be called before anything in a run folder is changed. @throws RunFolderLinkError */
+export function refuseLinks(paths: RunPaths): void {
+  const link = linkInRun(paths);
+  if (link !== undefined) throw new RunFolderLinkError(link);
+}

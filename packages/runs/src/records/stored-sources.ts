@@ -1,0 +1,52 @@
+// `.acme/.sources/`: the user's modules as they were when a plan was accepted, each under its SHA-256.
+// Calls run these texts, whatever has become of the files since. Which files are modules is not known here.
+import { hash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { publishBytes } from "@acme/hdf5";
+import { NoRunError } from "../errors.js";
+import { forEachFile, namesIn, type RunPaths } from "./run-paths.js";
+
+/** The content of a module, read once, so that its hash and what is stored cannot differ. */
+export interface Source {
+  readonly path: string;
+  readonly sha256: string;
+  readonly bytes: Uint8Array;
+}
+
+/** Undefined if the file cannot be read. */
+export function readSource(path: string): Source | undefined {
+  try {
+    const bytes = readFileSync(path);
+    return { path, sha256: hash("sha256", bytes), bytes };
+  } catch {
+    return undefined;
+  }
+}
+
+/** Stores those that are not there yet. */
+export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
+  const there = new Set(await namesIn(paths.sources));
+  const missing = sources.filter(({ sha256 }) => !there.has(sha256));
+  if (missing.length > 0) await mkdir(paths.sources, { recursive: true });
+  await forEachFile(missing, async ({ sha256, bytes }) => {
+    await publishBytes(join(paths.sources, sha256), [bytes]);
+  });
+}
+
+/** Removes those of earlier plans. */
+export async function keepSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
+  const kept = new Set(sources.map(({ sha256 }) => sha256));
+  for (const name of await namesIn(paths.sources)) {
+    if (!kept.has(name)) await rm(join(paths.sources, name), { force: true });
+  }
+}
+
+/** @throws NoRunError if it is missing or damaged */
+export function storedSource(paths: RunPaths, path: string, sha256: string): Source {
+  const file = join(paths.sources, sha256);
+  const source = readSource(file);
+  if (source?.sha256 === sha256) return { ...source, path };
+  throw new NoRunError(file, `is not the stored text of ${path}: delete it, and resume the run`);
+}

@@ -1,0 +1,304 @@
+// What a run folder holds: the one reader behind resume, update, results, table, verify, tidy and detached
+// runs. It finds the newest complete result of each call, wherever that is, and says whether it counts under
+// the last accepted plan. It sees the run as it was when it was loaded, and changes nothing.
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { HeldResults } from "../container/held-results.js";
+import { taskIdAt } from "../core/match-calls.js";
+import { countsUnder, type ResultFacts } from "../core/plan.js";
+import { systemCodeOf } from "../errors.js";
+import {
+  checksum,
+  describeResult,
+  payloadFile,
+  type WrittenResult,
+} from "../files/result-files.js";
+import { resultLimits, storageLimits } from "../limits.js";
+import type { DoneEntry, FailedEntry } from "../records/journal.js";
+import { revisionOfOlderLines } from "../records/migration.js";
+import type { KnownRun } from "../records/run-description.js";
+import { forEachFile, stagingFolder } from "../records/run-paths.js";
+import { isFileName } from "../records/run-trust.js";
+import { type CallEntries, JournalIndex } from "./journal-index.js";
+import { ResultListing } from "./result-listing.js";
+
+/** A complete result. */
+export interface StoredResult extends ResultFacts {
+  readonly written: WrittenResult;
+  /** `staging`: it has yet to be moved to its name. `container`: its own file is gone or damaged. */
+  readonly place: "payload" | "staging" | "container";
+  /** Where its files are. */
+  readonly folder: string;
+  /** Undefined if the journal does not know this result. */
+  readonly entry: DoneEntry | undefined;
+}
+
+/** What is wrong with the file that has the name of a call. */
+export interface BrokenFile {
+  readonly path: string;
+  readonly problem: "size" | "checksum" | "structure";
+  /** As it was written, if the journal says. */
+  readonly bytes: number | undefined;
+}
+
+export interface CallState {
+  readonly id: number;
+  /** Among the inputs; undefined for a call that has been removed from them. */
+  readonly at: number | undefined;
+  /** Its newest result, whether or not that counts. */
+  readonly newest: StoredResult | undefined;
+  /** The same if it counts: the call is done. */
+  readonly result: StoredResult | undefined;
+  /** Its last failure, unless it is done. */
+  readonly failure: FailedEntry | undefined;
+  /** What the journal says it had returned, even if that is gone. */
+  readonly entry: DoneEntry | undefined;
+  readonly broken: BrokenFile | undefined;
+}
+
+/** How closely files are looked at. Each must have the size that the journal says. */
+export interface Scrutiny {
+  /** Files modified later are read for their checksums, and all of a run without fsync; default: none. */
+  readonly checksSinceMs?: number | undefined;
+}
+
+type Found = { readonly result?: StoredResult; readonly broken?: BrokenFile };
+
+export class RunState {
+  readonly known: KnownRun;
+  readonly journal: JournalIndex;
+  readonly payload: ResultListing;
+  /** By revision, the newest first. */
+  readonly staging: readonly (readonly [revision: number, listing: ResultListing])[];
+  /** Of the calls; for inputs that come as they are read, as far as results and failures tell. */
+  readonly count: number;
+  readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
+  #held: Promise<HeldResults | undefined> | undefined;
+
+  private constructor(known: KnownRun, parts: Pick<RunState, "journal" | "payload" | "staging">) {
+    const { journal, payload, staging } = parts;
+    this.known = known;
+    this.journal = journal;
+    this.payload = payload;
+    this.staging = staging;
+    const ends = [journal.end, payload.end, ...staging.map(([, { end }]) => end)];
+    this.count = known.run.count ?? Math.max(...ends);
+    this.#accepted = { revision: known.run.revision ?? 0, pending: new Set(known.calls.pending) };
+  }
+
+  /**
+   * The files come first: a result has its name before it has a line.
+   *
+   * @param options - `streams`: calls are asked for a few at a time, and little is kept of each
+   */
+  static async load(
+    known: KnownRun,
+    { streams = false }: { readonly streams?: boolean } = {},
+  ): Promise<RunState> {
+    const { run, paths, calls } = known;
+    const numbers = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
+    const payload = await ResultListing.read(paths.payload, paths.name, numbers);
+    const staging: [number, ResultListing][] = [];
+    for (const revision of payload.stagedRevisions.sort((a, b) => b - a)) {
+      if (revision > (run.revision ?? 0)) continue;
+      const folder = stagingFolder(paths, revision);
+      staging.push([revision, await ResultListing.read(folder, paths.name, numbers)]);
+    }
+    const journal = await JournalIndex.read(paths.journal, numbers, !streams);
+    return new RunState(known, { journal, payload, staging });
+  }
+
+  /** What the container has, which is looked into only when that matters. */
+  held(): Promise<HeldResults | undefined> {
+    this.#held ??= HeldResults.open(this.known);
+    return this.#held;
+  }
+
+  /** A file that was modified later than this has been changed by somebody else. */
+  get lastWriteMs(): number {
+    const { container, journal } = this.known.paths;
+    const times = [container, journal].map((path) => statSync(path, { throwIfNoEntry: false }));
+    return Math.max(...times.map((found) => found?.mtimeMs ?? 0));
+  }
+
+  /** The calls at some positions of the inputs. */
+  callsAt(positions: readonly number[], scrutiny: Scrutiny = {}): Promise<CallState[]> {
+    const ids = positions.map((at) => taskIdAt(this.known.calls, at));
+    return this.#callsOf(ids, positions, scrutiny);
+  }
+
+  /** All calls, by their positions. */
+  async calls(scrutiny: Scrutiny = {}): Promise<CallState[]> {
+    const all: CallState[] = [];
+    for (let from = 0; from < this.count; from += resultLimits.callsAtOnce) {
+      const length = Math.min(resultLimits.callsAtOnce, this.count - from);
+      const positions = Array.from({ length }, (_, k) => from + k);
+      all.push(...(await this.callsAt(positions, scrutiny)));
+      // Files are looked at in this thread, which has heartbeats to send.
+      await nextTurn();
+    }
+    return all;
+  }
+
+  /** The calls that are no longer among the inputs. */
+  removedCalls(scrutiny: Scrutiny = {}): Promise<CallState[]> {
+    const ids = this.known.calls.removed.map(({ id }) => id);
+    return this.#callsOf(ids, [], scrutiny);
+  }
+
+  async #callsOf(ids: readonly number[], positions: readonly number[], scrutiny: Scrutiny) {
+    const entries = this.journal.entriesOf(ids);
+    const found = ids.map((id, k) => this.#usualResult(id, entries[k] as CallEntries, scrutiny));
+    const others = [...found.keys()].filter((k) => found[k] === undefined);
+    await forEachFile(others, async (k) => {
+      const call = { id: ids[k] as number, at: positions[k], ...(entries[k] as CallEntries) };
+      found[k] = await this.#find(call, scrutiny);
+    });
+    return ids.map((id, k): CallState => {
+      const { result: newest, broken } = found[k] as Found;
+      const { done: entry, failed } = entries[k] as CallEntries;
+      const counts = newest !== undefined && countsUnder(this.#accepted, id, newest.revision);
+      const [result, failure] = counts ? [newest, undefined] : [undefined, failed];
+      return { id, at: positions[k], newest, result, failure, entry, broken };
+    });
+  }
+
+  /** Nearly every result is in its file, as the journal says; that takes no promise. */
+  #usualResult(id: number, { done }: CallEntries, scrutiny: Scrutiny): Found | undefined {
+    if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
+    if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
+    const stats = statSync(join(this.payload.folder, done.file), { throwIfNoEntry: false });
+    if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, scrutiny))
+      return undefined;
+    return { result: this.#resultOf(done, "payload", this.payload.folder) };
+  }
+
+  #needsChecksum(mtimeMs: number, { checksSinceMs }: Scrutiny): boolean {
+    return checksSinceMs !== undefined && (!this.known.run.fsync || mtimeMs > checksSinceMs);
+  }
+
+  async #find(call: Call, scrutiny: Scrutiny): Promise<Found> {
+    const inFile = await this.#inPayload(call, scrutiny);
+    const inPlace = inFile.result ?? (await this.#inContainer(call));
+    // A staged result of the same revision is a second attempt's, and the first one counts.
+    const result = (await this.#staged(call, inPlace?.revision ?? -1)) ?? inPlace;
+    return { ...inFile, ...(result && { result }) };
+  }
+
+  async #inPayload(call: Call, scrutiny: Scrutiny): Promise<Found> {
+    const { id, done, isVoid } = call;
+    const { folder } = this.payload;
+    const file = isVoid ? undefined : this.payload.fileOf(id, done?.file);
+    const stats = file && statSync(join(folder, file), { throwIfNoEntry: false });
+    if (!file || !stats) return {};
+    const path = join(folder, file);
+    const told = done?.file === file ? done : undefined;
+    if (told?.bytes === stats.size) {
+      const sum = this.#needsChecksum(stats.mtimeMs, scrutiny) ? await checksum(path) : told.crc32;
+      if (sum === told.crc32) return { result: this.#resultOf(told, "payload", folder) };
+      return { broken: { path, problem: "checksum", bytes: told.bytes } };
+    }
+    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call));
+    if (result !== undefined) return { result };
+    return { broken: { path, problem: told ? "size" : "structure", bytes: told?.bytes } };
+  }
+
+  /** Only the first revision's workers write where results belong; what the container shows counts too. */
+  async #revisionOfUnknown({ id, at }: Call): Promise<number> {
+    const isPending = at !== undefined && this.#accepted.pending.has(id);
+    return isPending && (await this.held())?.shows(at) ? this.#accepted.revision : 0;
+  }
+
+  async #staged({ id, done }: Call, newerThan: number): Promise<StoredResult | undefined> {
+    for (const [revision, listing] of this.staging) {
+      const file = revision > newerThan ? listing.fileOf(id) : undefined;
+      if (file === undefined) continue;
+      // Its line is written before it is moved.
+      const told = done?.file === file && this.#revisionOf(done) === revision ? done : undefined;
+      const isTold = told && (await checksumOrNone(join(listing.folder, file))) === told.crc32;
+      if (told && isTold) return this.#resultOf(told, "staging", listing.folder);
+      const result = await this.#unknown(listing.folder, file, revision);
+      if (result !== undefined) return { ...result, place: "staging" };
+    }
+    return undefined;
+  }
+
+  /** A file that has no line, because its worker outlived the process that would have written it. */
+  async #unknown(
+    folder: string,
+    file: string,
+    revision: number,
+  ): Promise<StoredResult | undefined> {
+    // Without flushing, headers may be there without elements, and only a checksum in the journal tells.
+    if (!this.known.run.fsync) return undefined;
+    const found = await describeResult(folder, file).catch(unlessGone);
+    const stats = statSync(join(folder, file), { throwIfNoEntry: false });
+    // The names of its further files come from the file itself, and are moved and deleted.
+    if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
+    const { codeHash = this.#codeOf(revision) } = found;
+    const [written, endedMs] = [{ ...found, codeHash }, Math.ceil(stats.mtimeMs)];
+    return { written, revision, codeHash, endedMs, place: "payload", folder, entry: undefined };
+  }
+
+  async #inContainer(call: Call): Promise<StoredResult | undefined> {
+    const { id, at, done, isVoid } = call;
+    // The file of an object is the only complete copy.
+    if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
+    const held = await this.held();
+    if (!held?.holds(at)) return undefined;
+    const { folder } = this.payload;
+    if (done !== undefined) return this.#resultOf(done, "container", folder);
+    const shapes = await held.shapesAt(at);
+    if (shapes.length === 0) return undefined;
+    const [revision, apart] = [await this.#revisionOfUnknown(call), this.payload.partsOf(id)];
+    const codeHash = this.#codeOf(revision);
+    const file = payloadFile(this.known.paths.name, id);
+    const written = { file, bytes: 0, crc32: 0, shapes, codeHash, ...(apart[0] && { apart }) };
+    const endedMs = this.lastWriteMs;
+    return { written, revision, codeHash, endedMs, place: "container", folder, entry: undefined };
+  }
+
+  #revisionOf({ revision }: DoneEntry): number {
+    return revision ?? revisionOfOlderLines(this.known.run);
+  }
+
+  /** The code that the calls of a revision ran, for a result that does not say. */
+  #codeOf(revision: number): string {
+    const { code } = this.known.run;
+    return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
+  }
+
+  #resultOf(entry: DoneEntry, place: StoredResult["place"], folder: string): StoredResult {
+    const { file, bytes, crc32, shapes, dtype, apart, names, t: endedMs } = entry;
+    const revision = this.#revisionOf(entry);
+    const codeHash = entry.code || this.#codeOf(revision);
+    const written: WrittenResult = {
+      file,
+      bytes,
+      crc32,
+      codeHash,
+      ...(shapes && { shapes }),
+      ...(dtype && { dtype }),
+      ...(apart && { apart }),
+      ...(names && { names }),
+    };
+    return { written, revision, codeHash, endedMs, place, folder, entry };
+  }
+}
+
+type Call = CallEntries & Pick<CallState, "id" | "at">;
+
+/** The owner of a live run moves files while others look. */
+function unlessGone(error: unknown): undefined {
+  if (systemCodeOf(error) !== "ENOENT") throw error;
+}
+
+const checksumOrNone = (path: string) => checksum(path).catch(unlessGone);
+
+/** How many calls there must be, as far as results tell. */
+export function callsIn(results: ReadonlyMap<number, unknown>): number {
+  let last = -1;
+  for (const index of results.keys()) last = Math.max(last, index);
+  return last + 1;
+}

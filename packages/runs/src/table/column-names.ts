@@ -1,0 +1,39 @@
+// Names the columns of the table of a run: as their fields are called, with a prefix only where two would
+// be called the same. Pure.
+
+import { takeName } from "../container/fields.js";
+import { callColumn, statusColumns } from "./results-table.js";
+
+type Paths = readonly (readonly string[])[];
+
+/**
+ * @param inputs - each begins with the name of its argument
+ * @param made - the names of the results' fields
+ * @returns a name for each, the inputs first
+ */
+export function columnNames(inputs: Paths, made: readonly string[]): string[] {
+  // The fields of an argument go without its name, unless two arguments have the same.
+  const short = inputs.map((path) => (path.length > 1 ? path.slice(1) : path).join("."));
+  const isRepeated = repeatedIn(short);
+  const given = short.map((name, k) => (isRepeated(name) ? (inputs[k] ?? []).join(".") : name));
+  const fixed = [callColumn, ...statusColumns];
+  const collides = repeatedIn([...fixed, ...new Set(given), ...new Set(made)]);
+  const wanted = [
+    ...given.map((name) => ({ name, prefix: "input_" })),
+    ...made.map((name) => ({ name, prefix: "result_" })),
+  ];
+  const needsPrefix = (name: string) => name === "" || collides(name);
+  const plain = new Set(wanted.map(({ name }) => name).filter((name) => !needsPrefix(name)));
+  const taken = new Set([...fixed, ...plain]);
+  return wanted.map(({ name, prefix }) => {
+    // The first to ask keeps a plain name.
+    if (plain.delete(name)) return name;
+    return takeName(needsPrefix(name) ? prefix + name : name, taken);
+  });
+}
+
+function repeatedIn(names: readonly string[]): (name: string) => boolean {
+  const seen = new Set<string>();
+  const repeated = new Set(names.filter((name) => seen.has(name) || !seen.add(name)));
+  return (name) => repeated.has(name);
+}

@@ -1,0 +1,169 @@
+// What JavaScript reads of the results of a run: the rows of its table, the same as text, and the value of
+// each call on demand. Changes nothing in the folder.
+
+import { join } from "node:path";
+import { asArray, type NDArray } from "@acme/hdf5";
+import { ArgumentError, checkOptions } from "@acme/protocol";
+import { withPlainNumbers } from "@acme/runtime/values";
+import { onlyElement } from "../container/fields.js";
+import { objectFiles } from "../container/object-files.js";
+import { NoResultError } from "../errors.js";
+import { checksum } from "../files/result-files.js";
+import { resultLimits } from "../limits.js";
+import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
+import { warningsOf } from "../records/run-description.js";
+import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
+import { readInputFields } from "./input-columns.js";
+import { readSerialized } from "./read-serialized.js";
+import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
+import { arrayShapes, arraysOf } from "./stored-calls.js";
+import { TableRows } from "./table-rows.js";
+
+/** One call of a run, with an additional field for each input and scalar result (null if missing). */
+export interface ResultRow {
+  /** The call's `taskId`, as used in its file names. */
+  readonly call: number;
+  /** State of the call; `"missing"` if it has not finished or its result is lost. */
+  readonly status: "done" | "failed" | "missing";
+  /** Error message of a failed call, else null. */
+  readonly error: string | null;
+  /** Duration of the last attempt in seconds; null if not recorded. */
+  readonly seconds: number | null;
+  /** Host of the last attempt; null if not recorded. */
+  readonly host: string | null;
+}
+
+/** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
+export interface RunResults<Fields extends object = Record<string, unknown>>
+  extends AsyncIterable<Fields & ResultRow> {
+  /** Number of rows. */
+  readonly count: number;
+  /** The column names. */
+  readonly columns: readonly string[];
+  /** What makes results doubtful, and notes on data missing from the table; usually empty. */
+  readonly warnings: readonly string[];
+  /** Reads all rows into an array. */
+  rows(): Promise<(Fields & ResultRow)[]>;
+  /** Streams the table as `acme results --table` prints it, for `writeFile`. @param format - default: `"csv"` */
+  text(format?: TableFormat): AsyncIterable<string>;
+  /**
+   * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
+   * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
+   *
+   * @param call - the `call` field of its row
+   * @throws NoResultError if the result is missing or damaged; SerializedFileError
+   */
+  value<T = unknown>(call: number): Promise<T>;
+}
+
+/**
+ * Reads the results of a run as a table. Also works during the run, after a crash and after `tidy`.
+ *
+ * @param target - the run folder, or the map
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const results = await readResults<{ lr: number; loss: number }>("results");
+ * for await (const { call, status, lr, loss } of results) {
+ *   if (status === "done" && loss < 0.1) console.log(lr, await results.value(call));
+ * }
+ * ```
+ */
+export async function readResults<Fields extends object = Record<string, unknown>>(
+  target: RunTarget,
+  which: WhichRun = {},
+): Promise<RunResults<Fields>> {
+  checkOptions(["name"], which);
+  const known = await findRun(folderOf(target), which);
+  const state = await RunState.load(known, { streams: true });
+  const inputs = await readInputFields(known, state.count);
+  const table = await TableRows.survey(state, inputs ?? (() => []));
+  const { columns } = table;
+  async function* eachRow(): AsyncGenerator<Fields & ResultRow> {
+    for await (const batch of table.read()) {
+      for (const cells of batch) {
+        const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
+        yield Object.fromEntries(fields) as Fields & ResultRow;
+      }
+    }
+  }
+  return {
+    count: state.count,
+    columns,
+    warnings: [
+      ...warningsOf(known.run),
+      ...(inputs ? [] : [withoutInputs]),
+      ...(table.hasTooMany ? [tooManyFields] : []),
+    ],
+    [Symbol.asyncIterator]: eachRow,
+    async rows() {
+      const rows: (Fields & ResultRow)[] = [];
+      for await (const row of eachRow()) rows.push(row);
+      return rows;
+    },
+    text: (format = "csv") => textOf(table, format),
+    value: async <T>(call: number) => (await readValue(state, table, call)) as T,
+  };
+}
+
+const withoutInputs =
+  "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +
+  "when this version starts the map";
+
+const tooManyFields = `the table has only the first ${resultLimits.fields} fields of inputs or results`;
+
+async function* textOf(table: TableRows, format: TableFormat): AsyncGenerator<string> {
+  if (!tableFormats.includes(format)) {
+    throw new ArgumentError(`the format "${format}" is unknown: give ${tableFormats.join(", ")}`);
+  }
+  const { columns } = table;
+  yield headerLine(columns, format);
+  for await (const batch of table.read()) {
+    yield batch.map((cells) => rowLine(columns, cells, format)).join("");
+  }
+}
+
+async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
+  const call = await callNumbered(state, id);
+  const { written, folder, place } = call.result as StoredResult;
+  const names = [...arrayShapes(written).keys()];
+  const outputs = new Map<string, unknown>();
+  try {
+    const sum = place === "container" ? written.crc32 : await checksum(join(folder, written.file));
+    if (sum !== written.crc32) throw new Error(`${written.file} has changed since it was written`);
+    // A single value that is all of a result is stored as a list of one, as ACME does.
+    const isWrapped = state.known.rules.layout === null && names.length === 1;
+    for (const [name, array] of names.length > 0 ? await arraysOf(state, call, names) : []) {
+      outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
+    }
+  } catch (error) {
+    throw new NoResultError(id, `${(error as Error).message}: run verify() for details`, error);
+  }
+  for (const { path, output = "result_0" } of objectFiles(folder, written)) {
+    outputs.set(output, await readSerialized(path));
+  }
+  const all = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
+  return all.length === 1 ? all[0] : all;
+}
+
+async function callNumbered(state: RunState, id: number): Promise<CallState> {
+  const at = state.known.calls.ids?.indexOf(id) ?? id;
+  const [call] =
+    Number.isInteger(at) && at >= 0 && at < state.count ? await state.callsAt([at]) : [];
+  if (call === undefined) throw new NoResultError(id, "give the field call of one of the rows");
+  if (call.result !== undefined) return call;
+  const { failure, broken } = call;
+  if (failure !== undefined) throw new NoResultError(id, `it failed with ${failure.error}`);
+  throw new NoResultError(id, broken ? "its file is damaged: resume the run" : "resume the run");
+}
+
+/** An array in the form in which functions return one. */
+function plainValue(array: NDArray, isSingle: boolean): unknown {
+  const { data, shape } = array;
+  const isText = !ArrayBuffer.isView(data);
+  const element = shape.length <= Number(isSingle) ? onlyElement(array) : undefined;
+  if (element !== undefined) return element;
+  if (shape.length === 1 && array.dtype === "bool") return Array.from(data as Uint8Array, Boolean);
+  if (shape.length === 1 && (isText || asArray(data).dtype === array.dtype)) return data;
+  return isText ? { ...array, dtype: "str" } : array;
+}

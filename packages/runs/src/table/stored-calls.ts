@@ -1,0 +1,43 @@
+// Reads what single calls of a run have returned, from their files or from the container that has taken
+// their place. Which results there are is the state's to say. Changes nothing.
+
+import { join } from "node:path";
+import { inspectFile, type NDArray, readDataset } from "@acme/hdf5";
+import { checkedStart } from "../container/object-files.js";
+import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+
+/** The outputs of a result that are arrays, by their names. */
+export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
+  const others = outputsApart(apart);
+  const all = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`);
+  const names = all.filter((name) => !Object.hasOwn(others, name));
+  return new Map(names.map((name, k) => [name, shapes[k] as readonly number[]]));
+}
+
+/**
+ * Some arrays of a call that is done.
+ *
+ * @throws Error if its file is gone or damaged, or the container has been replaced
+ */
+export async function arraysOf(
+  state: RunState,
+  { id, at, result }: CallState,
+  names: readonly string[],
+): Promise<Map<string, NDArray>> {
+  const stored = result as StoredResult;
+  const held = stored.place === "container" ? await state.held() : undefined;
+  const arrays = await (held ? held.arraysAt(at as number, names) : arraysInFile(stored, names));
+  if (arrays.size === names.length) return arrays;
+  throw new Error(`the result of call ${id} is damaged`);
+}
+
+async function arraysInFile({ folder, written }: StoredResult, names: readonly string[]) {
+  const { path, bytes, size } = checkedStart(join(folder, written.file), written);
+  const summary = await inspectFile(bytes.length === size ? bytes : path, names);
+  const arrays = new Map<string, NDArray>();
+  for (const one of summary?.datasets ?? []) {
+    if (names.includes(one.name)) arrays.set(one.name, (await readDataset(path, one)) as NDArray);
+  }
+  return arrays;
+}

@@ -1,0 +1,199 @@
+// The rows of the table of a run. The results are gone through twice, for the columns and then for the
+// rows, so that no row has to be kept. How rows are written as text is not known here.
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+import type { NDArray } from "@acme/hdf5";
+import { getOrInsert, sizeOf } from "@acme/runtime/values";
+import { type Field, fieldNames, keyOf, onlyElement, scalarOf } from "../container/fields.js";
+import { objectFiles, readFields } from "../container/object-files.js";
+import { NoResultError, systemCodeOf } from "../errors.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { resultLimits } from "../limits.js";
+import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+import { columnNames } from "./column-names.js";
+import { cellOf, type InputFields } from "./input-columns.js";
+import { callColumn, statusColumns } from "./results-table.js";
+import { arrayShapes, arraysOf } from "./stored-calls.js";
+
+/** What calls had in one field. */
+interface Seen {
+  readonly path: readonly string[];
+  scalar: boolean;
+  /** A list, or another value that is not single. */
+  other: boolean;
+  /** An output of several elements: one with a single element is then an array too. */
+  array: boolean;
+}
+
+/** The fields that calls have, by their keys. */
+class Survey {
+  readonly seen = new Map<string, Seen>();
+  hasTooMany = false;
+
+  note(path: readonly string[], what?: "scalar" | "other" | "array"): void {
+    const key = keyOf(path);
+    if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
+      this.hasTooMany = true;
+      return;
+    }
+    const unseen = () => ({ path, scalar: false, other: false, array: false });
+    const seen = getOrInsert(this.seen, key, unseen);
+    if (what !== undefined) seen[what] = true;
+  }
+}
+
+const seconds = (ms: number | undefined): number | null =>
+  ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
+
+type Places = ReadonlyMap<string, number>;
+
+export class TableRows {
+  columns: readonly string[] = [];
+  /** There were more fields than a table may have. */
+  hasTooMany = false;
+  readonly #state: RunState;
+  readonly #inputsAt: InputFields;
+  /** The position of each field's column, by its key. */
+  #inputs: Places = new Map();
+  #results: Places = new Map();
+
+  private constructor(state: RunState, inputsAt: InputFields) {
+    this.#state = state;
+    this.#inputsAt = inputsAt;
+  }
+
+  static async survey(state: RunState, inputsAt: InputFields): Promise<TableRows> {
+    const table = new TableRows(state, inputsAt);
+    const [inputs, results] = [new Survey(), new Survey()];
+    for await (const batch of table.#batches()) {
+      for (const { at, result } of batch) {
+        for (const { path } of inputsAt(at as number)) inputs.note(path);
+        if (result !== undefined) table.#noteResult(result, results);
+      }
+    }
+    const given = [...inputs.seen.values()].map(({ path }) => path);
+    // Fields that are no columns keep their names too, which the container gives to their datasets.
+    const fields = [...results.seen.values()];
+    const names = fieldNames(fields.map(({ path }) => path));
+    const made = fields
+      .map((field, k) => ({ ...field, name: names[k] as string }))
+      .filter(({ scalar, other, array }) => !array && (scalar || !other));
+    table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
+    table.#results = new Map(made.map(({ path }, k) => [keyOf(path), 1 + given.length + k]));
+    const resultNames = made.map(({ name }) => name);
+    table.columns = [callColumn, ...columnNames(given, resultNames), ...statusColumns];
+    table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
+    return table;
+  }
+
+  #noteResult(result: StoredResult, survey: Survey): void {
+    const shapes = arrayShapes(result.written);
+    for (const [name, output] of outputColumns(result.written)) {
+      survey.note([name], sizeOf(shapes.get(output) ?? []) === 1 ? "scalar" : "array");
+    }
+    try {
+      for (const { path, value } of this.#objectFields(result)) {
+        const kind = scalarOf(value) === undefined ? "other" : "scalar";
+        survey.note(path, value === undefined || value === null ? undefined : kind);
+      }
+    } catch {
+      // Its row will say so.
+    }
+  }
+
+  #objectFields({ folder, written }: StoredResult): Field[] {
+    return objectFiles(folder, written).flatMap((file) => readFields(file).fields);
+  }
+
+  /** Whether an output has one element in every call. */
+  isSingle(output: string): boolean {
+    return this.#results.has(keyOf([output]));
+  }
+
+  async *#batches(): AsyncGenerator<CallState[]> {
+    const { count } = this.#state;
+    for (let from = 0; from < count; from += resultLimits.callsAtOnce) {
+      const length = Math.min(resultLimits.callsAtOnce, count - from);
+      yield this.#state.callsAt(Array.from({ length }, (_, k) => from + k));
+      // Files are read in this thread, which may have other work.
+      await nextTurn();
+    }
+  }
+
+  /** Some rows at a time, each with a cell per column. @throws NoResultError if files go meanwhile */
+  async *read(): AsyncGenerator<unknown[][]> {
+    for await (const batch of this.#batches()) {
+      const rows: unknown[][] = [];
+      for (const call of batch) rows.push(await this.#rowOf(call));
+      yield rows;
+    }
+  }
+
+  async #rowOf(call: CallState): Promise<unknown[]> {
+    const { at, id, failure, result, broken } = call;
+    const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(null);
+    const put = (fields: readonly Field[], places: Places) => {
+      for (const { path, value } of fields) {
+        const place = places.get(keyOf(path));
+        if (place !== undefined) cells[place] = cellOf(value);
+      }
+    };
+    cells[0] = id;
+    put(this.#inputsAt(at as number), this.#inputs);
+    const ended = (status: string, error: string | null = null) => {
+      const { ms, host, cpuMs, peakBytes } =
+        (status === "missing" ? undefined : (result?.entry ?? failure)) ?? {};
+      return [
+        ...cells,
+        status,
+        error,
+        seconds(ms),
+        host || null,
+        seconds(cpuMs),
+        peakBytes ?? null,
+      ];
+    };
+    if (result === undefined) {
+      if (failure !== undefined) return ended("failed", failure.error);
+      return ended(
+        "missing",
+        broken ? "its file cannot be read: it is truncated or damaged" : null,
+      );
+    }
+    try {
+      put(
+        [...(await this.#arrayFields(call, result.written)), ...this.#objectFields(result)],
+        this.#results,
+      );
+      return ended("done");
+    } catch (error) {
+      const { code, path } = error as NodeJS.ErrnoException;
+      const isGone = code === "ENOENT" && path?.endsWith(result.written.file);
+      if (!isGone && !(result.place === "container" && systemCodeOf(error) !== "ENOENT")) {
+        return ended("missing", `its file cannot be read: ${(error as Error).message}`);
+      }
+      throw new NoResultError(id, "the folder has changed while it was read: try again", error);
+    }
+  }
+
+  async #arrayFields(call: CallState, result: WrittenResult): Promise<Field[]> {
+    const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
+    if (columns.length === 0) return [];
+    const outputs = new Set(columns.map(([, output]) => output));
+    const arrays = await arraysOf(this.#state, call, [...outputs]);
+    return columns.map(([name, output]) => {
+      const array = arrays.get(output) as NDArray;
+      return { path: [name], value: onlyElement(array) ?? array.data };
+    });
+  }
+}
+
+/** Each dataset is a column, and that of a named tuple is one under its own name too. */
+function outputColumns(result: WrittenResult): [column: string, output: string][] {
+  const outputs = [...arrayShapes(result).keys()];
+  const named = outputs.flatMap((output, k): [string, string][] => {
+    const name = result.names?.[k];
+    return name === undefined ? [] : [[name, output]];
+  });
+  return [...named, ...outputs.map((output): [string, string] => [output, output])];
+}

@@ -1,0 +1,53 @@
+// Makes a plan the accepted one of its run. `run.json` switches everything at once: wherever a crash comes,
+// the folder holds the old plan or the new one. No result is touched.
+import { rm } from "node:fs/promises";
+import { isDeepStrictEqual } from "node:util";
+import { encodeValue } from "@acme/serialize";
+import { OutputExistsError } from "../errors.js";
+import { writeFrames } from "../files/frame-files.js";
+import type { FileRecord } from "../records/file-record.js";
+import { type KnownRun, writeRunFile } from "../records/run-description.js";
+import { codePath } from "../records/run-paths.js";
+import type { EncodedInputs } from "../records/stored-inputs.js";
+import { keepSources, type Source, storeSources } from "../records/stored-sources.js";
+
+/** Everything that belongs to a plan. */
+export interface PlanRecords {
+  readonly before: KnownRun;
+  readonly next: KnownRun;
+  /** The packed function, and the hash in the name of its file. */
+  readonly code: { readonly hash: string; readonly frames: readonly Uint8Array[] };
+  readonly inputs: EncodedInputs;
+  readonly sources: readonly Source[];
+  readonly files: FileRecord;
+}
+
+/** @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system */
+export async function acceptPlan(records: PlanRecords): Promise<void> {
+  const { before, next, code, inputs, sources, files } = records;
+  const { run, paths, calls } = next;
+  const isNew = before.run.code.length === 0;
+  const isRevised = run.revision !== before.run.revision;
+  // `run.json` comes last, and flushes the names of the others with its own.
+  const how = { replace: true, syncsFolder: false };
+  const writing = [
+    writeFrames(codePath(paths, code.hash), code.frames, how),
+    storeSources(paths, sources),
+    files.save(paths.files),
+  ];
+  if ((isNew || isRevised) && run.inputs.stored) {
+    writing.push(writeFrames(paths.inputs, inputs.frames, how));
+  }
+  if (isRevised || (isNew && calls.keys !== undefined)) {
+    writing.push(encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, how)));
+  }
+  await Promise.all(writing);
+  const isSame = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
+  if (!isSame && !(await writeRunFile(paths.run, run, !isNew))) {
+    throw new OutputExistsError(paths.run);
+  }
+  for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
+    await rm(old, { force: true });
+  }
+  await keepSources(paths, sources);
+}

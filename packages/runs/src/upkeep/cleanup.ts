@@ -1,0 +1,94 @@
+// Deletes old run folders that have default names, and says when there are many.
+// Looks into a run only to see whether it is in use.
+
+import { readdir, rm, stat } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { ArgumentError } from "@acme/protocol";
+import { counted, type Reader } from "@acme/runtime/text";
+import { storageLimits } from "../limits.js";
+import { isOwned } from "../records/run-owner.js";
+import { isRunFolderName, mainRecords } from "../records/run-paths.js";
+
+/** Options of {@link cleanup}. */
+export interface CleanupOptions {
+  /** Minimum number of days since a run folder last changed; 0 deletes all. */
+  readonly olderThanDays: number;
+  /** Folder that contains the run folders; default: the working directory. */
+  readonly folder?: string | undefined;
+}
+
+/** The result of {@link cleanup}. */
+export interface CleanupReport {
+  /** Paths of the deleted folders. */
+  readonly removed: readonly string[];
+  /** Paths of folders that are in use or could not be deleted. */
+  readonly kept: readonly string[];
+}
+
+const dayMs = 86_400_000;
+
+/**
+ * Deletes old run folders with default names (`ACME_YYYYMMDD-hhmmss-ffffff`), and no others.
+ *
+ * @throws ArgumentError if `olderThanDays` is not a non-negative number
+ * @example
+ * ```ts
+ * const { removed } = await cleanup({ olderThanDays: 30 });
+ * console.error(`${removed.length} old run folders removed`);
+ * ```
+ */
+export async function cleanup({
+  olderThanDays,
+  folder = ".",
+}: CleanupOptions): Promise<CleanupReport> {
+  if (!(olderThanDays >= 0)) {
+    throw new ArgumentError(`olderThanDays is ${olderThanDays}: give a number of days, 0 or more`);
+  }
+  const removed: string[] = [];
+  const kept: string[] = [];
+  for (const entry of await readdir(resolve(folder), { withFileTypes: true })) {
+    if (!entry.isDirectory() || !isRunFolderName(entry.name)) continue;
+    const path = join(resolve(folder), entry.name);
+    const { mtimeMs } = await stat(path);
+    // A file server's clock may be ahead, and even here a time has fractions that `now` lacks.
+    const ageMs = Math.max(0, Date.now() - mtimeMs);
+    if (ageMs < olderThanDays * dayMs) continue;
+    if (await remove(path)) removed.push(path);
+    else kept.push(path);
+  }
+  return { removed, kept };
+}
+
+/**
+ * Before a run makes one more folder here: removes old ones if that was asked for.
+ *
+ * @returns what there is to tell about them
+ */
+export async function tidyRunFolders(
+  olderThanDays: number | undefined,
+  reader: Reader,
+): Promise<string[]> {
+  if (olderThanDays === undefined) {
+    const count = (await readdir(resolve("."))).filter(isRunFolderName).length;
+    if (count <= storageLimits.runFoldersTold) return [];
+    const how = reader === "shell" ? "rm -r" : "cleanupThresholdDays, or cleanup(),";
+    return [`${count} run folders ACME_… are here: ${how} removes them`];
+  }
+  const { removed, kept } = await cleanup({ olderThanDays });
+  const notes = [];
+  if (removed.length > 0)
+    notes.push(`${counted(removed.length, "run folder")} older than ${olderThanDays} days removed`);
+  if (kept.length > 0)
+    notes.push(`${counted(kept.length, "run folder")} kept: in use, or no permission to remove`);
+  return notes;
+}
+
+async function remove(path: string): Promise<boolean> {
+  try {
+    if (await isOwned(mainRecords(path))) return false;
+    await rm(path, { recursive: true });
+    return true;
+  } catch {
+    return false;
+  }
+}

@@ -1,0 +1,221 @@
+// Puts the container of a run in order: one that is behind, one that is to hold the results, and one that
+// is to hold them alone. Computes nothing, and accepts no plan, so an older folder keeps its schema.
+
+import { stat } from "node:fs/promises";
+import { basename } from "node:path";
+import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
+import { ArgumentError } from "@acme/protocol";
+import { decodeValue } from "@acme/serialize";
+import {
+  endContainer,
+  fieldsIn,
+  holdResults,
+  isCopied,
+  removeCopied,
+} from "../container/container.js";
+import type { ContainerContent } from "../container/container-results.js";
+import { firstOf } from "../core/plan-text.js";
+import { RunFolderLinkError, RunInUseError, systemCodeOf } from "../errors.js";
+import { readFrames } from "../files/frame-files.js";
+import { storageLimits } from "../limits.js";
+import { reopenRun } from "../records/find-run.js";
+import { Journal } from "../records/journal.js";
+import { lacksFields } from "../records/migration.js";
+import { revisionAttributes, wantsLinks } from "../records/provenance.js";
+import { isInContainer, type KnownRun, writeRunFile } from "../records/run-description.js";
+import { isOwned, OwnerToken } from "../records/run-owner.js";
+import { namesIn } from "../records/run-paths.js";
+import { refuseLinks } from "../records/run-trust.js";
+import { givenArguments } from "../records/stored-inputs.js";
+import { UsageColumns } from "../records/usage-columns.js";
+import { type CallState, RunState } from "../state/run-state.js";
+import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
+
+/** Has `work` done while this process owns the run. @throws RunInUseError, RunFolderLinkError */
+async function asOwner<T>(known: KnownRun, work: (state: RunState) => Promise<T>): Promise<T> {
+  refuseLinks(known.paths);
+  const owner = await OwnerToken.claim(known.paths.records);
+  try {
+    return await work(await RunState.load(await reopenRun(known)));
+  } finally {
+    await owner.release();
+  }
+}
+
+/** What the next container of a run has; results that only the present one holds get their files back. */
+export async function securedContent(
+  state: RunState,
+  calls: readonly CallState[],
+): Promise<ContainerContent> {
+  const { known, count } = state;
+  const { run, rules, paths } = known;
+  const journal = await Journal.open(paths.journal);
+  const how = { restores: true, removes: "nothing" } as const;
+  const secured = await secureResults(state, calls, journal, how).finally(() => journal.close());
+  const usages = new UsageColumns();
+  for (const { id, result } of calls) if (result) usages.set(id, result.entry);
+  const kept = (await decodeValue(readFrames(paths.attributes), { onlyData: true })) as Attributes;
+  return {
+    paths,
+    layout: rules.layout,
+    kind: rules.kind ?? "files",
+    count,
+    calls: known.calls,
+    outdated: idsWithOutdatedFiles(state, calls),
+    attributes: { ...kept, ...revisionAttributes(run), n_inputs: BigInt(count) },
+    inputs: await givenArguments(known, count),
+    results: calls.map(({ id, result }) => result && secured.get(id)?.written),
+    usages,
+    isLinked: await wantsLinks(paths),
+  };
+}
+
+const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]): Set<number> =>
+  new Set(calls.flatMap(({ id, result }) => (!result && payload.fileOf(id) ? id : [])));
+
+/**
+ * Writes the container of a run again if a kill has left it behind.
+ *
+ * @param isLive - whether workers may be running although nobody owns the folder
+ * @returns whether it was
+ */
+export async function refreshContainer(
+  known: KnownRun,
+  isLive: () => Promise<boolean> = async () => false,
+): Promise<boolean> {
+  if (!(await isOwn(known)) || !(await isBehind(known)) || (await isLive())) return false;
+  try {
+    return await asOwner(known, async (state) => {
+      let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
+      const results = calls.flatMap(({ result }) => result?.written ?? []);
+      if (isCopied(state.known.run, results, await wantsLinks(known.paths))) {
+        calls = await state.calls({ checksSinceMs: -1 });
+      }
+      if ((await onlyInContainer(state, calls)).length > 0) return false;
+      await endContainer(await securedContent(state, calls));
+      return true;
+    });
+  } catch (error) {
+    if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
+    if (isReadOnly(error)) return false;
+    throw error;
+  }
+}
+
+/** Whoever ended a run in good order, also by Ctrl-C, has written its container last. */
+async function isBehind(known: KnownRun): Promise<boolean> {
+  const { run, rules, paths } = known;
+  if (rules.kind === "serialized" || isInContainer(run) || (await isOwned(paths.records))) {
+    return false;
+  }
+  const revision = (await inspectFile(paths.container, []))?.attributes.get("inputs_revision");
+  if (run.revision && revision !== BigInt(run.revision)) return true;
+  const { journal, staging } = await RunState.load(known, { streams: true });
+  if (!journal.isOpen) return false;
+  if (staging.some(([, { end }]) => end > 0)) return true;
+  const all = [changedMs(paths.container), changedMs(paths.payload)] as const;
+  const [written, changed] = await Promise.all(all);
+  // Times of files advance in steps of some milliseconds: a result may have that of the container.
+  return changed >= written;
+}
+
+/** Whoever looks at the run of somebody else changes nothing. */
+async function isOwn({ paths }: KnownRun): Promise<boolean> {
+  const { uid } = await stat(paths.records);
+  return uid === (process.getuid?.() ?? uid);
+}
+
+/** Of a folder: when a file in it got its name. */
+async function changedMs(path: string): Promise<number> {
+  try {
+    return (await stat(path)).mtimeMs;
+  } catch (error) {
+    if (systemCodeOf(error) === "ENOENT") return 0;
+    throw error;
+  }
+}
+
+function isReadOnly(error: unknown): boolean {
+  const code = error instanceof Hdf5Error ? error.fields.systemCode : systemCodeOf(error);
+  return code === "EACCES" || code === "EROFS" || code === "EPERM";
+}
+
+/** @throws RunInUseError; ArgumentError without a container, or if results are damaged; Hdf5Error */
+export async function consolidateRun(known: KnownRun): Promise<void> {
+  const { run, rules, paths } = known;
+  if (rules.kind === "serialized") {
+    throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
+  }
+  if (isInContainer(run) && !(await needsFields(known))) return;
+  await asOwner(known, async (state) => {
+    if ((await state.held())?.isWhole) await addFields(state);
+    else if (!isInContainer(run))
+      await holdResults(await securedContent(state, await checked(state)));
+  });
+}
+
+/** All calls, with their checksums. @throws ArgumentError if replacing the container would lose a result */
+async function checked(state: RunState): Promise<CallState[]> {
+  const calls = await state.calls({ checksSinceMs: -1 });
+  const advice = "resume the run, which computes them again";
+  const damaged = damagedFiles(calls.filter(({ result }) => result === undefined));
+  if (damaged.length > 0) {
+    throw new ArgumentError(`some results cannot be read (${damagedText(damaged)}): ${advice}`);
+  }
+  const lost = await onlyInContainer(state, calls);
+  if (lost.length === 0) return calls;
+  throw new ArgumentError(`the files of ${lost.length} results are gone: ${advice}`);
+}
+
+/** The names of the files whose content has changed since they were written. */
+export const damagedFiles = (calls: readonly CallState[]): string[] =>
+  calls.flatMap(({ broken }) => (broken?.problem === "checksum" ? basename(broken.path) : []));
+
+export const damagedText = (damaged: readonly string[]): string =>
+  `damaged, with a wrong checksum: ${firstOf(damaged, ", ", storageLimits.fallbacksTold)}`;
+
+async function needsFields({ paths }: KnownRun): Promise<boolean> {
+  const hasFields = fieldsIn(await inspectFile(paths.container, [])) !== undefined;
+  return lacksFields(hasFields, await namesIn(paths.payload));
+}
+
+async function addFields(state: RunState): Promise<void> {
+  if (!(await needsFields(state.known))) return;
+  const calls = await state.calls({ checksSinceMs: -1 });
+  // The container has the only good copy of a result whose file is damaged or gone.
+  if (calls.some(({ result }) => result === undefined || result.place === "container")) return;
+  await holdResults(await securedContent(state, calls));
+}
+
+/** @returns how many files were deleted @throws RunInUseError; ArgumentError if results are missing; Hdf5Error */
+export async function tidyRun(known: KnownRun): Promise<number> {
+  if (known.rules.kind === "serialized") {
+    const { folder } = known.paths;
+    throw new ArgumentError(`${folder} has no container that could hold its serialized results`);
+  }
+  return asOwner(known, async (state) => {
+    const { run, paths } = state.known;
+    await ((await state.held())?.isWhole ? addFields(state) : putInside(state));
+    if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
+    await removeStaging(state);
+    return removeCopied(state.known, { withRemoved: true });
+  });
+}
+
+async function putInside(state: RunState): Promise<void> {
+  const { run, paths } = state.known;
+  const calls = await checked(state);
+  const missing = calls.filter(({ result }) => result === undefined).length;
+  if (missing > 0) {
+    throw new ArgumentError(
+      `${missing} of ${calls.length} calls have no result yet: resume the run first, then tidy it`,
+    );
+  }
+  // An earlier session may have put all there, when the files were already being taken away.
+  if (isInContainer(run)) throw new ArgumentError(`${paths.container} is damaged`);
+  if (await holdResults(await securedContent(state, calls))) return;
+  throw new ArgumentError(
+    `some results of ${paths.payload} cannot be read: verify() names them, and resuming the ` +
+      "run computes them again",
+  );
+}

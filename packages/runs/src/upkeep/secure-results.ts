@@ -1,0 +1,114 @@
+// Gives every result of a run its own file and its line in the journal, so that the container can be replaced
+// and another plan accepted without losing any. Only for the owner of the run. Computes nothing.
+
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { inspectFile, syncFolder } from "@acme/hdf5";
+import { fieldsIn } from "../container/container.js";
+import type { DoneEntry, Journal } from "../records/journal.js";
+import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+import { promote } from "./staged-results.js";
+import { unpackContainer } from "./unpack-container.js";
+
+interface Securing {
+  /** Results that only the container has are written back, because it is about to be replaced. */
+  readonly restores: boolean;
+  /**
+   * `broken`: files that have the name of a result and are none, before their calls are made. `left-over`:
+   * also temporary files and staging folders, which is safe only while no worker is running.
+   */
+  readonly removes: "nothing" | "broken" | "left-over";
+}
+
+/**
+ * @param calls - as the state has found them
+ * @returns the newest result of each that has one, by its number
+ */
+export async function secureResults(
+  state: RunState,
+  calls: readonly CallState[],
+  journal: Journal,
+  { restores, removes }: Securing,
+): Promise<Map<number, StoredResult>> {
+  const { paths } = state.known;
+  const results = new Map<number, StoredResult>();
+  const inside = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
+  if (inside.length > 0) await mkdir(paths.payload, { recursive: true });
+  const restored = inside.length === 0 ? undefined : await unpackContainer(state, inside);
+  let isChanged = false;
+  for (const { id, newest, entry: older } of calls) {
+    if (newest === undefined) continue;
+    const written = restored?.get(id) ?? newest.written;
+    const staysInside = newest.place === "container" && !restored?.has(id);
+    if (staysInside || (newest.place === "payload" && newest.entry !== undefined)) {
+      results.set(id, newest);
+      continue;
+    }
+    const entry = entryOf(id, { ...newest, written });
+    if (newest.place !== "staging") journal.add(entry);
+    else promote(paths, journal, { folder: newest.folder, entry, olderParts: older?.apart ?? [] });
+    results.set(id, { ...newest, written, entry, place: "payload", folder: paths.payload });
+    isChanged = true;
+  }
+  if (isChanged) await Promise.all([journal.sync(), syncFolder(paths.payload)]);
+  if (removes !== "nothing") await removeBroken(calls, results);
+  if (removes === "left-over") await removeLeftOver(state, results);
+  return results;
+}
+
+function entryOf(
+  i: number,
+  { written, entry, revision, codeHash, endedMs }: StoredResult,
+): DoneEntry {
+  const { codeHash: _, ...file } = written;
+  return {
+    ...entry,
+    state: "done",
+    t: endedMs,
+    i,
+    ...file,
+    code: codeHash,
+    revision,
+    adopted: true,
+  };
+}
+
+/** A worker would take such a file for the result of an earlier attempt, or fail to replace it. */
+async function removeBroken(
+  calls: readonly CallState[],
+  results: ReadonlyMap<number, StoredResult>,
+): Promise<void> {
+  for (const { id, broken } of calls) {
+    if (broken !== undefined && results.get(id)?.place !== "payload") {
+      await rm(broken.path, { force: true });
+    }
+  }
+}
+
+async function removeLeftOver(state: RunState, results: ReadonlyMap<number, unknown>) {
+  const { payload } = state;
+  const files = [...payload.temporaries, ...payload.partsWithout((id) => results.has(id))];
+  for (const file of files) await rm(join(payload.folder, file), { force: true });
+  await removeStaging(state);
+}
+
+/** With whatever is still in them. */
+export async function removeStaging({ staging }: RunState): Promise<void> {
+  for (const [, { folder }] of staging) await rm(folder, { recursive: true, force: true });
+}
+
+/**
+ * The numbers of the calls of whose results the container has all that is left, and too little to write
+ * their files back: it has the fields of objects, and one of an earlier plan has other positions.
+ */
+export async function onlyInContainer(state: RunState, calls: readonly CallState[]) {
+  const { run, paths } = state.known;
+  const lost = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
+  const summary = lost.length === 0 ? undefined : await inspectFile(paths.container, []);
+  if (summary?.attributes.get("run_id") !== run.runId) return [];
+  const [held, hasFields] = [await state.held(), fieldsIn(summary) !== undefined];
+  const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
+  const isInside = ({ at, entry }: CallState) =>
+    entry?.shapes ? hasArrays : hasFields && (held?.shows(at as number) ?? true);
+  return lost.filter(isInside).map(({ id }) => id);
+}

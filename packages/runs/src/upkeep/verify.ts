@@ -1,0 +1,100 @@
+// Checks the files of a run against what its journal recorded.
+// Changes nothing, and computes nothing.
+
+import { join } from "node:path";
+import { isCompleteFile } from "@acme/hdf5";
+import { statOf } from "../files/file-stamp.js";
+import { payloadFile } from "../files/result-files.js";
+import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
+import { isInContainer } from "../records/run-description.js";
+import { type BrokenFile, RunState } from "../state/run-state.js";
+
+/** A problem found by {@link verify}. */
+export interface VerifyProblem {
+  /** Index of the affected call, if any. */
+  readonly index?: number;
+  /** Path of the file. */
+  readonly path: string;
+  /** Kind of problem. */
+  readonly problem: "missing" | "size" | "checksum" | "structure" | "left-over";
+  /** Human-readable description of the problem. */
+  readonly text: string;
+}
+
+/** The result of {@link verify}. */
+export interface VerifyReport {
+  /** Whether no problems were found. */
+  readonly ok: boolean;
+  /** Number of results checked. */
+  readonly checked: number;
+  /** Number of calls that have a result; the others are listed as `missing` problems. */
+  readonly present: number;
+  /** The problems found. */
+  readonly problems: readonly VerifyProblem[];
+}
+
+/**
+ * Checks the integrity of a run without modifying it: the size and checksums of each result file, the container, and
+ * leftover files.
+ *
+ * @param target - the run folder, or the map
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const { ok, problems } = await verify("results");
+ * for (const { text } of problems) console.error(text);
+ * ```
+ */
+export async function verify(target: RunTarget, which: WhichRun = {}): Promise<VerifyReport> {
+  const known = await findRun(folderOf(target), which);
+  const { run, paths } = known;
+  const { payload, container, name } = paths;
+  const { output = "files" } = run;
+  const state = await RunState.load(known);
+  const calls = await state.calls({ checksSinceMs: -1 });
+  const { temporaries, others } = state.payload;
+  const temporary = "a temporary file left by a process that died";
+  const problems: VerifyProblem[] = temporaries.map((file) =>
+    problem("left-over", join(payload, file), temporary),
+  );
+  for (const file of output === "serialized" ? [] : others) {
+    problems.push(
+      problem("left-over", join(payload, file), "this file is not a result of the run"),
+    );
+  }
+  for (const [index, { id, result, broken }] of calls.entries()) {
+    const isLost = result?.place === "container" && !isInContainer(run);
+    const path = join(payload, payloadFile(name, id));
+    if (broken !== undefined) problems.push({ index, ...problemOf(broken) });
+    else if (!result) problems.push({ index, ...problem("missing", path, "there is no result") });
+    else if (isLost) problems.push({ index, ...problem("missing", path, restorable) });
+  }
+  if (output !== "serialized" && !(await isCompleteFile(container))) {
+    problems.push(
+      problem("structure", container, "the container is missing or truncated: resume the run"),
+    );
+  }
+  problems.sort((a, b) => (a.index ?? -1) - (b.index ?? -1));
+  const inFiles = calls.filter(
+    ({ result, broken }) => broken || (result && result.place !== "container"),
+  );
+  const present = calls.filter(({ result, broken }) => result || broken).length;
+  return { ok: problems.length === 0, checked: inFiles.length, present, problems };
+}
+
+const restorable = "only the container has this result: resuming the run writes the file again";
+
+const problem = (kind: VerifyProblem["problem"], path: string, why: string) => ({
+  path,
+  problem: kind,
+  text: `${path}: ${why}`,
+});
+
+function problemOf({ path, problem: kind, bytes }: BrokenFile): VerifyProblem {
+  const why = {
+    size: `${statOf(path)?.size} bytes, ${bytes} were written`,
+    checksum: "its content has changed since",
+    structure: "it is truncated or damaged",
+  };
+  return problem(kind, path, `${why[kind]}: delete it, and resume the run`);
+}
