@@ -73,7 +73,7 @@ const long = [
 const longUnits = [
   "packages/client/src/command/run-command.test.ts",
   "packages/client/src/parallel-map/calls/result-files.test.ts",
-  "packages/client/src/parallel-map/folder/{consolidate,folder-truth}.test.ts",
+  "packages/client/src/parallel-map/session/{consolidate,folder-truth}.test.ts",
   "packages/comm/src/{slow-handshake,slow-link,transports}.test.ts",
   "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
   "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
