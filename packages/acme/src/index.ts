@@ -221,6 +221,7 @@ export {
   task,
   tidy,
   tuple,
+  type UpdatePlan,
   updateContainer,
   Variable,
   type VerifyProblem,

@@ -33,6 +33,7 @@ import { checkShellSigns } from "./shell-signs.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
+type Warn = (message: string) => void;
 type WhichMap = NonNullable<Parameters<typeof ParallelMap.open>[1]>;
 
 /** What a shell learns. */
@@ -44,7 +45,12 @@ export interface MapOutcome {
 
 /** @throws MapUsageError, ArgumentError for words that make no sense; FunctionShipError, … */
 export async function mapCommand(target: string | undefined, flags: MapFlags): Promise<MapOutcome> {
-  const fn = await functionOf(target, flags);
+  const inputWarnings: string[] = [];
+  const warn = (message: string): void => {
+    inputWarnings.push(message);
+    process.stderr.write(`acme: WARNING: ${message}\n`);
+  };
+  const fn = await functionOf(target, flags, warn);
   const isPython = isPythonTarget(target ?? "");
   if (flags.python !== undefined && !isPython) {
     throw new MapUsageError("--python is for a function of a Python file, as analysis.py#compute");
@@ -72,6 +78,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     units,
     cleanupPayload,
     seed,
+    inputWarnings,
     // Also on a cluster that is there: its own workers make the calls.
     python: isPython ? true : undefined,
     ...(flags.command === undefined && { needs, makes }),
@@ -111,7 +118,11 @@ async function opened(path: string, folder: string, which: WhichMap): Promise<An
   }
 }
 
-async function functionOf(target: string | undefined, flags: MapFlags): Promise<AnyFunction> {
+async function functionOf(
+  target: string | undefined,
+  flags: MapFlags,
+  warn: Warn,
+): Promise<AnyFunction> {
   const line = flags.command;
   if (target !== undefined && line !== undefined) {
     throw new MapUsageError(
@@ -130,10 +141,10 @@ async function functionOf(target: string | undefined, flags: MapFlags): Promise<
     if (useless.length === 0 && Object.keys(flags.env).length === 0) return exported(target);
     throw new MapUsageError(`${[...useless, "env"].join(", ")}: for programs only, see --command`);
   }
-  return programOf(line as string, flags);
+  return programOf(line as string, flags, warn);
 }
 
-function programOf(line: string, flags: MapFlags): AnyFunction {
+function programOf(line: string, flags: MapFlags, warn: Warn): AnyFunction {
   checkShellSigns(line, warn);
   const [program = "", ...args] = splitWords(line);
   const { reads, exitCodes, env, cwd, stdin, log, inputs, needs, makes } = flags;
@@ -153,8 +164,6 @@ function programOf(line: string, flags: MapFlags): AnyFunction {
   }
   return fn;
 }
-
-const warn = (message: string): void => void process.stderr.write(`acme: WARNING: ${message}\n`);
 
 const pythonTarget = /^(.+\.py)(?:[#:](.*))?$/;
 
@@ -211,6 +220,9 @@ async function compute(
   if (!detach && Object.keys(ofDetached).length > 0) {
     throw new MapUsageError("--then, --coordinator and --coordinator-option need --detach");
   }
+  if (flags.json && !flags.dryRun) {
+    throw new MapUsageError("--json needs --dry-run; for a run itself, use acme results --json");
+  }
   const client = await connected(flags);
   let failed = 0;
   const onProgress = (progress: { readonly failed: number }) => {
@@ -224,6 +236,7 @@ async function compute(
   try {
     if (detach)
       return { lines: [(await pmap.detach({ ...all, ...ofDetached })).folder], exitCode: 0 };
+    if (flags.json) return { lines: [JSON.stringify(await pmap.plan(all), null, 2)], exitCode: 0 };
     const computed = await pmap.compute<Output, OnError>({ ...all, onProgress });
     return { lines: linesOf(computed ?? []), exitCode: failed === 0 ? 0 : 1 };
   } catch (error) {
@@ -248,6 +261,7 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
     timeLimitMs: timeLimit && timeLimit * 1_000,
     gracePeriodMs: gracePeriod && gracePeriod * 1_000,
     callsPerProcess: flags.callsPerProcess,
+    ignore: flags.ignore,
     resume: Object.values(resume).some(Boolean) ? resume : undefined,
     advice: "shell" as const,
     progress: flags.quiet !== true,

@@ -40,6 +40,8 @@ export interface ClusterFlags {
   acceptNewCode?: boolean;
   update?: boolean;
   dryRun?: boolean;
+  json?: boolean;
+  ignore?: readonly string[];
   redo?: readonly number[];
   paths?: boolean;
   quiet?: boolean;
@@ -309,6 +311,8 @@ function addCluster(command: Command): void {
     .optionsGroup("Reruns:")
     .option("--update", "compute only new and outdated calls; keep the other results")
     .option("--dry-run", "show what --update would compute, without running anything")
+    .option("--json", "with --dry-run: print the plan as JSON to stdout")
+    .option("--ignore <pattern>", "files that are no dependencies, as 'cache/'; repeatable", more)
     .option("--redo <calls>", "recompute the calls with these numbers, as 3,7", codes)
     .option("--accept-new-code", "keep existing results although the function has changed")
     .optionsGroup("Output:")

@@ -19,7 +19,7 @@ import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
-import { linesText } from "./terminal-text.js";
+import { linesText, visible } from "./terminal-text.js";
 
 /** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
 export async function resultsCommand(
@@ -93,8 +93,11 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
-  return linesText(rows) + failuresText(run) + adviceText(run, name);
+  return linesText(rows) + failuresText(run) + warningsText(run) + adviceText(run, name);
 }
+
+const warningsText = ({ warnings }: RunDescription): string =>
+  warnings.map((text) => `warning: ${visible(text)}\n`).join("");
 
 const ownerRows = ({ owner }: RunDescription): [string, string][] =>
   owner === null ? [] : [["owner", owner]];

@@ -171,6 +171,7 @@ export {
   damagedFiles,
   damagedText,
   refreshContainer,
+  securedContent,
   tidyRun,
 } from "./upkeep/maintenance.js";
 export { onlyInContainer, secureResults } from "./upkeep/secure-results.js";

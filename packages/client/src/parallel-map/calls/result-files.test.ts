@@ -1,12 +1,14 @@
 // Whole runs without a cluster: every call's file and the container, read back by h5py.
+
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { decodeMessage } from "@acme/protocol";
-import { endContainer, findRun, linkResults, readSerialized, verify } from "@acme/runs";
+import { endContainer, linkResults, readSerialized, verify } from "@acme/runs";
 import { describeResult, tuple, type WrittenResult } from "@acme/runs/write";
 import { decodeError, decodeValue } from "@acme/serialize";
 import { expect, onTestFinished, type TestContext, test } from "vitest";
 import { runH5py } from "../fixtures/h5py.js";
+import { nextContainer } from "../fixtures/next-container.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { repeatInputs, zipInputs } from "../inputs/inputs.js";
@@ -45,16 +47,16 @@ async function begun(plan: Parameters<typeof RunFolder.open>[0]): Promise<RunFol
 }
 
 const pathsOf = (files: RunFolder): string[] =>
-  files.results.map((result) => files.path(result as WrittenResult));
+  files.container.results.map((result) => files.path(result as WrittenResult));
 
 const read = (context: TestContext, code: string, files: RunFolder) =>
-  runH5py(context, `f = h5py.File(paths[0], "r")\n${code}`, files.container as string);
+  runH5py(context, `f = h5py.File(paths[0], "r")\n${code}`, files.container.path as string);
 
 /** The same container where nothing else is. */
 function alone(files: RunFolder): RunFolder {
   const container = join(temporaryFolder(), "mailed.h5");
-  copyFileSync(files.container as string, container);
-  return { container } as RunFolder;
+  copyFileSync(files.container.path as string, container);
+  return { container: { path: container } } as RunFolder;
 }
 
 test("the container holds what each call gave, also when it is sent alone", async (context) => {
@@ -83,7 +85,7 @@ test("the container holds what each call gave, also when it is sent alone", asyn
     "made by": files.origin.codeHash,
   });
   expect(pathsOf(files)[11]).toBe(
-    join(files.container as string, "..", "add_payload", "add_11.h5"),
+    join(files.container.path as string, "..", "add_payload", "add_11.h5"),
   );
 });
 
@@ -124,8 +126,11 @@ test("with resultShape alone it has the type of the arrays that calls give", asy
 test("results that are large stay in their files, and the container says so", async (context) => {
   const pair = (i: number) => [Float64Array.of(i, 1), `n${i}`];
   const files = await runHere(pair, 3, { resultShape: [null, 2] });
-  const content = await contentOf(await findRun(files.paths.folder));
-  const large = content.results.map((result) => ({ ...(result as WrittenResult), bytes: 1e9 }));
+  const content = await nextContainer(files.paths.folder);
+  const large = (content.results ?? []).map((result) => ({
+    ...(result as WrittenResult),
+    bytes: 1e9,
+  }));
   expect(await endContainer({ ...content, results: large })).toEqual({
     linkedBecause: "too-large",
     isWhole: false,
@@ -148,14 +153,17 @@ result = [d.is_virtual, [s.file_name for s in d.virtual_sources()], shown(d), f[
     isWhole: false,
   });
   // A group for each of so many takes longer to write than people like to wait.
-  const few = Array.from({ length: 20_001 }, (_, i) => content.results[i % content.results.length]);
+  const few = Array.from(
+    { length: 20_001 },
+    (_, i) => content.results?.[i % content.results.length],
+  );
   const groups = { ...content, layout: null, count: 20_001, results: few };
   expect(await endContainer(groups)).toMatchObject({ linkedBecause: "too-large" });
 });
 
 test("the folder can be moved", async (context) => {
   const files = await runHere((i: number) => i, 3, { resultShape: [null] });
-  const before = join(files.container as string, "..");
+  const before = join(files.container.path as string, "..");
   const after = `${before}-moved`;
   renameSync(before, after);
   const code = `result = shown(h5py.File(paths[0])["result_0"])`;
@@ -191,7 +199,7 @@ result = [d.asstr()[()].tolist(), [list(x.keys()) for x in d.dims], d.attrs["uni
           list(f["inputs/i"].dims[0].keys())]`;
   const found = [["n0", "zweite ü", "n2", "3.5", ""], [["subject"]], "words", ["subject"]];
   expect(read(context, code, files)).toEqual(found);
-  const content = await contentOf(await findRun(files.paths.folder));
+  const content = await nextContainer(files.paths.folder);
   await linkResults(content);
   await endContainer(content);
   expect(read(context, code, files)).toEqual(found);
@@ -264,7 +272,7 @@ result = [describe(f[f"comp_{i}/result_0"]) for i in range(8)]`;
 test("a call that gives nothing has no result that could not be stored", async () => {
   const saves = (i: number) => (i === 2 ? { a: 1 } : undefined);
   const files = await runHere(saves, 3);
-  expect(files.fallbacks).toEqual(["saves_2.msgpack"]);
+  expect(files.container.fallbacks).toEqual(["saves_2.msgpack"]);
 });
 
 test("what HDF5 cannot hold becomes msgpack for that call alone", async (context) => {
@@ -272,9 +280,9 @@ test("what HDF5 cannot hold becomes msgpack for that call alone", async (context
   const mixed = (i: number) => [{ b: 2, list: [1, "x"] }, null, 5, table][i];
   const files = await runHere(mixed, 4);
   const names = ["mixed_0.msgpack", "mixed_1.msgpack", "mixed_2.h5", "mixed_3.msgpack"];
-  const payload = join(files.container as string, "..", "mixed_payload");
+  const payload = join(files.container.path as string, "..", "mixed_payload");
   expect(pathsOf(files)).toEqual(names.map((name) => join(payload, name)));
-  expect(files.fallbacks).toEqual(names.filter((name) => name.endsWith("msgpack")));
+  expect(files.container.fallbacks).toEqual(names.filter((name) => name.endsWith("msgpack")));
   expect(readdirSync(payload).sort()).toEqual(names);
   const values = [0, 1, 3].map((i) => {
     const frames = decodeMessage([readFileSync(join(payload, names[i] as string))]);
@@ -300,8 +308,10 @@ test("an object among the outputs of a call leaves the arrays where they are", a
   const several = (i: number) => (results[i] as (i: number) => unknown)(i);
   const files = await runHere(several, results.length);
   const names = ["0.result_1", "1.result_1", "2.result_0", "3.result_1", "4"];
-  expect(files.fallbacks).toEqual(names.map((name) => `several_${name}.msgpack`));
-  const [first = "", , third = ""] = files.fallbacks.map((name) => join(files.paths.payload, name));
+  expect(files.container.fallbacks).toEqual(names.map((name) => `several_${name}.msgpack`));
+  const [first = "", , third = ""] = files.container.fallbacks.map((name) =>
+    join(files.paths.payload, name),
+  );
   expect([await readSerialized(first), await readSerialized(third)]).toEqual([info(0), info(2)]);
   const code = `
 def found(c): return {k: shown(c[k]) for k in c}

@@ -93,7 +93,7 @@ export async function detachRun(given: MapPlan, own: OwnOptions): Promise<Detach
   say(`state and progress: npx @acme/acme results ${run}`);
   say(`wait until it ends: npx @acme/acme results ${run} --wait`);
   say(`cancel it:          npx @acme/acme cancel ${run}`);
-  return { folder: request.folder, resultsContainer: folder.container, job };
+  return { folder: request.folder, resultsContainer: folder.container.path, job };
 }
 
 /** What an attached run would say before its first call. */

@@ -28,13 +28,15 @@ interface RunStart {
 
 /** What there is to tell of the folder of a run that has ended. */
 interface FinishedFolder {
-  readonly container: string | undefined;
+  readonly container: {
+    readonly path: string | undefined;
+    /** Files of results that are not in the form that was asked for. */
+    readonly fallbacks: readonly string[];
+    /** Rows and columns of a result that may have been meant as a matrix. */
+    readonly rows: readonly [number, number] | undefined;
+    readonly fields: ContainerFields | undefined;
+  };
   readonly paths: RunPaths;
-  /** Files of results that are not in the form that was asked for. */
-  readonly fallbacks: readonly string[];
-  /** Rows and columns of a result that may have been meant as a matrix. */
-  readonly rows: readonly [number, number] | undefined;
-  readonly fields: ContainerFields | undefined;
   readonly nameInFolder: string | undefined;
 }
 
@@ -134,20 +136,12 @@ export class RunPrinter {
     this.say(failureText(run), "WARNING");
   }
 
-  results(
-    {
-      container,
-      paths: { folder, payload },
-      fallbacks,
-      rows,
-      fields,
-      nameInFolder,
-    }: FinishedFolder,
-    reader?: Reader,
-  ): void {
+  results({ container, paths, nameInFolder }: FinishedFolder, reader?: Reader): void {
+    const { fallbacks, rows, fields } = container;
+    const { folder, payload } = paths;
     const { done, total } = this.#report;
     this.log?.line("ANNOUNCE", `${done} of ${total} calls of ${this.#name} are done`);
-    this.say(`results are in ${container ?? folder}`);
+    this.say(`results are in ${container.path ?? folder}`);
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
     if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));

@@ -44,7 +44,7 @@ export function planReport(
   const { kept, added, outdated, unfinished, removed, warnings } = compared.plan;
   const [watched, notWatched] = [watchedBy(map, compared), notWatchedBy(map, compared, ignore)];
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
-  const needs = spellingFor(map.options.advice)("needs", "--needs");
+  const needs = spellingFor(map.options.advice)("needs");
   return {
     plan: {
       kept,

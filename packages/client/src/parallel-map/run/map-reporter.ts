@@ -18,7 +18,9 @@ interface ToldRun {
   readonly report: RunningReport;
   readonly calls: Pick<RunCalls, "mapId" | "argumentsOf">;
   /** Where its results are; undefined: only in the program. */
-  readonly folder: { readonly paths: RunPaths; readonly container: string | undefined } | undefined;
+  readonly folder:
+    | { readonly paths: RunPaths; readonly container: { readonly path: string | undefined } }
+    | undefined;
 }
 
 export class MapReporter {
@@ -107,7 +109,7 @@ function mapStatus(id: string, startedMs: number, run: ToldRun): Omit<MapStatus,
     startedMs,
     endedMs: state === "running" ? null : startedMs + elapsedMs,
     folder: folder?.paths.folder ?? null,
-    container: folder?.container ?? null,
+    container: folder?.container.path ?? null,
     kinds: [...errorKinds]
       .sort(([, a], [, b]) => b - a)
       .slice(0, mapLimits.kindsInNews)

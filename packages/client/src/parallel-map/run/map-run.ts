@@ -125,7 +125,7 @@ export class MapRun<R, O extends Output = "files">
 
   /** Path of the HDF5 container; undefined before it exists, and with `output: "memory"`. */
   get resultsContainer(): string | undefined {
-    return this.#folder?.container;
+    return this.#folder?.container.path;
   }
 
   /**
@@ -323,7 +323,7 @@ export class MapRun<R, O extends Output = "files">
   /** Says where the results and the log will be, and what is odd about those that are there. */
   #introduce(logfile: MapPlan["options"]["logfile"]): void {
     const { fn, inputs, options, onContainer } = this.#plan;
-    onContainer?.(this.#folder?.container);
+    onContainer?.(this.resultsContainer);
     const { folder, name = fileNameOf(fn) } = this.#folder?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
@@ -456,9 +456,9 @@ export class MapRun<R, O extends Output = "files">
 
   /** Said before the container is copied home alone, and its folder deleted. */
   #tellOfLinks(): void {
-    const { linkedBecause, paths, lacksView } = this.#folder ?? {};
-    if (linkedBecause === undefined || paths === undefined) return;
-    const text = linksText(paths, linkedBecause, lacksView);
+    if (this.#folder?.container.linkedBecause === undefined) return;
+    const { linkedBecause, lacksView } = this.#folder.container;
+    const text = linksText(this.#folder.paths, linkedBecause, lacksView);
     this.#printer.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
     // Too large is documented and foreseeable; a full disk is told even to who wants no progress.
     if (linkedBecause === "disk-full" && this.#plan.options.progress === false)

@@ -1,10 +1,12 @@
 // The real array against the view on the files, as h5py reads both: wherever results are stacked,
 // when some are missing, differ in length, or are too large to be in memory together.
+
 import { join } from "node:path";
 import type { ResultShape } from "@acme/runs";
-import { findRun, linkResults } from "@acme/runs";
+import { linkResults } from "@acme/runs";
 import { expect, test } from "vitest";
 import { runH5py } from "../fixtures/h5py.js";
+import { nextContainer } from "../fixtures/next-container.js";
 import { storeResult } from "../fixtures/store-result.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
@@ -69,13 +71,16 @@ test.for<[string, Made]>([
   ],
 ])("an array stacked %s is the same as its view", async ([, made], context) => {
   const files = await runOf(made);
-  const whole = runH5py(context, code, files.container as string);
-  await linkResults(await contentOf(await findRun(files.paths.folder)));
-  const before = runH5py(context, code, files.container as string) as { virtual: boolean };
+  const whole = runH5py(context, code, files.container.path as string);
+  await linkResults(await nextContainer(files.paths.folder));
+  const before = runH5py(context, code, files.container.path as string) as { virtual: boolean };
   expect(before.virtual).toBe(true);
   expect(whole).toEqual({ ...before, virtual: false });
-  expect(await consolidate({ resultsContainer: files.container })).toBe(files.container);
-  expect(runH5py(context, code, files.container as string)).toEqual({ ...before, virtual: false });
+  expect(await consolidate({ resultsContainer: files.container.path })).toBe(files.container.path);
+  expect(runH5py(context, code, files.container.path as string)).toEqual({
+    ...before,
+    virtual: false,
+  });
 });
 
 test("more than memory is to hold at a time is copied in passes", async (context) => {
@@ -84,12 +89,12 @@ test("more than memory is to hold at a time is copied in passes", async (context
     shape: [1_000, 1_000],
   });
   const files = await runOf({ count: 10, shape: [1_000, null, 1_000], make });
-  await consolidate({ resultsContainer: files.container });
+  await consolidate({ resultsContainer: files.container.path });
   const check = `
 d = h5py.File(paths[0], "r")["result_0"]
 want = numpy.arange(1e6).reshape(1000, 1, 1000) / 1e6 + numpy.arange(10).reshape(1, 10, 1)
 result = [d.is_virtual, bool((d[()] == want).all())]`;
-  expect(runH5py(context, check, files.container as string)).toEqual([false, true]);
+  expect(runH5py(context, check, files.container.path as string)).toEqual([false, true]);
 });
 
 test("two runs of 800 calls are right at once where few files may be open", async (context) => {

@@ -76,7 +76,7 @@ test("a view of an earlier version is known to lack what its files had", async (
 test("they are gone on with, and what was done is in the container with the rest", async (context) => {
   for (const name of ["gr__e", "power"]) {
     const files = await goOn(name);
-    expect(files.container).toBe(join(folder, `${name}.h5`));
+    expect(files.container.path).toBe(join(folder, `${name}.h5`));
     expect([...files.done.keys()]).toEqual([0, 1, 2]);
     await files.close("done", 3);
   }

@@ -34,7 +34,7 @@ function forgetOwner(outputDir: string): void {
 test("a container is brought up to date once its process is dead", async (context) => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
-  const container = files.container as string;
+  const container = files.container.path as string;
   for (const i of [0, 2]) await storeResult(files.job, i, square(i));
   expect(await updateContainer(outputDir)).toBe(false);
   // A file system may give both the same time.
@@ -52,10 +52,10 @@ test("that of a run that came to its end stays as it is", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
   await files.close("cancelled", 4);
-  const { mtimeMs } = statSync(files.container as string);
+  const { mtimeMs } = statSync(files.container.path as string);
   await storeResult(files.job, 1, 1);
   expect(await updateContainer(outputDir)).toBe(false);
-  expect(statSync(files.container as string).mtimeMs).toBe(mtimeMs);
+  expect(statSync(files.container.path as string).mtimeMs).toBe(mtimeMs);
 });
 
 /** A run that was killed, and in which one file is none. */

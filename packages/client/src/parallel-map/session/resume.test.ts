@@ -46,7 +46,7 @@ test("a second session does what the first left", async () => {
   await second.end();
   const third = await begin(outputDir);
   expect(missing(third.files)).toEqual([]);
-  expect(third.files.results.map((result) => result?.file)).toEqual(
+  expect(third.files.container.results.map((result) => result?.file)).toEqual(
     [0, 1, 2, 3, 4].map((i) => (i === 3 ? "double_3.msgpack" : `double_${i}.h5`)),
   );
   await third.end();
@@ -63,7 +63,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
     } finally {
       await files.close("done", 2);
     }
-    return files.results.flatMap((result) => (result ? [result.dtype ?? "float64"] : []));
+    return files.container.results.flatMap((result) => (result ? [result.dtype ?? "float64"] : []));
   };
   expect(await session("float64", 0)).toEqual(["float64"]);
   expect(await session(undefined, 1)).toEqual(["float64", "float64"]);

@@ -1,4 +1,5 @@
 // The place of a run: names, what is refused, what is left behind when a run cannot begin.
+
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileNameOf } from "@acme/runs";
@@ -6,9 +7,10 @@ import { expect, onTestFinished, test } from "vitest";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { repeatInputs } from "../inputs/inputs.js";
 import { describeRun } from "../status/describe-run.js";
+import { acceptRun } from "./accept-run.js";
 import { openRun } from "./open-run.js";
 import { RunFolder } from "./run-folder.js";
-import { hashHere } from "./session-files.js";
+import { hashHere, SessionFiles } from "./session-files.js";
 
 const named = (name: string) => Object.defineProperty(() => {}, "name", { value: name });
 
@@ -47,7 +49,7 @@ test("two functions whose names no file can have are two in one folder", async (
     for (const name of [...names, "x".repeat(102)]) {
       const files = await RunFolder.open({ inputs, fn: named(name), options: { outputDir } });
       expect(files.isNew, name).toBe(session === 1);
-      containers.add(files.container);
+      containers.add(files.container.path);
       await files.close("done", 2);
     }
   }
@@ -61,11 +63,13 @@ test("a run whose files were named by an earlier version keeps them", async () =
   const fn = named("größe");
   const options = { outputDir };
   const place = { cwd: process.cwd(), folder: outputDir, name: "gr__e", hashElsewhere: hashHere };
-  const { owner, journal } = await openRun({ fn, inputs, options, rules, ...place });
+  const map = { fn, inputs, options, rules, ...place };
+  const run = await openRun(map);
+  const { journal } = await acceptRun(run, run.known, await SessionFiles.of(map, run));
   await journal.close();
-  await owner.release();
+  await run.owner.release();
   const again = await RunFolder.open({ fn, inputs, options });
-  expect(again.container).toBe(join(outputDir, "gr__e.h5"));
+  expect(again.container.path).toBe(join(outputDir, "gr__e.h5"));
   expect(again.isNew).toBe(false);
   await again.close("cancelled", 2);
   const other = await RunFolder.open({ fn: named("grüße"), inputs, options });
@@ -77,7 +81,7 @@ test("an output folder is made with all above it, and used as given", async () =
   const outputDir = join(temporaryFolder(), "a", "b");
   const files = await RunFolder.open({ ...map, options: { outputDir } });
   await files.begin(here);
-  expect(files.container).toBe(join(outputDir, "f.h5"));
+  expect(files.container.path).toBe(join(outputDir, "f.h5"));
   const names = [".acme", "f.h5", "f_payload", "provenance.json"];
   expect(readdirSync(outputDir).sort()).toEqual(names);
   await files.close("done", 2);
@@ -90,12 +94,12 @@ test("without one a new folder with a time stamp is made each time", async () =>
   onTestFinished(() => process.chdir(before));
   const first = await RunFolder.open({ ...map, options: {} });
   const second = await RunFolder.open({ ...map, options: {} });
-  expect(second.container).not.toBe(first.container);
+  expect(second.container.path).not.toBe(first.container.path);
   await Promise.all([first.begin(here), second.begin(here)]);
   for (const name of readdirSync(folder)) expect(name).toMatch(/^ACME_\d{8}-\d{6}-\d{6}$/);
   await first.discard();
-  expect(existsSync(join(first.container as string, ".."))).toBe(false);
-  expect(existsSync(second.container as string)).toBe(true);
+  expect(existsSync(join(first.container.path as string, ".."))).toBe(false);
+  expect(existsSync(second.container.path as string)).toBe(true);
   await second.close("done", 2);
 });
 

@@ -5,26 +5,17 @@
 import { existsSync } from "node:fs";
 import { rm, rmdir, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { type Attributes, encodeFile, file, inspectFile, syncFolder } from "@acme/hdf5";
+import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import type { CallFacts, HashFiles } from "@acme/runs";
 import {
   argumentColumns,
-  beginContainer,
   type CallList,
   type ContainerContent,
-  type ContainerFields,
   callsIn,
-  EarlyGroups,
   earlierAttributes,
-  endContainer,
   FolderWatch,
-  fieldsIn,
-  holdsNothing,
   holdsSeveral,
-  isSafeView,
   type Journal,
-  type LinkReason,
-  linkResults,
   makeRunFolder,
   namesIn,
   ownAttributes,
@@ -45,7 +36,6 @@ import {
   sessionStart,
   TakenArguments,
   type TakenEntries,
-  takenColumns,
   taskIdAt,
   tidyRunFolders,
   type WrittenResult,
@@ -67,9 +57,10 @@ import { type AcceptedRun, acceptRun } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
 import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
-import { cleansUp, discardRun, type OpenRun, openRun } from "./open-run.js";
+import { discardRun, type OpenRun, openRun } from "./open-run.js";
 import { type MapOnDisk, mapOnDisk } from "./plan-run.js";
 import { damageNotes, StoredRun, warningsOfPlan } from "./run-warnings.js";
+import { SessionContainer } from "./session-container.js";
 import { hashHere, SessionFiles } from "./session-files.js";
 
 /** How a session ended; `done` and `failed`: every call has. */
@@ -90,10 +81,6 @@ interface Opened {
 export class RunFolder {
   /** What there is to tell about the place. */
   notes: readonly string[] = [];
-  /** Why the container has only links to the results; undefined if it has them, or is not finished. */
-  linkedBecause: LinkReason | undefined;
-  /** What the finished container has of the objects that calls returned. */
-  fields: ContainerFields | undefined;
   /** The function's name in file names, where the folder holds runs of several. */
   nameInFolder: string | undefined;
   /** For the attributes of results; travels with the calls. */
@@ -105,6 +92,7 @@ export class RunFolder {
   /** How many results there were from earlier sessions. */
   readonly found: number;
   readonly files: SessionFiles;
+  readonly container: SessionContainer;
   readonly usages = new CallUsages();
   /** What is on disk, whole, of each call that is done; by position. */
   readonly done = new Map<number, WrittenResult>();
@@ -117,17 +105,15 @@ export class RunFolder {
   readonly #failures: FailureRecord[] = [];
   #failed = 0;
   #where: SessionFacts | undefined;
-  #content: ContainerContent;
-  #hasMadeContainer = false;
-  #elementsKept = 0;
+  /** The arguments of all calls, where they are known in advance. */
+  readonly #columns: ContainerContent["inputs"];
   /** Of inputs that come only when they are read. */
   readonly #taken: TakenArguments | undefined;
-  #holdsNothing: (result: WrittenResult) => boolean = () => false;
 
   private constructor(opened: Opened) {
     const { map, run, attributes } = opened;
     const { known, state, kept } = run;
-    const { paths, rules, calls } = known;
+    const { paths, calls } = known;
     const { runId, code, fsync, seed = 0 } = known.run;
     this.#opened = opened;
     this.isNew = run.isNew;
@@ -144,30 +130,12 @@ export class RunFolder {
     }
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
-    const { layout, kind = "files" } = rules;
-    const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const inputs = argumentColumns(map.inputs);
-    this.#taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
-    const isLinked = map.options.container === "linked";
-    const outdated = new Set(calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined));
-    for (const { id, newest } of run.calls)
-      if (newest && newest.place !== "payload") outdated.add(id);
-    const { usages } = this;
-    this.#content = {
-      paths,
-      layout,
-      kind,
-      count,
-      calls,
-      outdated,
-      usages,
-      attributes,
-      inputs,
-      isLinked,
-    };
-    const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
-    const early = inputs && hasGroups && !isLinked ? new EarlyGroups(this.#content) : undefined;
-    this.#content = { ...this.#content, early };
+    const taken = inputs === undefined ? new TakenArguments(map.inputs, opened.taken) : undefined;
+    const { usages, done } = this;
+    this.#columns = inputs;
+    this.#taken = taken;
+    this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
   }
 
   /**
@@ -225,7 +193,7 @@ export class RunFolder {
     }
     const { frames } = await encodeValue(this.#opened.attributes);
     await writeFrames(known.paths.attributes, frames, { replace: true });
-    if (this.#content.inputs) await recordColumns(known, this.#content.inputs);
+    if (this.#columns) await recordColumns(known, this.#columns);
   }
 
   /** @throws NoRunError, FunctionShipError unless a coordinator could make the map again from its records */
@@ -283,11 +251,6 @@ export class RunFolder {
     return this.#watch.lost;
   }
 
-  /** Undefined where there is none: with `"serialized"`. */
-  get container(): string | undefined {
-    return this.#content.kind === "serialized" ? undefined : this.paths.container;
-  }
-
   /** What workers must know to store results. */
   get job(): StorePlace {
     const { name, written } = this.paths;
@@ -317,42 +280,13 @@ export class RunFolder {
     this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
     await Promise.all([this.#journal.sync(), this.#writeProvenance()]);
-    const both = await Promise.allSettled([views?.checked, this.#makeContainer()]);
+    const both = await Promise.allSettled([views?.checked, this.container.begin()]);
     for (const one of both) if (one.status === "rejected") throw one.reason;
-  }
-
-  async #makeContainer(): Promise<void> {
-    if (this.#content.kind !== "files" || this.isInside) return;
-    if (!this.isNew) {
-      const count = this.#content.count || callsIn(this.done);
-      return linkResults(this.#contentOf(count));
-    }
-    await beginContainer(this.#content);
-    this.#hasMadeContainer = true;
-  }
-
-  /** With the results that there are now; of inputs that come as they are read, also their number. */
-  #contentOf(count: number): ContainerContent {
-    const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
-    const inputs = this.#taken ? takenColumns(this.#taken.taken, count) : this.#content.inputs;
-    const results = Array.from({ length: count }, (_, i) => this.done.get(i));
-    return { ...this.#content, count, attributes, inputs, results };
-  }
-
-  /** The files of the calls go once the container has everything. */
-  get #cleansUp(): boolean {
-    return cleansUp(this.#opened.map, this.#run.known.run);
-  }
-
-  /** Of each call, by its position. */
-  get results(): (WrittenResult | undefined)[] {
-    return Array.from({ length: this.#content.count }, (_, i) => this.done.get(i));
   }
 
   /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
   finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
-    const { small, ...kept } = written;
-    const { codeHash: code = this.origin.codeHash, isRows: _, ...result } = kept;
+    const { codeHash: code = this.origin.codeHash, isRows: _, small: __, ...result } = written;
     const { ms, ...where } = facts;
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
@@ -372,12 +306,7 @@ export class RunFolder {
     else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });
     this.usages.set(i, entry);
     this.#errors.forget(i);
-    const isEncoded = this.#content.early?.add(index, written) === true;
-    for (const { values } of isEncoded ? [] : (small?.arrays ?? [])) {
-      this.#elementsKept += values.length;
-    }
-    const isKept = !isEncoded && this.#elementsKept <= mapLimits.elementsKept;
-    done.set(index, isKept ? written : kept);
+    done.set(index, this.container.add(index, written));
   }
 
   /** A call failed for good. */
@@ -423,32 +352,8 @@ export class RunFolder {
 
   /** Path of one result. */
   path({ file, shapes }: WrittenResult): string {
-    const isInside = this.#cleansUp || this.isInside;
+    const isInside = this.container.replacesFiles || this.isInside;
     return isInside && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
-  }
-
-  /**
-   * Files of values that are in another form than was asked for, `.msgpack` and `.pickle`; after `close`
-   * without those that have none.
-   */
-  get fallbacks(): readonly string[] {
-    const usual = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
-    return this.results.flatMap((result) => {
-      if (result === undefined || this.#holdsNothing(result)) return [];
-      return result.file.endsWith(usual) ? (result.apart ?? []) : [result.file];
-    });
-  }
-
-  /** The container is linked, and has no `result_0` although a shape was given. */
-  get lacksView(): boolean {
-    const { isLinked, layout, count } = this.#content;
-    return isLinked === true && layout !== null && !isSafeView(count, this.results);
-  }
-
-  /** Rows and columns of what a call returned that may have been meant as a matrix. */
-  get rows(): readonly [number, number] | undefined {
-    const shapes = this.results.find((result) => result?.isRows)?.shapes;
-    return shapes && [shapes.length, shapes[0]?.[0] as number];
   }
 
   /**
@@ -463,24 +368,25 @@ export class RunFolder {
     count: number,
     { goesOn = false }: { readonly goesOn?: boolean } = {},
   ): Promise<void> {
+    const { kind = "files" } = this.#run.known.rules;
     let isAllInside = false;
     await this.#watch.lookNow();
     try {
       if (!this.lost.aborted) {
         await this.accept();
         // Only a container has to list late results; without one their files are enough.
-        if (goesOn && this.#content.kind === "files") {
+        if (goesOn && kind === "files") {
           await collectLateResults(this.#run.known, this.done, (i, late) => this.finished(i, late));
         }
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
         // The files of the calls have everything, and one file for all is not worth much before its end.
-        const isCut = outcome === "cancelled" && this.#content.kind === "single";
+        const isCut = outcome === "cancelled" && kind === "single";
         if (!isCut) isAllInside = await this.#writeResults(count);
       }
     } finally {
       await this.#letGo(outcome);
     }
-    if (outcome !== "cancelled" && this.#cleansUp && isAllInside) {
+    if (outcome !== "cancelled" && this.container.replacesFiles && isAllInside) {
       await removeCopied(this.#run.known, { withRemoved: false });
     }
   }
@@ -506,24 +412,10 @@ export class RunFolder {
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const { isInside, isSettled } = this.#run;
-    const { paths } = this;
-    const { early, results, ...content } = this.#contentOf(calls);
-    this.#content = content;
-    // An earlier session may have been stopped while it removed files.
-    let isAllInside = isInside && this.done.size === this.found;
-    if (!isInside && !isSettled) {
-      await syncFolder(paths.payload);
-      if (content.kind !== "serialized") {
-        const ended = await endContainer({ ...content, results, early }, { holds: this.#cleansUp });
-        isAllInside = ended.isWhole;
-        this.linkedBecause = ended.linkedBecause;
-      }
-      if (this.#cleansUp && isAllInside) await this.#stored.markTidied();
-    }
+    const isAllInside = await this.container.finish(calls);
+    const isRewritten = !this.#run.isInside && !this.#run.isSettled;
+    if (isRewritten && isAllInside && this.container.replacesFiles) await this.#stored.markTidied();
     await this.#writeFailures(calls);
-    this.#holdsNothing = await holdsNothing();
-    if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
     return isAllInside;
   }
 
@@ -576,12 +468,12 @@ export class RunFolder {
   async discard(): Promise<void> {
     await this.#watch.end();
     await this.#accepted?.journal.close();
-    await discardRun(this.#run, { withContainer: this.#hasMadeContainer });
+    await discardRun(this.#run, { withContainer: this.container.isBegunHere });
   }
 
   async #writeProvenance(end: { readonly ended?: string; readonly outcome?: string } = {}) {
     const { session } = this;
-    const { client: _, signal: __, attributes: ___, ...options } = this.#opened.map.options;
+    const { client, signal, attributes, inputWarnings, ...options } = this.#opened.map.options;
     await writeProvenance(this.#run.known, {
       ...{ session, start: this.#opened.start, where: this.#where, options },
       ...{

@@ -54,7 +54,7 @@ with h5py.File(paths[0]) as f:
     whole = f["result_0"]
     result = [whole.is_virtual, list(whole.shape), shown(whole), shown(f["result_0_lengths"]),
               shown(f["completed"]), f["comp_1/result_1"].asstr()[()], "result_0" in f["comp_1"]]`;
-  expect(runH5py(context, code, files.container as string)).toEqual([
+  expect(runH5py(context, code, files.container.path as string)).toEqual([
     false,
     [3, 3],
     [1, null, null, 2, 2, null, 3, 3, 3],
@@ -122,7 +122,7 @@ test("serialized results lie in the folder itself, without a container", async (
   const first = await begin({ outputDir, fn: odd, kind: "serialized" });
   await first.compute(0, 1, 2);
   await first.end();
-  expect(first.files.container).toBeUndefined();
+  expect(first.files.container.path).toBeUndefined();
   const names = ["odd_0.msgpack", "odd_1.msgpack", "odd_2.msgpack"];
   expect(readdirSync(outputDir).sort()).toEqual([".acme", ...names, "provenance.json"]);
   const second = await begin({ outputDir, fn: odd, kind: "serialized" });

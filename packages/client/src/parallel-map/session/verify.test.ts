@@ -34,7 +34,7 @@ test("a whole run is in order", async () => {
   const files = await runIn(outputDir, 5);
   const fine = { ok: true, checked: 5, present: 5, problems: [] };
   expect(await verify(outputDir)).toEqual(fine);
-  expect(await verify({ resultsContainer: files.container })).toEqual(fine);
+  expect(await verify({ resultsContainer: files.container.path })).toEqual(fine);
 });
 
 test("what is missing, cut, changed or left over is named", async () => {
