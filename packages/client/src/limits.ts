@@ -289,3 +289,14 @@ export const detachLimits = Object.freeze({
   /** Of the coordinator's output, for the cause of a death. */
   logLines: 5,
 });
+
+/** Of the scripts that a program consists of. */
+export const scriptLimits = Object.freeze({
+  /** Files that are followed from one command; each call looks at all of them. */
+  followedFiles: 1_000,
+  /** A larger script is watched, but not searched for the names of others. */
+  readBytes: 2 * 2 ** 20,
+  /** So much is read to find the interpreter of a file, and the arguments of a call in a script. */
+  firstLineBytes: 256,
+  argumentChars: 2_000,
+});

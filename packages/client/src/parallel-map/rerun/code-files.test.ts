@@ -1,9 +1,8 @@
-// Which files belong to the code of a command or a Python function.
+// Which files belong to the code of a Python function.
 // They are real files; nothing is run.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { expect, test } from "vitest";
-import { command } from "../../command/command.js";
 import { python } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { codeFiles } from "./code-files.js";
@@ -16,21 +15,10 @@ function project(files: Record<string, string>) {
   }
   const of = (fn: (...args: never[]) => unknown) =>
     codeFiles(fn, [], cwd)
-      .map((path) => relative(cwd, path))
+      .scripts.map((path) => relative(cwd, path))
       .sort();
   return { cwd, of };
 }
-
-test("the files that a command's fixed words name, but not what it writes", () => {
-  const { cwd, of } = project({ "fit.R": "", "fit.sh": "", "a.yaml": "", "out.txt": "", sort: "" });
-  expect(of(command("Rscript", ["fit.R", "--config=a.yaml", "{0}"], { cwd }))).toEqual([
-    "a.yaml",
-    "fit.R",
-  ]);
-  expect(of(command("./fit.sh", ["out.txt"], { cwd, log: "out.txt" }))).toEqual(["fit.sh"]);
-  expect(of(command("sh", ["-c", "Rscript fit.R {0} >> out.txt"], { cwd }))).toEqual(["fit.R"]);
-  expect(of(command("sort", [], { cwd }))).toEqual([]);
-});
 
 test("the user's own modules that Python source imports, however it says so", () => {
   const { cwd, of } = project({
@@ -48,5 +36,4 @@ test("the user's own modules that Python source imports, however it says so", ()
   const imported = [...lab, "src/helper.py", "src/late.py"];
   expect(of(python("lab.filters:smooth"))).toEqual(lab);
   expect(of(python(`${cwd}/src/study.py:f`))).toEqual(imported);
-  expect(of(command("python3", ["src/study.py"], { cwd }))).toEqual([...imported, "src/study.py"]);
 });

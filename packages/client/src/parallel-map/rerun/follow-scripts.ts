@@ -1,0 +1,174 @@
+// Follows scripts to the scripts that they source, import or run by a literal name, by reading their text.
+// Knows no language and no command.
+import { closeSync, openSync, readdirSync, readFileSync, readSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { stampOf, statOf } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import { scriptLimits } from "../../limits.js";
+import { languages, mentionsIn } from "./script-languages.js";
+import {
+  computed,
+  isFile,
+  isInstalled,
+  type LanguageName,
+  type Mention,
+  moduleFiles,
+  pathsOf,
+} from "./script-places.js";
+import { interpreterNamed, ownName } from "./shell-scripts.js";
+
+/** Where a text looks for files. */
+interface Scope {
+  /** The file that has the text; undefined for a command line. */
+  readonly path: string | undefined;
+  readonly language: LanguageName;
+  /** The working directory, and before it the folders that scripts have entered. */
+  readonly folders: readonly string[];
+  /** Where Python looks for modules. */
+  readonly libraries: readonly string[];
+}
+
+export class ScriptFollower {
+  /** The files that were given, and all that they lead to. */
+  readonly found = new Set<string>();
+  /** Files that one of the texts writes. */
+  readonly written = new Set<string>();
+  readonly #cwd: string;
+  readonly #libraries: readonly string[];
+  readonly #follows: (mention: Mention) => boolean;
+  readonly #unread: Scope[] = [];
+
+  /** @param libraries - where Python looks for modules */
+  constructor(cwd: string, libraries: readonly string[], follows = (_: Mention) => true) {
+    this.#cwd = cwd;
+    this.#libraries = libraries;
+    this.#follows = follows;
+  }
+
+  /** @param commands - texts for a shell */
+  follow(files: readonly string[], commands: readonly string[] = []): this {
+    const [folders, libraries] = [[this.#cwd], this.#libraries];
+    const start = { path: undefined, language: "shell", folders, libraries } as const;
+    // They come with their libraries: a module of a package is not imported from its own folder.
+    for (const path of files) this.#add(path, { ...start, language: "python" }, undefined);
+    for (const text of commands) this.#read(text, start);
+    // Breadth first, so that the limit leaves out the farthest.
+    for (const scope of this.#unread) this.#read(textOf(scope.path as string), scope);
+    return this;
+  }
+
+  /** @param fallback - the language, unless the file tells */
+  #add(path: string, from: Scope, fallback: LanguageName | undefined): void {
+    if (this.found.has(path)) return;
+    this.found.add(path);
+    const language = languageOf(path) ?? fallback;
+    if (language === undefined) return;
+    const isMain = language === "python" && from.language !== "python";
+    const libraries = isMain ? [dirname(path), ...from.libraries] : from.libraries;
+    this.#unread.push({ path, language, folders: from.folders, libraries });
+  }
+
+  #read(text: string, start: Scope): void {
+    let scope = start;
+    for (const mention of mentionsIn(text, scope.language).filter(this.#follows)) {
+      if (mention.does === "evaluates") {
+        this.#read(mention.text, { ...scope, language: mention.language });
+      } else if (mention.does === "imports") this.#import(mention, scope);
+      else if (mention.does === "enters") {
+        const entered = this.#pathsOf(mention.name, scope).filter(isFolder).slice(0, 1);
+        const [folders, libraries] = [scope.folders, scope.libraries].map((others) => [
+          ...new Set([...entered, ...others]),
+        ]) as [string[], string[]];
+        scope = { ...scope, folders, libraries };
+      } else if (mention.does === "writes") {
+        // `$OUT/fit.R` is likelier a copy of the script than the script.
+        const paths = mention.name.includes(computed) ? [] : this.#pathsOf(mention.name, scope);
+        for (const path of paths.filter(isFile).slice(0, 1)) this.written.add(path);
+      } else this.#load(mention, scope);
+    }
+  }
+
+  #import({ name, dots }: Mention & { does: "imports" }, scope: Scope): void {
+    const folder = this.#folderOf(scope);
+    const places = dots === 0 ? scope.libraries : [join(folder, "../".repeat(dots - 1))];
+    for (const path of moduleFiles(name, places)) {
+      if (this.#hasRoom) this.#add(path, { ...scope, language: "python" }, "python");
+    }
+  }
+
+  #load(mention: Mention & { does: "loads" | "runs" | "writes" }, scope: Scope): void {
+    const language = mention.language ?? scope.language;
+    const endings = ["", ...(languages[language].endings ?? [])];
+    const path = this.#pathsOf(mention.name, scope)
+      .flatMap((one) => endings.map((ending) => one + ending))
+      .find(isFile);
+    if (path === undefined || !this.#hasRoom || isInstalled(path, this.#cwd)) return;
+    // A compiled program may be built by the script that runs it, and JSON is data.
+    const isCode = mention.does === "runs" ? isScriptText(path) : !path.endsWith(".json");
+    if (isCode) this.#add(path, scope, mention.does === "runs" ? undefined : language);
+  }
+
+  get #hasRoom(): boolean {
+    return this.found.size < scriptLimits.followedFiles;
+  }
+
+  #folderOf({ path }: Scope): string {
+    return path === undefined ? this.#cwd : dirname(path);
+  }
+
+  #pathsOf(name: string, scope: Scope): string[] {
+    if (name === ownName) return scope.path === undefined ? [] : [scope.path];
+    const folder = this.#folderOf(scope);
+    if (languages[scope.language].isBeside) return pathsOf(name, { folder, folders: [folder] });
+    const roots = scope.language === "r" ? projectRoots(this.#cwd) : [];
+    return pathsOf(name, { folder, folders: [...scope.folders, ...roots] });
+  }
+}
+
+const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
+
+/** Where R's `here()` begins: the nearest folder that is marked as a project. */
+function projectRoots(cwd: string): string[] {
+  const marks = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
+  for (let folder = cwd; folder !== dirname(folder); folder = dirname(folder)) {
+    if (orElse(() => readdirSync(folder), []).some((name) => marks.test(name))) return [folder];
+  }
+  return [];
+}
+
+/** Whoever runs an unreadable file will say so. */
+function textOf(path: string): string {
+  const isSmall = (stampOf(path)?.bytes ?? 0) <= scriptLimits.readBytes;
+  return isSmall ? orElse(() => readFileSync(path, "utf8"), "") : "";
+}
+
+function firstLineOf(path: string): string {
+  const start = Buffer.alloc(scriptLimits.firstLineBytes);
+  const read = () => {
+    const file = openSync(path, "r");
+    try {
+      return readSync(file, start);
+    } finally {
+      closeSync(file);
+    }
+  };
+  return start.toString("latin1", 0, orElse(read, 0)).split("\n", 1).join();
+}
+
+function languageOf(path: string): LanguageName | undefined {
+  const names = Object.keys(languages) as LanguageName[];
+  const byName = names.find((name) => languages[name].extension.test(path));
+  if (byName !== undefined) return byName;
+  const line = firstLineOf(path);
+  return line.startsWith("#!")
+    ? line.split(/\s+/).map(interpreterNamed).find(Boolean)?.[1]
+    : byName;
+}
+
+const scriptExtension = /\.(?:r|rmd|py|sh|bash|m|jl|pl|rb|[cm]?[jt]s|awk|do|sas|stan|lua|tcl)$/i;
+
+const isScriptText = (path: string): boolean =>
+  scriptExtension.test(path) || firstLineOf(path).startsWith("#!");
+
+export const isScriptOrProgram = (path: string): boolean =>
+  isScriptText(path) || firstLineOf(path).startsWith("\x7fELF");

@@ -1,0 +1,134 @@
+// Which files belong to the code of a command. They are real files; nothing is run.
+// Each project also has files that must not be followed: those of comments, data and outputs.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import { expect, test } from "vitest";
+import { command } from "../../command/command.js";
+import { scriptLimits } from "../../limits.js";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { commandFilesOf } from "./code-files.js";
+
+function filesOf([program = "", ...args]: string[], files: Record<string, string>, log?: string) {
+  const cwd = temporaryFolder();
+  for (const [name, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(cwd, name)), { recursive: true });
+    writeFileSync(join(cwd, name), text);
+  }
+  const { scripts, sourced, data } = commandFilesOf(command(program, args, { cwd, log }));
+  const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
+  const direct = shown(scripts.filter((path) => !sourced.includes(path)));
+  return { direct, sourced: shown(sourced), data: shown(data) };
+}
+
+const empty = (names: string) => Object.fromEntries(names.split(" ").map((name) => [name, ""]));
+
+test("the files that a command's fixed words name, but not what it writes", () => {
+  const files = empty("fit.R fit.sh a.yaml out.txt sort");
+  const only = (direct: string[], data: string[] = []) => ({ direct, sourced: [], data });
+  expect(filesOf(["Rscript", "fit.R", "--config=a.yaml", "{0}"], files)).toEqual(
+    only(["fit.R"], ["a.yaml"]),
+  );
+  expect(filesOf(["./fit.sh", "out.txt"], files, "out.txt")).toEqual(only(["fit.sh"]));
+  expect(filesOf(["sh", "-c", "Rscript fit.R {0} >> out.txt"], files)).toEqual(only(["fit.R"]));
+  expect(filesOf(["sort"], files)).toEqual(only([]));
+});
+
+test("the modules that a Python script imports count as the script does", () => {
+  const files = {
+    "src/study.py": "import os, helper as h  # import unused\nfrom lab import (\n  filters,\n)\n",
+    "src/helper.py": "def f():\n    import late\n",
+    "lab/filters.py": "from . import base\nfrom .deep.kernel import k\n",
+    ...empty(
+      "src/late.py src/unused.py lab/__init__.py lab/base.py lab/deep/kernel.py lab/other.py",
+    ),
+  };
+  const lab = ["lab/__init__.py", "lab/base.py", "lab/deep/kernel.py", "lab/filters.py"];
+  const all = [...lab, "src/helper.py", "src/late.py", "src/study.py"];
+  expect(filesOf(["python3", "src/study.py"], files)).toMatchObject({ direct: all, sourced: [] });
+  expect(filesOf(["python3", "-m", "lab.filters"], files).direct).toEqual(lab);
+  expect(filesOf(["sh", "run.sh"], { ...files, "run.sh": "python3 src/study.py" }).sourced).toEqual(
+    all,
+  );
+});
+
+test.each([
+  [
+    "fit.R",
+    `source("a.R"); sys.source('b.R', envir = e) # source("no.R")
+     print("#"); Rcpp::sourceCpp("c.cpp"); source(here::here("R", "d.R"))
+     source(local = TRUE,
+            file = file.path("R", "e.R")); source(paste0(dir, "/f.R")); system2("bash", c("g.sh", x))
+     read.csv("no.csv"); writeLines(text, "made.R"); source("made.R"); cat("see", "a.R")`,
+    "R/d.R R/e.R a.R b.R c.cpp f.R g.sh",
+    "no.R no.csv made.R",
+  ],
+  [
+    "bin/run.sh",
+    `. ./a.env; source "$(dirname "$0")/b.sh" # bash no.sh
+     HERE="$(cd "$(dirname "\${BASH_SOURCE[0]}")/.." && pwd)"; FIT=d.R
+     if true; then X=1 bash -e "$HERE/c.sh" no.sh; fi
+     n=$(Rscript --vanilla $FIT "$1" | wc -l) && srun -n 2 python3 -u \\
+       e.py no.py > no.csv 2>&1
+     echo "bash no.sh"; cat no.sh; cp d.R $OUT/d.R; ./f.sh; ./compiled; source venv/bin/activate
+     cat > made.sh <<EOF\nbash no.sh\nEOF\nsh made.sh
+     R --no-save <<EOF\nsource("g.R")\nEOF\ncd sub; julia -t 4 h.jl`,
+    "a.env bin/b.sh c.sh d.R e.py f.sh g.R sub/h.jl",
+    "no.sh no.py no.csv compiled venv/bin/activate made.sh",
+  ],
+  [
+    "fit.py",
+    `sys.path.insert(0, "lib")\nimport a\nsubprocess.run([sys.executable, "b.py", "no.py"])`,
+    "b.py lib/a.py",
+    "no.py",
+  ],
+  [
+    "src/fit.jl",
+    `include("a.jl"); include(joinpath(@__DIR__, "..", "b.jl"))\n#=\ninclude("no.jl")\n=#`,
+    "b.jl src/a.jl",
+    "a.jl src/no.jl",
+  ],
+  ["fit.m", "run('a.m'); x = y';\nrun lib/b\n% run('no.m')", "a.m lib/b.m", "no.m"],
+  [
+    "fit.pl",
+    `use lib "lib"; use Lab::A; require "./b.pl"; require "$FindBin::Bin/c.pl"; # require "no.pl"`,
+    "b.pl c.pl lib/Lab/A.pm",
+    "no.pl",
+  ],
+  ["x/fit.rb", `require_relative "a"\nrequire './b' # require "no"`, "b.rb x/a.rb", "a.rb no.rb"],
+  [
+    "fit.mjs",
+    `import a from "./a.mjs"; require("./b"); await import("./c.js"); // import "./no.js"
+     import d from "./no.json"; import "no"`,
+    "a.mjs b/index.js c.js",
+    "no.js no.json",
+  ],
+  ["fit.do", `do a\nquietly run "$root/b.do"\n* do no\nuse no.dta`, "a.do b.do", "no.do no.dta"],
+])("%s leads to the scripts that it names", (main, text, followed, others) => {
+  const files = { ...empty(`${followed} ${others}`), [main]: text };
+  expect(filesOf([`./${main}`], files)).toEqual({
+    direct: [main],
+    sourced: followed.split(" "),
+    data: [],
+  });
+});
+
+test("scripts are followed through other languages and in circles, up to a limit", () => {
+  const files = {
+    run: "#!/usr/bin/env bash\nRscript a.R",
+    "a.R": 'source("b.R")',
+    "b.R": 'source("a.R"); system("./run")',
+  };
+  expect(filesOf(["./run"], files).sourced).toEqual(["a.R", "b.R"]);
+  const { followedFiles } = scriptLimits;
+  const chain = Array.from({ length: followedFiles + 5 }, (_, i) => [`${i}.sh`, `. ./${i + 1}.sh`]);
+  expect(filesOf(["sh", "0.sh"], Object.fromEntries(chain)).sourced).toHaveLength(
+    followedFiles - 1,
+  );
+});
+
+test("a script that the program writes is no code", () => {
+  const own = filesOf(["sh", "fit.sh"], { "fit.sh": 'echo "# ran" >> "$0"' });
+  expect(own).toEqual({ direct: [], sourced: [], data: ["fit.sh"] });
+  const made = filesOf(["sh", "-c", "echo 'echo {0}' > job.sh; sh job.sh"], empty("job.sh"));
+  expect(made).toEqual({ direct: [], sourced: [], data: ["job.sh"] });
+});

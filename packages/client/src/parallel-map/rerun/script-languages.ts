@@ -1,0 +1,207 @@
+// The languages whose scripts are followed: how a file in each is recognised, what its comments are, and how
+// it names other scripts. Does not look at files.
+import { scriptLimits } from "../../limits.js";
+import { computed, type LanguageName, type Mention } from "./script-places.js";
+import { ownName, shellMentions } from "./shell-scripts.js";
+
+interface Language {
+  readonly extension: RegExp;
+  readonly comment: RegExp;
+  /** What a name may leave out. */
+  readonly endings?: readonly string[];
+  /** Relative names begin at the script, and not in the working directory. */
+  readonly isBeside?: true;
+  readonly rules: readonly Rule[];
+}
+
+/** @param text - without comments */
+type Rule = (text: string) => Mention[];
+
+const literal = /"((?:\\.|[^"\\\n])*)"|'((?:\\.|[^'\\\n])*)'/g;
+
+/** The arguments that begin at a place in a text, up to the closing parenthesis or the end of the statement. */
+function argumentsAt(text: string, start: number, isEnclosed: boolean): string[] {
+  const found = [""];
+  let depth = 0;
+  const rest = text.slice(start, start + scriptLimits.argumentChars);
+  for (const [part] of rest.matchAll(new RegExp(`${literal.source}|[^]`, "g"))) {
+    if (/^[([]$/.test(part)) depth += 1;
+    if (/^[)\]]$/.test(part)) depth -= 1;
+    if (depth < 0 || (depth === 0 && !isEnclosed && /^[;\n]$/.test(part))) break;
+    if (depth === 0 && part === ",") found.push("");
+    else found[found.length - 1] += part;
+  }
+  return found.map((one) => one.trim());
+}
+
+const literalsIn = (expression: string): string[] =>
+  Array.from(expression.matchAll(literal), ([, double, single]) =>
+    (double ?? single ?? "").replaceAll(/[$#]\{[^}]*\}|\$\([^)]*\)|\$[\w:]+/g, computed),
+  );
+
+/** The name that an expression such as `file.path(dir, "R", "fit.R")` gives. */
+function nameOf(expression: string): string {
+  if (/^(?:__file__|__FILE__|@__FILE__|__filename|\$0)$/.test(expression)) return ownName;
+  const parts = literalsIn(expression);
+  if (parts.length === 0) return "";
+  const name = parts.join(/\b(?:paste0|strcat)\(/.test(expression) ? "" : "/");
+  const startsLiteral = /^(?:\w+\s*=\s*)?(?:[\w.:]+\(\s*)*["']/.test(expression);
+  return startsLiteral && !/__dir__|__FILE__/.test(expression) ? name : `${computed}/${name}`;
+}
+
+/** The arguments of each call of these functions; `start` ends with the parenthesis, if there is one. */
+const callsOf = (start: RegExp, text: string): string[][] =>
+  Array.from(text.matchAll(new RegExp(`(?<![\\w.$])(?:${start.source})`, "gm")), (match) =>
+    argumentsAt(text, match.index + match[0].length, match[0].endsWith("(")),
+  );
+
+/** R's functions take their file by name too. */
+const fileArgument = (args: readonly string[]): string | undefined =>
+  args.find((one) => /^(?:file|input|con|to)\s*=/.test(one));
+
+/** Functions whose first argument names a file or folder. */
+const naming =
+  (does: "loads" | "enters", start: RegExp): Rule =>
+  (text) =>
+    callsOf(start, text).map((args) => {
+      return { does, name: nameOf(fileArgument(args) ?? args[0] ?? "") };
+    });
+
+/** Functions that write the file that `target` picks among their arguments. */
+const writing =
+  (start: RegExp, target: (args: readonly string[]) => string | undefined): Rule =>
+  (text) =>
+    callsOf(start, text).map((args) => ({ does: "writes", name: nameOf(target(args) ?? "") }));
+
+/** `open(name, "w")`. */
+const opening = writing(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
+  /^(?:mode\s*=\s*)?["'](?:[wax]|r\+)/.test(mode) ? name : undefined,
+);
+
+/** Functions that run a command, given as one text or as words. */
+const running =
+  (start: RegExp): Rule =>
+  (text) =>
+    callsOf(start, text).map((args) => {
+      const command = args.join(" ").replace("sys.executable", '"python"');
+      return { does: "evaluates", text: literalsIn(command).join(" "), language: "shell" };
+    });
+
+/** Statements whose first group is all that matters. */
+const matching =
+  (statement: RegExp, mention: (found: string) => Mention): Rule =>
+  (text) =>
+    Array.from(text.matchAll(statement), ([, found = ""]) => mention(found));
+
+const loads = (name: string): Mention => ({ does: "loads", name });
+const inShell = (text: string): Mention => ({ does: "evaluates", text, language: "shell" });
+
+const importStatements =
+  /(?:^|[;:])[ \t]*(?:from[ \t]+(\.*)([\w.]*)[ \t]+)?import[ \t]*(\([^)]*\)|[ \t][^\n;#]+)/gm;
+
+const pythonImports: Rule = (text) =>
+  [...text.replaceAll(/\\\r?\n/g, " ").matchAll(importStatements)].flatMap((statement) => {
+    const [, dots = "", from, list = ""] = statement;
+    const names = list.split(",").flatMap((item) => /[\w.]+/.exec(item)?.[0] ?? []);
+    // What is imported from a package may be a module of it.
+    const modules = from === undefined ? names : ["", ...names].map((name) => `${from}.${name}`);
+    return modules.map((name) => ({ does: "imports", name, dots: dots.length }) as const);
+  });
+
+export const languages: Readonly<Record<LanguageName, Language>> = {
+  shell: { extension: /\.(?:sh|bash|zsh|ksh)$/i, comment: /(?<!\S)#.*/, rules: [shellMentions] },
+  r: {
+    extension: /\.(?:r|rmd|qmd)$/i,
+    comment: /#.*/,
+    rules: [
+      naming("enters", /setwd\s*\(/),
+      naming("loads", /(?:source|sys\.source|sourceCpp|source_python|render|knit)\s*\(/),
+      running(/system2?\s*\(/),
+      writing(/(?:writeLines|dump|dput|file\.copy)\s*\(/, (args) => fileArgument(args) ?? args[1]),
+      writing(/cat\s*\(/, fileArgument),
+    ],
+  },
+  python: {
+    extension: /\.py$/i,
+    comment: /#.*/,
+    rules: [
+      naming("enters", /sys\.path\.(?:append\s*\(|insert\s*\(\s*\d+\s*,)/),
+      pythonImports,
+      naming("loads", /(?:runpy\.)?run_path\s*\(|exec\s*\(\s*open\s*\(/),
+      running(/(?:subprocess\.\w+|os\.system)\s*\(/),
+      opening,
+    ],
+  },
+  julia: {
+    extension: /\.jl$/i,
+    comment: /#=[\s\S]*?=#|#.*/,
+    isBeside: true,
+    rules: [naming("loads", /includet?\s*\(/), matching(/`([^`\n]+)`/g, inShell), opening],
+  },
+  matlab: {
+    extension: /\.m$/i,
+    comment: /^[ \t]*[%#]\{[\s\S]*?^[ \t]*[%#]\}|[%#].*/,
+    endings: [".m"],
+    rules: [
+      naming("enters", /(?:cd|addpath)\s*\(/),
+      naming("loads", /(?:run|source)\s*\(/),
+      matching(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loads),
+      running(/system\s*\(/),
+      opening,
+    ],
+  },
+  perl: {
+    extension: /\.p[lm]$/i,
+    comment: /^=[a-z][\s\S]*?^=cut|(?<!\$)#.*/,
+    rules: [
+      naming("enters", /use\s+lib\s+/),
+      naming("loads", /(?:require|do)\s*(?:\(|(?=["']))/),
+      matching(/\b(?:use|require)\s+([A-Z][\w:]*)/g, (name) => {
+        return loads(`${name.replaceAll("::", "/")}.pm`);
+      }),
+      running(/system\s*\(/),
+    ],
+  },
+  ruby: {
+    extension: /\.rb$/i,
+    comment: /^=begin[\s\S]*?^=end|#.*/,
+    endings: [".rb"],
+    rules: [
+      matching(/\brequire_relative[\s(]*["']([^"'\n]+)/g, (name) => loads(`${computed}/${name}`)),
+      naming("loads", /(?:require|load)(?:\s*\(|[ \t]+)/),
+      running(/system\s*\(/),
+      opening,
+    ],
+  },
+  node: {
+    extension: /\.[cm]?[jt]s$/i,
+    comment: /\/\*[\s\S]*?\*\/|\/\/.*/,
+    endings: [".js", ".ts", ".mjs", ".cjs", "/index.js", "/index.ts"],
+    isBeside: true,
+    rules: [
+      matching(/\b(?:from|import|require)[\s(]*["'`](\.{0,2}\/[^"'`\n]+)/g, loads),
+      // TypeScript lets `./x.js` mean x.ts.
+      matching(/\bfrom\s*["'](\.{1,2}\/[^"'\n]+)\.js["']/g, loads),
+      running(/(?:\w+\.)?(?:exec|execFile|spawn)(?:Sync)?\s*\(/),
+    ],
+  },
+  stata: {
+    extension: /\.a?do$/i,
+    comment: /\/\*[\s\S]*?\*\/|^[ \t]*\*.*|(?<!\S)\/\/.*/,
+    endings: [".do"],
+    rules: [
+      matching(/^[ \t]*(?:\w+:?[ \t]+)*?(?:do|run|include)[ \t]+("[^"\n]+"|[^\s,]+)/gm, (word) => {
+        return loads(word.replaceAll('"', "").replaceAll(/\$\{?\w+\}?|`\w+'/g, computed));
+      }),
+    ],
+  },
+};
+
+/** What a text in that language does with other files, in the order in which it matters. */
+export function mentionsIn(text: string, language: LanguageName): Mention[] {
+  const { comment, rules } = languages[language];
+  // The sign of a comment means nothing inside a string.
+  const parts = new RegExp(`${literal.source}|(${comment.source})`, "gm");
+  const code = text.replace(parts, (part, _double, _single, found) => (found ? " " : part));
+  return rules.flatMap((rule) => rule(code));
+}

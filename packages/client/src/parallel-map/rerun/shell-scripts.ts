@@ -1,0 +1,149 @@
+// What the text of a shell script sources, runs and writes, as far as its words are literal.
+// Does not look at files.
+import { basename } from "node:path";
+import { computed, type LanguageName, type Mention } from "./script-places.js";
+
+/** Programs that run scripts, and their options that are followed by a script's text. */
+const interpreters: readonly (readonly [name: RegExp, LanguageName, inline: RegExp])[] = [
+  [/^(?:ba|da|z|k)?sh$/, "shell", /^-[a-z]*c$/],
+  [/^(?:Rscript|R)$/, "r", /^-e$/],
+  [/^i?python[\d.]*$/, "python", /^-c$/],
+  [/^julia$/, "julia", /^(?:-e|--eval)$/],
+  [/^(?:matlab|octave(?:-cli)?)$/, "matlab", /^(?:-batch|-r|--eval)$/],
+  [/^perl$/, "perl", /^-[a-z]*e$/],
+  [/^ruby$/, "ruby", /^-[a-z]*e$/],
+  [/^(?:node|tsx|deno|bun)$/, "node", /^(?:-e|--eval)$/],
+  [/^x?stata(?:-[ms][pe])?$/, "stata", /^$/],
+];
+
+export const interpreterNamed = (word: string) =>
+  interpreters.find(([name]) => name.test(basename(word)));
+
+/** Words after which a command begins. */
+const keywords = /^(?:if|then|elif|else|while|until|do|!|\{|export|local|readonly|declare)$/;
+
+/** Programs that run the command among their arguments. */
+const launchers = new Set([
+  ...["exec", "command", "time", "env", "nice", "nohup", "timeout", "stdbuf", "taskset", "xargs"],
+  ...["parallel", "srun", "mpirun", "mpiexec", "xvfb-run", "singularity", "apptainer", "npx"],
+  ...["conda", "mamba", "micromamba", "uv", "poetry", "pixi"],
+]);
+
+/** Stands for the script itself. */
+export const ownName = "$0";
+
+const tokens = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
+const hereDocuments = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
+
+/** @param script - without comments */
+export function shellMentions(script: string): Mention[] {
+  const mentions: Mention[] = [];
+  const variables = new Map([
+    ["0", ownName],
+    ["BASH_SOURCE", ownName],
+    ["HOME", "~"],
+    ["PWD", "."],
+  ]);
+  let words: string[] = [];
+  let isRedirected = false;
+  const text = withoutSubstitutions(withoutHereDocuments(script, mentions));
+  for (const [token] of `${text.replaceAll(/\\\r?\n/g, " ")}\n`.matchAll(tokens)) {
+    if (/^[;&|()\n]$/.test(token)) {
+      mentions.push(...commandMentions(words));
+      words = [];
+    } else if (!token.startsWith(">")) {
+      const word = expanded(token, variables);
+      const [, variable, value = ""] = (words.length === 0 && /^(\w+)=(.*)/s.exec(word)) || [];
+      if (isRedirected) mentions.push({ does: "writes", name: word });
+      else if (variable !== undefined) variables.set(variable, value);
+      else if (words.length > 0 || !keywords.test(word)) words.push(word);
+    }
+    isRedirected = token.startsWith(">");
+  }
+  const libraries = variables.get("PYTHONPATH")?.split(":") ?? [];
+  return [...libraries.map((name) => ({ does: "enters", name }) as const), ...mentions];
+}
+
+/** Their text is a script if an interpreter gets it, and data otherwise. */
+function withoutHereDocuments(script: string, mentions: Mention[]): string {
+  return script.replace(hereDocuments, (...match: string[]) => {
+    const [, , , rest = "", text = ""] = match;
+    const start = Number(match[5]);
+    const line = script.slice(script.lastIndexOf("\n", start) + 1, start);
+    const language = line.split(/\s+/).map(interpreterNamed).find(Boolean)?.[1];
+    if (language !== undefined) mentions.push({ does: "evaluates", text, language });
+    return rest;
+  });
+}
+
+/** The commands of `$(…)` go to the end; `$(cd x && pwd)` and `$(realpath x)` stand for `x`. */
+function withoutSubstitutions(script: string): string {
+  const inner: string[] = [];
+  const replace = (_: string, inParentheses?: string, inBackticks?: string) => {
+    const command = inParentheses ?? inBackticks ?? "";
+    const path = /^\s*(?:cd|realpath|readlink)\s+(?:-\S*\s+)*([^\s;&]+)/.exec(command)?.[1];
+    if (path !== undefined) return path.replaceAll('"', "");
+    inner.push(command);
+    return command.trim() === "pwd" ? "." : computed;
+  };
+  let [before, text] = ["", script];
+  while (text !== before)
+    [before, text] = [text, text.replace(/\$\(([^()]*)\)|`([^`\n]*)`/g, replace)];
+  return [text, ...inner].join("\n");
+}
+
+function expanded(token: string, variables: ReadonlyMap<string, string>): string {
+  const replace = (_: string, plain?: string, braced?: string) =>
+    variables.get(plain ?? braced?.replace(/\[0\]$/, "") ?? "") ?? computed;
+  return token.replace(/'([^']*)'|"([^"]*)"|[^"']+/g, (part, literal?: string, quoted?: string) => {
+    return literal ?? (quoted ?? part).replace(/\$(?:(\w+|[@*])|\{([^}]*)\})/g, replace);
+  });
+}
+
+function commandMentions([program, ...args]: readonly string[]): Mention[] {
+  if (program === undefined) return [];
+  const [first = ""] = args;
+  if (program === "source" || program === ".") {
+    return [{ does: "loads", name: first, language: "shell" }];
+  }
+  if (program === "cd" || program === "pushd") return [{ does: "enters", name: first }];
+  // A variable such as $PYTHON is taken for a launcher too.
+  if (launchers.has(basename(program)) || program === computed) {
+    const at = args.findIndex(
+      (word) => interpreterNamed(word) || /^[^-=]*(?:\/|\.\w+$)/.test(word),
+    );
+    const isImage = /\.(?:sif|simg)$/.test(args[at] ?? "");
+    if (isImage) return commandMentions([program, ...args.slice(at + 1)]);
+    const [word = "", ...rest] = at < 0 ? [] : args.slice(at);
+    return interpreterNamed(word)
+      ? commandMentions([word, ...rest])
+      : [{ does: "runs", name: word }];
+  }
+  const interpreter = interpreterNamed(program);
+  if (interpreter !== undefined) return interpreted(args, interpreter[1], interpreter[2]);
+  const written = writtenBy(program, args).map((name) => ({ does: "writes", name }) as const);
+  if (/^g?awk$/.test(program) && first === "-f") return [{ does: "loads", name: args[1] ?? "" }];
+  return program.includes("/") ? [{ does: "runs", name: program }] : written;
+}
+
+/** Only the script counts: the words after it are its data. */
+function interpreted(args: readonly string[], language: LanguageName, inline: RegExp): Mention[] {
+  for (const [at, word] of args.entries()) {
+    const next = args[at + 1] ?? "";
+    if (inline.test(word)) return [{ does: "evaluates", text: next, language }];
+    if (language === "python" && word === "-m") {
+      return [{ does: "imports", name: `${next}.__main__`, dots: 0 }];
+    }
+    const name = word.replace(/^--file=/, "");
+    const isOptionValue = /^-[A-Za-z]$|^--[\w-]+$/.test(args[at - 1] ?? "") && !/[./]/.test(name);
+    if (name.startsWith("-") || isOptionValue || /^(?:CMD|BATCH|do|run)$/.test(name)) continue;
+    return [{ does: "loads", name, language }];
+  }
+  return [];
+}
+
+function writtenBy(program: string, args: readonly string[]): readonly string[] {
+  if (program === "tee") return args;
+  if (program === "sed") return args.some((word) => /^(?:-i|--in-place)/.test(word)) ? args : [];
+  return /^(?:cp|mv|ln|install|rsync)$/.test(program) ? args.slice(-1) : [];
+}
