@@ -1,16 +1,18 @@
 """Imports the user's modules from the texts that a map has stored, whatever their files hold now.
 
-The modules keep their ``__file__``. ``pools.py`` installs the same texts in child processes.
+The modules keep their ``__file__``. Those that were not stored are compiled from their files,
+never taken from cached bytecode. ``pools.py`` installs the same texts in child processes.
 """
 
 from __future__ import annotations
 
+import hashlib
 import importlib.machinery
 import linecache
 import os
 import sys
 import types
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from importlib.machinery import ModuleSpec
 from typing import Any
 
@@ -25,57 +27,82 @@ class StoredModules:
     def __init__(self, texts: dict[str, str], paths: dict[str, str]) -> None:
         self.texts = texts
         self.paths = paths
-        self._by_real_path = {os.path.realpath(path): text for path, text in texts.items()}
+        self._by_real_path = {os.path.realpath(path): path for path in texts}
         self._last_names = {_last_name(path) for path in texts}
 
-    def install(self) -> None:
+    def has(self, path: str) -> bool:
+        return path in self.texts
+
+    def install(self, places: Any, note: Callable[[str, str, str | None], None]) -> None:
+        """``note`` gets each module of the user's that runs, with its hash if it was not stored."""
+        kind: Any = importlib.machinery.SourceFileLoader
+        cached_code, source_of_file = kind.get_code, kind.get_source
+
+        # The class itself is changed, because `spec_from_file_location` asks no finder.
+        def get_code(loading: Any, name: str) -> Any:
+            path = os.fspath(loading.path)
+            stored = self._stored_path(path)
+            if stored is not None:
+                note("module", stored, None)
+                return _compiled(self.texts[stored], path)
+            path = places.absolute(path)
+            if not places.is_users_module(path):
+                return cached_code(loading, name)
+            # Bytecode is taken for valid after an edit within one second that keeps the size.
+            data = loading.get_data(loading.path)
+            note("module", path, hashlib.sha256(data).hexdigest())
+            return loading.source_to_code(data, loading.path)
+
+        def get_source(loading: Any, name: str) -> Any:
+            stored = self._stored_path(os.fspath(loading.path))
+            return source_of_file(loading, name) if stored is None else self.texts[stored]
+
+        kind.get_code, kind.get_source = get_code, get_source
         sys.meta_path.insert(0, self)
+
+    def _stored_path(self, path: str) -> str | None:
+        if path in self.texts:
+            return path
+        is_candidate = _last_name(path) in self._last_names
+        return self._by_real_path.get(os.path.realpath(path)) if is_candidate else None
 
     def find_spec(
         self, name: str, path: Sequence[str] | None = None, target: types.ModuleType | None = None
     ) -> ModuleSpec | None:
         if name in self.paths:
             return self._spec(name, self.paths[name])
+        last = name.rpartition(".")[2]
         # All other imports are spared a second search.
-        if name.rpartition(".")[2] not in self._last_names:
+        if last not in self._last_names:
             return None
         others = (one for one in sys.meta_path if one is not self and hasattr(one, "find_spec"))
         spec = next(filter(None, (one.find_spec(name, path, target) for one in others)), None)
-        if spec and spec.origin and os.path.realpath(spec.origin) in self._by_real_path:
-            return self._spec(name, spec.origin)
+        if spec is not None and spec.origin is not None:
+            return spec
+        # The file may have been deleted or renamed since it was stored.
+        for folder in sys.path if path is None else path:
+            for file in (os.path.join(last, "__init__.py"), f"{last}.py"):
+                place = os.path.abspath(os.path.join(folder, file))
+                if self._stored_path(place) is not None:
+                    return self._spec(name, place)
         return spec
 
     def _spec(self, name: str, path: str) -> ModuleSpec:
-        text = self.texts.get(path, self._by_real_path.get(os.path.realpath(path)))
         spec = ModuleSpec(name, None)
         if os.path.basename(path) == "__init__.py":
             spec.submodule_search_locations = [os.path.dirname(path)]
-        if text is not None:
-            spec.loader = _TextLoader(name, path, text)
-        elif os.path.exists(path):
+        # A folder without __init__.py is a namespace package.
+        if self._stored_path(path) is not None or os.path.exists(path):
             spec.loader = importlib.machinery.SourceFileLoader(name, path)
-        else:
-            # A folder without __init__.py is a namespace package.
-            return spec
-        spec.origin = path
-        spec.has_location = True
+            spec.origin = path
+            spec.has_location = True
         return spec
 
 
-class _TextLoader(importlib.machinery.SourceFileLoader):
-    def __init__(self, name: str, path: str, text: str) -> None:
-        super().__init__(name, path)
-        self._text = text
-
-    def get_source(self, fullname: str) -> str:
-        return self._text
-
-    def get_code(self, fullname: str) -> types.CodeType:
-        """Neither reads nor writes cached bytecode, which belongs to the file."""
-        lines = self._text.splitlines(True)
-        # Without a modification time, tracebacks never replace these lines by those of the file.
-        linecache.cache[self.path] = (len(self._text), None, lines, self.path)
-        return compile(self._text, self.path, "exec", dont_inherit=True)
+def _compiled(text: str, path: str) -> types.CodeType:
+    # Without a modification time, tracebacks never replace these lines by those of the file.
+    linecache.cache[path] = (len(text), None, text.splitlines(True), path)
+    return compile(text, path, "exec", dont_inherit=True)
 
 
 def _last_name(path: str) -> str:
@@ -116,6 +143,11 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
     if stem != "__init__":
         name = f"{name}.{stem.replace('.', '_')}"
     return name, StoredModules(texts, {**paths, name: path})
+
+
+def project_of(facts: dict[str, Any]) -> list[str]:
+    """The folders that certainly hold the user's files."""
+    return [os.getcwd(), *([os.path.dirname(facts["path"])] if "path" in facts else [])]
 
 
 def _free_name(wanted: str) -> str:

@@ -1,4 +1,4 @@
-"""Gives the processes that a function starts its stored modules and the current call's variables.
+"""Gives the processes that a function starts its stored modules, observer and call variables.
 
 This covers multiprocessing with every start method, concurrent.futures and joblib. A fork server
 and pools that outlive a call keep the environment that they started with. Restarting them would
@@ -64,18 +64,30 @@ class Variables:
         connection.Connection._recv_bytes = receive_and_refresh
 
 
-def share(stored: Any) -> Variables:
-    """Makes all future child processes inherit ``stored``, a finder of ``modules.py``."""
-    programs = [_program_of(function) for function in (share, type(stored).install)]
+def share(programs: dict[str, Any], stored: Any, project: list[str]) -> tuple[Variables, Any]:
+    """Installs ``stored``, a finder of ``modules.py``, and an observer, here and in all children.
+
+    ``programs`` has the modules ``modules``, ``places``, ``openers`` and ``observe``.
+    """
+    texts = {name: _program_named(name) for name in (*programs, "pools")}
     variables = Variables(_nameless_file())
-    _hand_down(programs, stored, variables)
-    return variables
+    observer = _install(programs, stored, project, _nameless_file())
+    _hand_down(texts, stored, variables, observer)
+    return variables, observer
+
+
+def _install(programs: dict[str, Any], stored: Any, project: list[str], journal: int) -> Any:
+    places = programs["places"].Places(project)
+    observer = programs["observe"].Observer(places, journal)
+    observer.install(programs["openers"])
+    stored.install(places, observer.note)
+    return observer
 
 
 def adopt(
-    programs: list[tuple[str, str]],
-    texts: dict[str, str],
-    paths: dict[str, str],
+    programs: dict[str, tuple[str, str]],
+    stored: tuple[dict[str, str], dict[str, str]],
+    observed: tuple[list[str], Any],
     descriptor: Any,
     applied: bytes,
     environment: dict[str, str] | None,
@@ -83,22 +95,27 @@ def adopt(
     """Runs in a spawned process, before anything of the user's is unpickled."""
     import multiprocessing.connection  # noqa: F401
 
-    path, text = programs[1]
-    modules = types.ModuleType("_acme_modules")
-    exec(compile(text, path, "exec"), vars(modules))
-    stored = modules.StoredModules(texts, paths)
-    stored.install()
+    loaded = {name: types.ModuleType(f"_acme_{name}") for name in programs if name != "pools"}
+    for name, module in loaded.items():
+        path, text = programs[name]
+        exec(compile(text, path, "exec"), vars(module))
     if environment is not None:
         for name in os.environ.keys() - environment.keys():
             del os.environ[name]
         os.environ.update(environment)
+    finder = loaded["modules"].StoredModules(*stored)
+    project, journal = observed
+    observer = _install(loaded, finder, project, journal.detach())
+    observer.is_child = True
     variables = Variables(descriptor.detach(), applied)
     variables.follow()
-    _hand_down(programs, stored, variables)
+    _hand_down(programs, finder, variables, observer)
     return _call
 
 
-def _hand_down(programs: list[tuple[str, str]], stored: Any, variables: Variables) -> None:
+def _hand_down(
+    programs: dict[str, tuple[str, str]], stored: Any, variables: Variables, observer: Any
+) -> None:
     """A forked process inherits everything; any other begins by unpickling its Process object."""
 
     class Bootstrap:
@@ -108,16 +125,17 @@ def _hand_down(programs: list[tuple[str, str]], stored: Any, variables: Variable
 
         def __reduce__(self) -> tuple[Any, ...]:
             method = getattr(multiprocessing.context.get_spawning_popen(), "method", None)
+            journal = multiprocessing.reduction.DupFd(observer.journal)
             state = {
                 "programs": programs,
-                "texts": stored.texts,
-                "paths": stored.paths,
+                "stored": (stored.texts, stored.paths),
+                "observed": (observer.places.project, journal),
                 "descriptor": multiprocessing.reduction.DupFd(variables.descriptor),
                 "applied": variables.applied,
                 # The fork server may have been started by an earlier call.
                 "environment": dict(os.environ) if method == "forkserver" else None,
             }
-            path, text = programs[0]
+            path, text = programs["pools"]
             scope = {"__name__": "_acme_pools"}
             return eval, (BOOTSTRAP, {"path": path, "text": text, "scope": scope, "state": state})
 
@@ -136,8 +154,8 @@ def _call(function: Callable[..., Any], *args: Any) -> Any:
     return function(*args)
 
 
-def _program_of(function: Callable[..., Any]) -> tuple[str, str]:
-    path = function.__code__.co_filename
+def _program_named(name: str) -> tuple[str, str]:
+    path = os.path.join(os.path.dirname(share.__code__.co_filename), f"{name}.py")
     with open(path, encoding="utf-8") as file:
         return path, file.read()
 

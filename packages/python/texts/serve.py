@@ -34,21 +34,24 @@ OWN_FILES = (
 
 
 def serve(wire: Any, *programs: Any) -> None:
-    source, results, fields, modules, pools, draws, endings = programs
+    source, results, fields, modules, pools, draws, endings, places, openers, observe = programs
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
     ending = endings.Ending()
     stored = functools.partial(fields.with_fields, results.stored)
-    calls = Calls(source, stored, modules, pools, draws, ending)
+    shared = {"modules": modules, "places": places, "openers": openers, "observe": observe}
+    calls = Calls(source, stored, shared, pools, draws, ending)
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
     request = wire.receive()
     while request is not None:
         buffers: list[memoryview] = []
         head: dict[str, Any] = {"outcome": "done"}
+        has_result = False
         try:
             body = _pickled(step(request), buffers)
+            has_result = step == calls.call
             step = calls.call
             # Those of a failed call wait for the next result, since only results are compared.
             head["randomStates"] = calls.draws.take() or None
@@ -66,6 +69,7 @@ def serve(wire: Any, *programs: Any) -> None:
         with ending.between_calls():
             answer_bytes = len(body) + sum(buffer.nbytes for buffer in buffers)
             head.update(buffers=len(buffers), usage=usage.take(answer_bytes))
+            head["files"] = calls.reports and calls.reports.take(has_result)
             wire.answer(json.dumps(head).encode(), body)
             while buffers:
                 wire.write(buffers.pop(0))
@@ -78,14 +82,16 @@ class Calls:
         self,
         source: Any,
         stored: Callable[[Any, str], Any],
-        modules: Any,
+        shared: dict[str, Any],
         pools: Any,
         draws: Any,
         ending: Any,
     ) -> None:
         self._source = source
         self._stored = stored
-        self._modules = modules
+        #: The programs that process pools get too.
+        self._shared = shared
+        self.reports: Any = None
         self._pools = pools
         self._draws = draws
         self._ending = ending
@@ -94,9 +100,11 @@ class Calls:
 
     def load(self, request: Sequence[bytes]) -> None:
         facts = json.loads(request[0])
-        module, finder = self._modules.prepare(facts)
-        finder.install()
-        self._variables = self._pools.share(finder)
+        modules = self._shared["modules"]
+        module, finder = modules.prepare(facts)
+        project = modules.project_of(facts)
+        self._variables, observer = self._pools.share(self._shared, finder, project)
+        self.reports = self._shared["observe"].Reports(observer, finder)
         self.draws = self._draws.Draws(module)
         self._function = self._source.Function(None, {**facts, "module": module})
         try:
@@ -124,6 +132,7 @@ class Calls:
         values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in self._pickles]
         count = len(values) - len(head["keywords"])
         self._variables.publish(head["environment"])
+        self.reports.begin()
         os.chdir(self._folder)
         keywords = {name: values[count + at] for at, name in enumerate(head["keywords"])}
         with _awaiting_signal(self._ending), self.draws.watching():

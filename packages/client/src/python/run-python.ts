@@ -1,5 +1,6 @@
 // Makes the calls of a Python function where tasks run: each thread keeps a Python process for each map that
 // it works on, and stops it as it stops a program. Sent by reference: workers import this module.
+import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { CallProcess, KeywordArguments, PythonException, type ServedFunction } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
@@ -11,7 +12,7 @@ import { UsageMeter } from "../command/usage-meter.js";
 import { pythonProcessLimits } from "../limits.js";
 import type { PythonReport, PythonResult } from "../parallel-map/calls/make-calls.js";
 import { isOutOfMemory } from "../parallel-map/errors/map-errors.js";
-import { type ProgramContext, programContext } from "../task-context.js";
+import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
 import { ProcessGrowth } from "./process-growth.js";
 
 /** A Python function as it travels to our workers. */
@@ -82,7 +83,8 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
 const lacksMemory = (error: Error): boolean =>
   isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
 
-class SlotProcess {
+class SlotProcess implements ObservedProcess {
+  readonly id = randomUUID();
   readonly #startMs: number;
   readonly #spec: PythonSpec;
   readonly #python: CallProcess;
@@ -140,7 +142,7 @@ class SlotProcess {
     ];
     try {
       if (!this.#isLoaded) {
-        await this.#python.load(this.#spec.served);
+        await this.#python.load(this.#spec.served).finally(() => this.#reportFiles(true));
         this.#isLoaded = true;
         context.setUpMs = (context.setUpMs ?? 0) + performance.now() - this.#startMs;
         await this.#meter.stop(this.#python.usage);
@@ -177,6 +179,7 @@ class SlotProcess {
       }
       throw error;
     } finally {
+      this.#reportFiles(false);
       if (!this.#isSpent && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
         this.#isSpent = true;
         context.warn?.(
@@ -185,6 +188,12 @@ class SlotProcess {
         );
       }
     }
+  }
+
+  /** A process that died has said nothing, and may have written anything. */
+  #reportFiles(isImport: boolean): void {
+    const none = { reads: [], writes: [], modules: [], wroteNothing: false };
+    this.#context.files?.observe(this, { ...none, ...this.#python.files, isImport });
   }
 
   #hasGrownTooLarge(): boolean {

@@ -44,6 +44,24 @@ interface ProcessUsage {
   readonly keptBytes: number;
 }
 
+/** What a process has done with files since its last answer, as `observe.py` reports it. */
+interface ProcessFiles {
+  readonly reads?: readonly {
+    readonly path: string;
+    readonly stamp: Readonly<Record<"bytes" | "mtimeMs" | "ino" | "ctimeMs", number>>;
+    readonly isFresh: boolean;
+  }[];
+  readonly writes?: readonly string[];
+  readonly modules?: readonly (readonly [path: string, sha256?: string])[];
+  readonly environment?: {
+    readonly version: string;
+    readonly prefix: string;
+    readonly packages: Readonly<Record<string, string>>;
+  };
+  /** The request has failed, and all that the process wrote meanwhile was printed output. */
+  readonly wroteNothing: boolean;
+}
+
 interface CallProcessOptions {
   readonly executable: string;
   readonly cwd: string;
@@ -74,14 +92,25 @@ export class CallProcess {
   usage: ProcessUsage | undefined;
   /** With the last answer: digests of the states from which calls drew random numbers, by generator. */
   randomStates: Readonly<Record<string, string>> | undefined;
+  /** With the last answer; undefined if the last request got none. */
+  files: ProcessFiles | undefined;
+  /** Since the last request. */
+  #printedBytes = 0;
   /** The arguments of the call before, which Python still has. */
   #sent: readonly unknown[] = [];
 
   constructor({ executable, cwd, env, onOutput }: CallProcessOptions) {
     this.#executable = executable;
     this.#child = new PythonChild({
-      ...{ executable, env, onSaid: onOutput, group: { cwd } },
-      programs: ["serve", "source", "results", "fields", "modules", "pools", "draws", "ending"],
+      ...{ executable, env, group: { cwd } },
+      onSaid: (bytes) => {
+        this.#printedBytes += bytes.byteLength;
+        onOutput(bytes);
+      },
+      programs: [
+        ...(["serve", "source", "results", "fields", "modules", "pools", "draws"] as const),
+        ...(["ending", "places", "openers", "observe"] as const),
+      ],
       onAnswer: (answer) => {
         this.#answers.push(answer);
         this.#wake();
@@ -109,6 +138,7 @@ export class CallProcess {
 
   /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
   call({ args, keywords, environment }: Call): Promise<unknown> {
+    this.files = undefined;
     const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...named.map(([, value]) => value)];
     // What all calls share may be large, and is sent once.
@@ -134,16 +164,18 @@ export class CallProcess {
 
   async #ask(request: readonly Uint8Array[]): Promise<unknown> {
     this.#child.keepAlive(true);
+    this.#printedBytes = 0;
     try {
       this.#child.write(request);
       const [head, body] = splitPieces(await this.#next());
-      const { outcome, buffers, usage, randomStates } = parsed(head);
+      const { outcome, buffers, usage, randomStates, files } = parsed(head);
       this.usage = usage;
       this.randomStates = randomStates ?? undefined;
       const frames = [body as Uint8Array];
       while (frames.length <= buffers) frames.push(await this.#next());
       // What it printed before it answered comes through another pipe, in the same turn at the latest.
       await nextTurn();
+      if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#printedBytes };
       if (outcome === "failed") throw exceptionOf(parsed(body));
       return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
     } finally {

@@ -19,6 +19,9 @@ export interface FileVersion extends FileStamp {
   readonly names?: readonly string[] | undefined;
 }
 
+/** Whether a stamp stands for a file that a call tried to open when there was none. */
+export const wasAbsent = ({ bytes }: FileStamp): boolean => bytes < 0;
+
 export const hasSameSizeAndTime = (a: FileStamp, b: FileStamp | undefined): boolean =>
   a.bytes === b?.bytes && a.mtimeMs === b.mtimeMs;
 

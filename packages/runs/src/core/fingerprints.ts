@@ -8,6 +8,7 @@ import {
   type FileVersion,
   hasSameContent,
   hasSameSizeAndTime,
+  wasAbsent,
 } from "./file-versions.js";
 import type { Observations } from "./observations.js";
 import { anyCall, type FileRead } from "./observed-lines.js";
@@ -196,7 +197,7 @@ export class Fingerprints {
   #differs(path: string, before: FileStamp): boolean {
     const now = this.#facts.present.get(path);
     if (now !== undefined) return !hasSameContent(this.#facts.table.withHash(path, before), now);
-    this.vanished.add(path);
+    if (!wasAbsent(before)) this.vanished.add(path);
     return false;
   }
 

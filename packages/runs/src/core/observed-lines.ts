@@ -8,6 +8,8 @@ export type FileRead = readonly [path: string, version: FileStamp];
 /** A Python installation, as far as a process has imported it. */
 export interface PythonEnvironment {
   readonly version: string;
+  /** The folder of the installation or virtual environment. */
+  readonly prefix?: string;
   readonly packages: Readonly<Record<string, string>>;
 }
 

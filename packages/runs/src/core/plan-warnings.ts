@@ -35,6 +35,10 @@ export function planWarnings(
   if (mixed.length > 0) {
     warnings.push(`results were computed with different versions of ${firstOf(mixed, "; ")}`);
   }
+  const prefixes = new Set(environments.flatMap(({ prefix }) => prefix ?? []));
+  if (prefixes.size > 1) {
+    warnings.push(`results were computed by different Python interpreters, in ${listed(prefixes)}`);
+  }
   if (vanished.size > 0) {
     warnings.push(`input files deleted since their results were computed: ${listed(vanished)}`);
   }

@@ -163,7 +163,10 @@ class Planner {
     }
     const { newVersions, hasOtherFiles } = this.#newVersions();
     // How many calls a generator has is not known, so some may be left.
-    const hasOtherCode = code.change !== undefined && (this.#pending.length > 0 || count === 0);
+    const hasCalls = this.#pending.length > 0 || count === 0;
+    // Under the same revision, new results would count as made by both texts of an edited module.
+    const hasOtherCode =
+      hasCalls && (code.change ?? this.#files.changedModule(this.#state.revision)) !== undefined;
     const { results } = this.#state;
     return {
       kept: count - this.#pending.length,

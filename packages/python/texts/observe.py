@@ -1,0 +1,315 @@
+"""Records which files and modules a function's process uses, and those of its process pools.
+
+Each report is an ``ObservedFiles`` of ``call-process.ts``, and has what is new since the one
+before. What that means for a result is decided by the plans of the run.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import json
+import os
+import resource
+import stat
+import sys
+import time
+from collections.abc import Callable, Mapping, Sequence
+from typing import Any
+
+#: Size, time of modification, inode and time of change; the times in nanoseconds.
+Stamp = tuple[int, int, int, int]
+#: What happened, to which path, and its stamp, hash or former path.
+Event = tuple[str, str, Any]
+
+#: The kernel dates files by a clock that may be one tick behind.
+CLOCK_TICK_NS = 10_000_000
+#: So many files that were opened for reading and writing are looked at again after each call.
+UPDATED_FILES_MAX = 32
+#: A file that could not be opened because there was none; see `wasAbsent` in `file-versions.ts`.
+ABSENT: Stamp = (-1, 0, 0, 0)
+
+
+class Observer:
+    """Turns what a process does into events. ``journal`` is a file that all descendants share."""
+
+    def __init__(self, places: Any, journal: int) -> None:
+        self.places = places
+        self.journal = journal
+        self.events: list[Event] = []
+        self.is_child = False
+        self._journal_inode = os.fstat(journal).st_ino
+        self._seen: set[Event] = set()
+        self._task = ""
+        fcntl.fcntl(journal, fcntl.F_SETFL, os.O_APPEND)
+
+    def install(self, openers: Any) -> None:
+        openers.install(self)
+        os.register_at_fork(after_in_child=lambda: setattr(self, "is_child", True))
+
+    def opening(
+        self,
+        rule: Callable[..., tuple[Any, str]],
+        function: Callable[..., Any],
+        args: Sequence[Any],
+        keywords: Mapping[str, Any],
+    ) -> Any:
+        """Calls a function of ``openers.py``."""
+        given, access = rule(args, keywords)
+        path = self._absolute(given)
+        if not path or not self.places.is_users_data(path):
+            if access != "read":
+                self.note("alter", "", None)
+            return function(*args, **keywords)
+        # Taken first: if the file is replaced in between, the result counts as outdated.
+        stamp = _stamp(path) if access in ("read", "update") else None
+        try:
+            opened = function(*args, **keywords)
+        except FileNotFoundError:
+            if access == "read" and stamp is None:
+                self.note("read", path, ABSENT)
+            raise
+        except Exception:
+            # A function may well return a result for a file that it found damaged.
+            if stamp is not None:
+                self.note("read", path, stamp)
+            raise
+        if access == "rename":
+            self.note("rename", path, self._absolute(args[0] if args else keywords["src"]))
+        elif stamp is not None:
+            self.note(access, path, stamp)
+        elif access != "read":
+            self.note("write", path, None)
+        return opened
+
+    def _absolute(self, given: Any) -> str:
+        """Empty for a descriptor, a file object or a URL."""
+        try:
+            path = os.fsdecode(given)
+            return "" if "://" in path or not path else str(self.places.absolute(path))
+        except (TypeError, ValueError, OSError):
+            return ""
+
+    def note(self, kind: str, path: str, detail: Any) -> None:
+        event = (kind, path, detail)
+        if self.is_child and os.environ.get("ACME_TASK_ID", "") != self._task:
+            self._task = os.environ.get("ACME_TASK_ID", "")
+            self._seen.clear()
+        if event in self._seen:
+            return
+        self._seen.add(event)
+        if not self.is_child:
+            self.events.append(event)
+            return
+        # At once, because pools kill their processes. One may have closed the descriptor.
+        with contextlib.suppress(OSError):
+            if os.fstat(self.journal).st_ino == self._journal_inode:
+                os.write(self.journal, json.dumps(event).encode() + b"\n")
+
+    def take(self) -> list[Event]:
+        """Those of this process and its descendants since the last time."""
+        events, self.events, self._seen = self.events, [], set()
+        size = os.lseek(self.journal, 0, os.SEEK_END)
+        if size > 0:
+            lines = os.pread(self.journal, size, 0).split(b"\n")[:-1]
+            os.ftruncate(self.journal, 0)
+            for kind, path, detail in map(json.loads, lines):
+                events.append((kind, path, tuple(detail) if type(detail) is list else detail))
+        return events
+
+
+class Reports:
+    """Adds up the events of the import and of each call."""
+
+    def __init__(self, observer: Observer, stored: Any) -> None:
+        self._observer = observer
+        self._stored = stored
+        self._imports = Imports(observer.places)
+        self._modules: dict[str, str | None] = {}
+        #: Still open, perhaps, so that a later call may write them.
+        self._updated: dict[str, Stamp] = {}
+        #: The versions that were reported as fresh last; to the next call they are not.
+        self._fresh: set[tuple[str, Stamp]] = set()
+        self._counters = -1
+        with contextlib.suppress(OSError):
+            self._counters = os.open("/proc/self/io", os.O_RDONLY)
+        self.begin()
+
+    def begin(self) -> None:
+        self._start_ns = time.time_ns()
+        self._counters_before = self._read_counters()
+        self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
+
+    def take(self, has_result: bool) -> dict[str, Any]:
+        """Empty lists are left out."""
+        events = self._observer.take()
+        compiled = self._imports.scan()
+        report: dict[str, Any] = {}
+        if events or compiled or self._updated:
+            # A compiled module has no text to store, so it is watched as data is.
+            events += [("read", path, _stamp(path)) for path in compiled]
+            report = {name: value for name, value in self._files(events).items() if value}
+        if has_result:
+            # Only results are compared, and a failed attempt may have had the wrong interpreter.
+            report.update(self._imports.take_environment())
+        elif "writes" not in report and all(kind in ("read", "module") for kind, _, _ in events):
+            report.update(self._bytes_written())
+        return report
+
+    def _files(self, events: list[Event]) -> dict[str, Any]:
+        written = self._written(events)
+        modules = []
+        for kind, path, sha256 in events:
+            if kind == "module" and self._modules.get(path, "") != sha256:
+                self._modules[path] = sha256
+                if path not in written and (sha256 is None or os.path.exists(path)):
+                    modules.append([path] if sha256 is None else [path, sha256])
+        opened = [(path, stamp) for kind, path, stamp in events if kind in ("read", "update")]
+        reads, fresh = [], set()
+        for path, stamp in dict.fromkeys(opened):
+            # Tracebacks and `inspect` read the files of modules.
+            if not stamp or path in written or path in self._modules or self._stored.has(path):
+                continue
+            is_fresh = self._start_ns - CLOCK_TICK_NS <= stamp[3] <= time.time_ns() + CLOCK_TICK_NS
+            if is_fresh and not os.path.exists(path):
+                # A scratch file of a child process.
+                continue
+            if is_fresh:
+                fresh.add((path, stamp))
+            is_fresh = is_fresh and (path, stamp) not in self._fresh
+            reads.append({"path": path, "stamp": _file_stamp(stamp), "isFresh": is_fresh})
+        self._fresh = fresh or self._fresh
+        writes = [path for path in written if os.path.isfile(path)]
+        return {"reads": reads, "writes": writes, "modules": modules}
+
+    def _written(self, events: list[Event]) -> dict[str, None]:
+        written: dict[str, None] = {}
+        for kind, path, detail in events:
+            if kind == "update":
+                self._updated[path] = self._updated.pop(path, detail)
+            elif kind in ("write", "rename") or (detail == ABSENT and os.path.exists(path)):
+                written[path] = None
+            if kind == "rename" and os.path.isdir(path):
+                inside = [one for one in written if one.startswith(f"{detail}/")]
+                written.update(dict.fromkeys(path + one[len(detail) :] for one in inside))
+        for path, before in list(self._updated.items()):
+            # SQLite may keep changes in a second file until the database is closed.
+            if _stamp(path) != before or (_stamp(f"{path}-wal") or ABSENT)[0] > 0:
+                written[path] = None
+                del self._updated[path]
+        self._updated = dict(list(self._updated.items())[-UPDATED_FILES_MAX:])
+        return written
+
+    def _read_counters(self) -> bytes:
+        try:
+            return os.pread(self._counters, 4096, 0)
+        except OSError:
+            return b""
+
+    def _bytes_written(self) -> dict[str, int]:
+        """By any library, and also as printed output. Only Linux counts them."""
+        if resource.getrusage(resource.RUSAGE_CHILDREN) != self._children_before or _has_children():
+            return {}
+        try:
+            before, after = (
+                int(counters.split(b"wchar:")[1].split(None, 1)[0])
+                for counters in (self._counters_before, self._read_counters())
+            )
+        except IndexError:
+            return {}
+        return {"writtenBytes": after - before}
+
+
+class Imports:
+    """Looks at what is new in ``sys.modules``."""
+
+    def __init__(self, places: Any) -> None:
+        self._places = places
+        self._names: set[str] = set()
+        self._count = 0
+        self._is_reported = False
+        self._packages: dict[str, str] = {}
+        self._versions_by_folder: dict[str, dict[str, str]] = {}
+
+    def scan(self) -> list[str]:
+        """Gives the files of the user's new modules that have no source."""
+        if len(sys.modules) == self._count:
+            return []
+        modules = sys.modules.copy()
+        self._count = len(modules)
+        compiled = []
+        for name in modules.keys() - self._names:
+            # Any other way of asking would load a lazy module.
+            members = _members(modules[name])
+            path = members.get("__file__")
+            if not isinstance(path, str):
+                continue
+            if "." not in name and "-packages/" in path:
+                self._add_package(name, path, members.get("__version__"))
+            elif not path.endswith(".py") and self._places.is_users_module(os.path.abspath(path)):
+                compiled.append(self._places.absolute(path))
+        self._names = set(modules)
+        return compiled
+
+    def _add_package(self, name: str, path: str, version: object) -> None:
+        if not isinstance(version, str):
+            version = self._versions_in(path.rpartition("-packages/")[0]).get(name.lower())
+        if version:
+            self._packages[name] = version
+
+    def _versions_in(self, stem: str) -> dict[str, str]:
+        """From the names of folders: importlib.metadata would take longer than many a call."""
+        if stem not in self._versions_by_folder:
+            names = []
+            with contextlib.suppress(OSError):
+                names = [one for one in os.listdir(f"{stem}-packages") if one.endswith("-info")]
+            parts = (name.rpartition(".")[0].lower().partition("-") for name in names)
+            self._versions_by_folder[stem] = {name: version for name, _, version in parts}
+        return self._versions_by_folder[stem]
+
+    def take_environment(self) -> dict[str, Any]:
+        if self._is_reported and not self._packages:
+            return {}
+        packages, self._packages, self._is_reported = self._packages, {}, True
+        version, prefix = sys.version.split()[0], os.path.realpath(sys.prefix)
+        return {"environment": {"version": version, "prefix": prefix, "packages": packages}}
+
+
+def _members(module: object) -> Mapping[str, Any]:
+    try:
+        members: Mapping[str, Any] = object.__getattribute__(module, "__dict__")
+    except AttributeError:
+        return {}
+    return members
+
+
+def _has_children() -> bool:
+    try:
+        os.waitid(os.P_ALL, 0, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+    except ChildProcessError:
+        return False
+    except AttributeError:
+        pass
+    return True
+
+
+def _stamp(path: str) -> Stamp | None:
+    """None unless it is a regular file."""
+    try:
+        found = os.stat(path)
+    except (OSError, ValueError):
+        return None
+    if not stat.S_ISREG(found.st_mode):
+        return None
+    return found.st_size, found.st_mtime_ns, found.st_ino, found.st_ctime_ns
+
+
+def _file_stamp(stamp: Stamp) -> dict[str, float]:
+    size, modified, inode, changed = stamp
+    return {"bytes": size, "mtimeMs": _ms(modified), "ino": inode, "ctimeMs": _ms(changed)}
+
+
+def _ms(nanoseconds: int) -> float:
+    """Rounded exactly as Node rounds it."""
+    seconds, rest = divmod(nanoseconds, 1_000_000_000)
+    return seconds * 1000 + rest / 1e6

@@ -1,0 +1,210 @@
+"""Wraps the functions through which Python and common libraries open, rename and delete files.
+
+An audit hook would need no list, but Python also calls it for every ``id()``, which doubles the
+time of ``copy.deepcopy``. Compiled libraries have to be wrapped either way. Which files matter is
+decided by ``observe.py``.
+"""
+
+from __future__ import annotations
+
+import abc
+import contextlib
+import functools
+import io
+import os
+import sys
+import types
+from collections.abc import Callable, Mapping, Sequence
+from importlib.machinery import ModuleSpec, SourceFileLoader
+from typing import Any
+
+Function = Callable[..., Any]
+#: Gives the path and the access of a call: read, write, update (perhaps both), rename or alter.
+Rule = Callable[[Sequence[Any], Mapping[str, Any]], "tuple[Any, str]"]
+
+
+def _argument(args: Sequence[Any], keywords: Mapping[str, Any], at: int, name: str) -> Any:
+    return args[at] if len(args) > at else keywords.get(name)
+
+
+def _always(access: str, name: str, at: int = 0) -> Rule:
+    return lambda args, keywords: (_argument(args, keywords, at, name), access)
+
+
+def _by_mode(name: str, append: str = "write") -> Rule:
+    """For HDF5 and netCDF, mode ``a`` also serves to read an existing file."""
+
+    def rule(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
+        mode = str(_argument(args, keywords, 1, "mode") or "r")
+        if "w" in mode or "x" in mode:
+            access = "write"
+        else:
+            access = append if "a" in mode else "update" if "+" in mode else "read"
+        return _argument(args, keywords, 0, name), access
+
+    return rule
+
+
+def _by_flags(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
+    path, flags = _argument(args, keywords, 0, "path"), _argument(args, keywords, 1, "flags")
+    if not isinstance(flags, int):
+        return None, "read"
+    writes = flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_EXCL)
+    access = "write" if writes else "update" if flags & os.O_RDWR else "read"
+    return (path if keywords.get("dir_fd") is None else None), access
+
+
+def _renamed(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
+    is_plain = keywords.get("dst_dir_fd") is None
+    return (_argument(args, keywords, 1, "dst") if is_plain else None), "rename"
+
+
+def _database(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
+    path = _argument(args, keywords, 0, "database")
+    if isinstance(path, str) and path.startswith("file:"):
+        from urllib.parse import unquote, urlsplit
+
+        return unquote(urlsplit(path).path), "read" if "mode=ro" in path else "update"
+    return (None if path == ":memory:" else path), "update"
+
+
+ALTERING = ("remove", "unlink", "rmdir", "truncate", "link", "symlink")
+
+#: By module: the rules for its functions and classes.
+RULES: dict[str, dict[str, Rule]] = {
+    "io": {"open": _by_mode("file"), "FileIO": _by_mode("file")},
+    "os": {
+        "open": _by_flags,
+        "rename": _renamed,
+        "replace": _renamed,
+        **{name: lambda _args, _keywords: (None, "alter") for name in ALTERING},
+    },
+    "h5py": {"File": _by_mode("name", append="update")},
+    "tables": {"File": _by_mode("filename", append="update")},
+    "netCDF4": {"Dataset": _by_mode("filename", append="update")},
+    "sqlite3.dbapi2": {"connect": _database},
+    "pyarrow": {"memory_map": _by_mode("path")},
+    "pyarrow.csv": {"read_csv": _always("read", "input_file")},
+    "pyarrow.feather": {
+        "read_table": _always("read", "source"),
+        "write_feather": _always("write", "dest", at=1),
+    },
+    "pyarrow.parquet": {
+        "ParquetFile": _always("read", "source"),
+        "ParquetDataset": _always("read", "path_or_paths"),
+        "ParquetWriter": _always("write", "where"),
+    },
+}
+
+
+def install(observer: Any) -> None:
+    """``observer.opening`` makes each call of a wrapped function."""
+    replaced = {**_wrap(io, observer), **_wrap(os, observer)}
+    # `builtins.open` is the same function, and modules such as bz2 keep one of their own.
+    accessor = getattr(sys.modules.get("pathlib"), "_NormalAccessor", None)
+    for holder in filter(None, [*sys.modules.values(), accessor]):
+        for name, value in list(getattr(holder, "__dict__", {}).items()):
+            if type(value) is types.BuiltinFunctionType and id(value) in replaced:
+                setattr(holder, name, replaced[id(value)])
+    for name in RULES.keys() & sys.modules.keys() - {"io", "os"}:
+        _wrap(sys.modules[name], observer)
+    sys.meta_path.insert(0, _LibraryFinder(observer))
+
+
+class _LibraryFinder:
+    """Has a library wrapped before whoever imports it can take its functions."""
+
+    def __init__(self, observer: Any) -> None:
+        self._observer = observer
+
+    def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
+        if name not in RULES:
+            return None
+        later = [one for one in sys.meta_path if hasattr(one, "find_spec")]
+        later = later[later.index(self) + 1 :]
+        spec = next(filter(None, (one.find_spec(name, path, target) for one in later)), None)
+        if spec is not None and spec.origin and type(spec.loader) is SourceFileLoader:
+            spec.loader = _WrappingLoader(name, spec.origin, self._observer)
+        return spec
+
+
+class _WrappingLoader(SourceFileLoader):
+    def __init__(self, name: str, path: str, observer: Any) -> None:
+        super().__init__(name, path)
+        self._observer = observer
+
+    def exec_module(self, module: types.ModuleType) -> None:
+        super().exec_module(module)
+        # A module of the user's may have the name of a library.
+        with contextlib.suppress(AttributeError):
+            _wrap(module, self._observer)
+
+
+def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
+    """Gives the wrappers by the identity of what they replace."""
+    replaced = {}
+    for name, rule in RULES[module.__name__].items():
+        original = getattr(module, name)
+        opening = functools.partial(observer.opening, rule)
+        if not isinstance(original, type):
+            replaced[id(original)] = _Opener(original, opening)
+            setattr(module, name, replaced[id(original)])
+        elif isinstance(vars(original).get("__init__"), types.FunctionType):
+            _wrap_constructor(original, opening)
+        else:
+            setattr(module, name, _subclass(original, opening, module.__name__))
+    return replaced
+
+
+class _Opener:
+    """Not a function, which would become a method where a class keeps ``open`` as an attribute."""
+
+    __wrapped__: Function
+
+    def __init__(self, original: Function, opening: Function) -> None:
+        functools.update_wrapper(self, original)
+        self._opening = opening
+
+    def __call__(self, /, *args: Any, **keywords: Any) -> Any:
+        return self._opening(self.__wrapped__, args, keywords)
+
+    def __eq__(self, other: object) -> bool:
+        """shutil looks for these functions in ``os.supports_dir_fd``."""
+        return other is self or other is self.__wrapped__
+
+    def __hash__(self) -> int:
+        return hash(self.__wrapped__)
+
+    def __repr__(self) -> str:
+        return repr(self.__wrapped__)
+
+    def __reduce__(self) -> str:
+        return self.__wrapped__.__name__
+
+
+def _wrap_constructor(kind: Any, opening: Function) -> None:
+    original = kind.__init__
+
+    @functools.wraps(original)
+    def construct(self: Any, /, *args: Any, **keywords: Any) -> None:
+        opening(types.MethodType(original, self), args, keywords)
+
+    kind.__init__ = construct
+
+
+class _StandsIn(abc.ABCMeta):
+    """Objects that compiled code makes of the original class still count as instances."""
+
+    def __instancecheck__(cls, instance: object) -> bool:
+        return cls.__subclasscheck__(type(instance))
+
+    def __subclasscheck__(cls, subclass: type) -> bool:
+        return type.__subclasscheck__(vars(cls).get("_original", cls), subclass)
+
+
+def _subclass(original: type, opening: Function, module: str) -> type:
+    """The constructor of a compiled class cannot be replaced."""
+    members = {"__module__": module, "__doc__": original.__doc__, "__slots__": ()}
+    kind = _StandsIn(original.__name__, (original,), {**members, "_original": original})
+    _wrap_constructor(kind, opening)
+    return kind

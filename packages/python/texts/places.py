@@ -1,0 +1,126 @@
+"""Says by its path whether a file is the user's code or data, or belongs to somebody else.
+
+The others are the interpreter, installed packages, the system, temporary folders and the caches of
+tools. What a call does with a file is not known here.
+"""
+
+from __future__ import annotations
+
+import functools
+import os
+import re
+import sys
+from collections.abc import Iterable
+
+#: Verdicts on so many folders are remembered.
+FOLDERS_MAX = 10_000
+
+SYSTEM_FOLDERS = (
+    *("/proc", "/sys", "/dev", "/etc", "/usr", "/bin", "/sbin", "/lib", "/lib64", "/run/user"),
+    *("/var/cache", "/var/lib/dbus", "/var/run", "/nix/store"),
+    *("/System", "/Library", "/private/etc", "/opt/homebrew"),
+)
+TOOL_FOLDERS = (
+    *("~/.config/matplotlib", "~/.matplotlib", "~/.fonts", "~/.local/share/fonts", "~/.keras"),
+    *("~/.astropy/cache", "~/.cupy", "~/.nv", "~/.pytensor", "~/.triton", "~/Library/Caches"),
+)
+CACHE_VARIABLES = (
+    *("XDG_CACHE_HOME", "MPLCONFIGDIR", "NUMBA_CACHE_DIR", "PYTHONPYCACHEPREFIX", "KERAS_HOME"),
+    *("HF_HOME", "HF_HUB_CACHE", "HF_DATASETS_CACHE", "HUGGINGFACE_HUB_CACHE", "TORCH_HOME"),
+    *("TRANSFORMERS_CACHE", "TORCHINDUCTOR_CACHE_DIR", "TRITON_CACHE_DIR", "CUPY_CACHE_DIR"),
+)
+TEMPORARY_FOLDERS = ("/tmp", "/var/tmp", "/private/tmp", "/dev/shm")
+TEMPORARY_VARIABLES = ("TMPDIR", "TEMP", "TMP", "JOBLIB_TEMP_FOLDER")
+
+PACKAGE_FOLDER = re.compile(r"/(?:site|dist)-packages/")
+#: With the folders in which Hugging Face keeps a model, wherever its cache is.
+CACHE_FOLDER = re.compile(r"/(?:__pycache__|\.cache|\.acme|(?:models|datasets)--[^/]+)/")
+#: The files of joblib.Memory and of Numba, whose folders the user chooses.
+CACHE_FILE = re.compile(r"/func_code\.py$|/[0-9a-f]{32}/(?:output\.pkl|metadata\.json)|\.nb[ic]$")
+#: How Python's own temporary folders begin.
+TEMPORARY_NAMES = ("tmp", "pymp-", "joblib_", "torchinductor_")
+
+
+class Places:
+    """``project`` has the working folder and that of the function. All paths are absolute."""
+
+    def __init__(self, project: list[str]) -> None:
+        self.project = project
+        self._project = _prefixes(project)
+        own = os.path.dirname(sys._getframe().f_code.co_filename)
+        self._libraries = _prefixes([os.path.dirname(os.__file__), own])
+        self._is_library = functools.lru_cache(FOLDERS_MAX)(self._judge_library)
+        self._is_foreign = functools.lru_cache(FOLDERS_MAX)(self._judge_foreign)
+
+    @staticmethod
+    def absolute(path: str) -> str:
+        """Links stay, so that one which is given another target counts as a changed file."""
+        plain = os.path.abspath(path)
+        if ".." not in path:
+            return plain
+        real = os.path.realpath(path)
+        return plain if os.path.realpath(plain) == real else real
+
+    def is_users_module(self, path: str) -> bool:
+        """An editable install is, even if a link among the packages leads to it."""
+        return not self._is_library(path[: path.rfind("/") + 1]) and not self._is_generated(path)
+
+    def is_users_data(self, path: str) -> bool:
+        return not self._is_foreign(path[: path.rfind("/") + 1]) and not CACHE_FILE.search(path)
+
+    def _is_generated(self, path: str) -> bool:
+        """Compilers of models write modules into their caches and into temporary folders."""
+        folder = path[: path.rfind("/") + 1]
+        made = tuple(root + name for root in _temporary_roots() for name in TEMPORARY_NAMES)
+        return self._is_cache(folder) or (folder.startswith(made) and self._is_foreign(folder))
+
+    def _judge_library(self, folder: str) -> bool:
+        real = os.path.realpath(folder) + "/"
+        return real.startswith(self._libraries) or PACKAGE_FOLDER.search(real) is not None
+
+    def _judge_foreign(self, folder: str) -> bool:
+        if self._is_library(folder) or self._is_cache(folder):
+            return True
+        if self._is_in_any(folder, [*SYSTEM_FOLDERS, sys.prefix, sys.base_prefix]):
+            return True
+        roots = [root for root in _temporary_roots() if folder.startswith(root)]
+        return any(self._is_temporary(folder, root) for root in roots)
+
+    def _is_cache(self, folder: str) -> bool:
+        project = next((one for one in self._project if folder.startswith(one)), "/")
+        # The variables are read late, because scripts set them before they import the tool.
+        tools = [*map(os.path.expanduser, TOOL_FOLDERS), *_values(CACHE_VARIABLES)]
+        return bool(CACHE_FOLDER.search(folder, len(project) - 1)) or self._is_in_any(folder, tools)
+
+    def _is_in_any(self, folder: str, roots: list[str]) -> bool:
+        around = [root for root in _prefixes(roots) if folder.startswith(root)]
+        return any(not self._is_beside_project(folder, root) for root in around)
+
+    def _is_temporary(self, folder: str, root: str) -> bool:
+        """Whoever keeps a project in /tmp may keep its data in another folder there."""
+        if self._is_beside_project(folder, root):
+            return False
+        holds_project = any(one.startswith(root) for one in self._project)
+        return not holds_project or folder == root or folder.startswith(TEMPORARY_NAMES, len(root))
+
+    def _is_beside_project(self, folder: str, root: str) -> bool:
+        """Whether both are in the same entry of ``root``, as /usr/src/app and /usr/src/data are."""
+        entry = root + folder[len(root) :].partition("/")[0] + "/"
+        return any(one == root or one.startswith(entry) for one in self._project)
+
+
+def _temporary_roots() -> tuple[str, ...]:
+    return _prefixes([*TEMPORARY_FOLDERS, *_values(TEMPORARY_VARIABLES)])
+
+
+def _values(variables: Iterable[str]) -> list[str]:
+    return [os.environ[name] for name in variables if os.environ.get(name)]
+
+
+def _prefixes(folders: Iterable[str]) -> tuple[str, ...]:
+    forms = (form(folder) for folder in folders for form in (os.path.abspath, _real_path))
+    return tuple(dict.fromkeys(form + "/" for form in forms if form != "/"))
+
+
+#: The same few folders are asked for again and again.
+_real_path = functools.lru_cache(FOLDERS_MAX)(os.path.realpath)
