@@ -7,6 +7,7 @@ import { graphs } from "./graphs.js";
 import { latency } from "./latency.js";
 import { launchers } from "./launchers.js";
 import { maps } from "./map.js";
+import { observing } from "./observing.js";
 import { pages } from "./pages.js";
 import { parallelMap } from "./parallel-map.js";
 import { programs } from "./programs.js";
@@ -28,6 +29,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   results,
   "python-functions": pythonResults,
   rerun,
+  observing,
   pages,
   queue,
   allocation: allocations,

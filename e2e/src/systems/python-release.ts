@@ -7,6 +7,7 @@ import { testedPython } from "../python/tested-python.js";
 const files = [
   "own-workers",
   "own-script",
+  "observed-files",
   "process-life",
   "named-inputs",
   "result-columns",

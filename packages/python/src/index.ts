@@ -38,6 +38,7 @@ export {
   type PythonSource,
   type PythonTextName,
   pythonText,
+  pythonTextPath,
   type RunFields,
   sourceCall,
 } from "./python-programs.js";

@@ -21,8 +21,8 @@ export type PythonTextName =
   | "guard"
   | "helper"
   | "hollow"
+  | "imports"
   | "keywords"
-  | "locate"
   | "materialize"
   | "modules"
   | "observe"
@@ -51,7 +51,14 @@ export function pythonText(name: PythonTextName): string {
   return getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
 }
 
-/** Where one of them lies, for a process that is to read it. */
+/**
+ * Where one of those programs lies, for a process that is to read it.
+ *
+ * @example
+ * ```ts
+ * const path = pythonTextPath("modules");
+ * ```
+ */
 export const pythonTextPath = (name: PythonTextName): string => fileURLToPath(textFile(name));
 
 /** Beside the manifest: programs of other packages may carry this code inside. */

@@ -18,10 +18,9 @@ import functools  # noqa: E402
 import importlib  # noqa: E402
 import inspect  # noqa: E402
 import json  # noqa: E402
-import linecache  # noqa: E402
 import os  # noqa: E402
+import runpy  # noqa: E402
 import textwrap  # noqa: E402
-import types  # noqa: E402
 from collections.abc import Callable, Mapping  # noqa: E402
 from typing import Any  # noqa: E402
 
@@ -68,32 +67,12 @@ def _rebinds(node: ast.AST, name: str) -> bool:
 
 
 def _imported(request: Request) -> Function:
-    if "module" in request:
-        sys.path.insert(0, os.getcwd())
-        module = importlib.import_module(request["module"])
-    else:
-        module = _executed(request["text"], request.get("path") or request["filename"])
+    modules, places = map(runpy.run_path, request["programs"])
+    name, stored = modules["prepare"](request)
+    stored.install(places["Places"](modules["project_of"](request)), lambda *_: None)
+    module = importlib.import_module(name)
     function: Any = functools.reduce(getattr, request["name"].split("."), module)
     return function
-
-
-def _executed(text: str, path: str) -> types.ModuleType:
-    folder, filename = os.path.split(os.path.abspath(path))
-    module = types.ModuleType(os.path.splitext(filename)[0])
-    module.__file__ = path
-    # Relative imports need the package around the file.
-    packages: list[str] = []
-    sys.path.insert(0, folder)
-    while os.path.exists(os.path.join(folder, "__init__.py")):
-        folder, package = os.path.split(folder)
-        packages.insert(0, package)
-    sys.path.append(folder)
-    module.__package__ = ".".join(packages)
-    sys.modules.setdefault(module.__name__, module)
-    sys.argv = [path]
-    linecache.cache[path] = (len(text), None, text.splitlines(True), path)
-    exec(compile(text, path, "exec", dont_inherit=True), module.__dict__)
-    return module
 
 
 def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) -> str:

@@ -79,6 +79,8 @@ RULES: dict[str, dict[str, Rule]] = {
         "replace": _renamed,
         **{name: lambda _args, _keywords: (None, "alter") for name in ALTERING},
     },
+    # It keeps `open` in a dict, and joblib's processes have imported it before this file.
+    "numpy.lib._datasource": {"open": _by_mode("path")},
     "h5py": {"File": _by_mode("name", append="update")},
     "tables": {"File": _by_mode("filename", append="update")},
     "netCDF4": {"Dataset": _by_mode("filename", append="update")},
@@ -87,6 +89,7 @@ RULES: dict[str, dict[str, Rule]] = {
     "pyarrow.csv": {"read_csv": _always("read", "input_file")},
     "pyarrow.feather": {
         "read_table": _always("read", "source"),
+        "read_feather": _always("read", "source"),
         "write_feather": _always("write", "dest", at=1),
     },
     "pyarrow.parquet": {

@@ -67,9 +67,10 @@ def serve(wire: Any, *programs: Any) -> None:
             # Whatever the function has made of the interruption is no result.
             sys.exit(endings.TERMINATED)
         with ending.between_calls():
+            # Before the usage, whose reset would count as something that the call wrote.
+            head["files"] = calls.reports and calls.reports.take(has_result)
             answer_bytes = len(body) + sum(buffer.nbytes for buffer in buffers)
             head.update(buffers=len(buffers), usage=usage.take(answer_bytes))
-            head["files"] = calls.reports and calls.reports.take(has_result)
             wire.answer(json.dumps(head).encode(), body)
             while buffers:
                 wire.write(buffers.pop(0))

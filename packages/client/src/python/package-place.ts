@@ -3,6 +3,16 @@
 import { existsSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import type { PackagePlace } from "@acme/python";
+import { namedIn, type PythonFacts } from "./python-facts.js";
+import { sourceFile } from "./python-function.js";
+
+/** A function and where its text belongs, as `prepare` in `modules.py` takes them. */
+export function placedFunction(facts: PythonFacts, cwd: string) {
+  const { target } = facts;
+  const path = sourceFile(target);
+  if (target.type === "module" || path === undefined) return namedIn(facts);
+  return { ...target.source, path, package: packagePlace(path, target.source.text, cwd) };
+}
 
 const tripleQuoted = /("""|''')[\s\S]*?\1/g;
 const relativeImport = /(?:^|[;:])[ \t]*from[ \t]*(\.+)[\p{ID_Continue}. \t]*\bimport\b/gmu;
@@ -22,7 +32,7 @@ const hasInit = (folder: string): boolean => existsSync(join(folder, "__init__.p
  * @param path - absolute
  * @returns undefined for a file outside of any package
  */
-export function packagePlace(path: string, text: string, cwd: string): PackagePlace | undefined {
+function packagePlace(path: string, text: string, cwd: string): PackagePlace | undefined {
   const depth = relativeDepth(text);
   let top = dirname(path);
   if (depth === 0 && !hasInit(top)) return undefined;

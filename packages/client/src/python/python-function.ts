@@ -40,14 +40,15 @@ const files = new WeakMap<PythonTarget, string>();
 /** The absolute path of the file that the text of a function came from, if it did. */
 export const sourceFile = (target: PythonTarget): string | undefined => files.get(target);
 
-/** A module of the user's, as the interpreter of a map has found it. */
-export interface ModuleFile {
+/** A file of the user's that a function may import. */
+export interface UsersModule {
   readonly path: string;
-  readonly text: string;
+  /** It is reached through the function's own folder or package, the working folder or PYTHONPATH. */
+  readonly isNeighbour: boolean;
 }
 
-/** Renewed at the start of each run; an installed module has no entry. */
-export const moduleFileOf = new WeakMap<PythonTarget, ModuleFile>();
+/** Renewed at the start of each run; without an interpreter there is no entry. */
+export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
 
 /** @param path - absolute, of the file that the text was read from @param place - as the user wrote it */
 export function pythonFromText<F extends AnyFunction = Untyped>(

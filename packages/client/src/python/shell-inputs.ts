@@ -1,13 +1,14 @@
 // How the inputs of `acme map` reach a Python function: the markers that `keywords.py` reads, and the
 // check, before any worker starts, that the function takes those names. Calls are not made here.
 import { execFile } from "node:child_process";
-import { pythonText } from "@acme/python";
+import { pythonText, pythonTextPath } from "@acme/python";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { pythonProcessLimits } from "../limits.js";
-import { namedIn, type PythonFacts } from "./python-facts.js";
-import { type PythonFunction, sourceFile } from "./python-function.js";
+import { placedFunction } from "./package-place.js";
+import type { PythonFacts } from "./python-facts.js";
+import type { PythonFunction } from "./python-function.js";
 
 /** Not part of a run's code hash, so that runs from before this marker still match their results. */
 export const namedArgumentsMarker = "<named arguments>";
@@ -40,7 +41,7 @@ export function calledFromShell(
 interface MapCalls {
   readonly count: number;
   readonly argumentsOf: (position: number) => Call;
-  readonly cwd: string | undefined;
+  readonly cwd: string;
 }
 
 /**
@@ -58,8 +59,8 @@ export async function checkShellInputs(
   const shapes = shapesOf(calls);
   if (!shapes.some((shape) => shape.some(isPlainObject))) return;
   const request = {
-    ...namedIn(facts),
-    path: sourceFile(facts.target),
+    ...placedFunction(facts, calls.cwd),
+    programs: [pythonTextPath("modules"), pythonTextPath("places")],
     keywords: facts.keywords,
     rules: pythonText("keywords"),
     shapes,

@@ -66,7 +66,7 @@ export class FileRecord {
     this.table.isChanged = entries.some(([, versions]) => !versions.every(isAccepted));
     this.products = new Map(both(stored?.products));
     this.isFirst = stored === undefined;
-    this.watched = stored?.watched;
+    this.watched = stored?.watched && { ...stored.watched, sources: both(stored.watched.sources) };
     this.#cwd = cwd;
     this.#stored = stored?.cwd === cwd ? this.#besidesTable() : "";
   }

@@ -26,6 +26,8 @@ import { LastingFiles } from "./lasting-files.js";
 export interface WatchRules {
   /** Where the lines go. */
   readonly folder: string;
+  /** How the paths of the run's own results begin, which are never its input. */
+  readonly results: readonly string[];
   readonly revision: number;
   readonly syncs: boolean;
   /** The run has results that these calls replace. */
@@ -132,9 +134,10 @@ export class CallWatch implements CallFiles {
   }
 
   observe(process: ObservedProcess, seen: ObservedFiles): void {
-    const { cwd, sources } = this.#rules;
+    const { cwd, sources, results } = this.#rules;
     const files = getOrInsert(lastingOf, process, () => new LastingFiles(cwd));
-    const opened = seen.reads.map(({ path, stamp }): FileRead => [path, stamp]);
+    const inputs = seen.reads.filter(({ path }) => !results.some((one) => path.startsWith(one)));
+    const opened = inputs.map(({ path, stamp }): FileRead => [path, stamp]);
     const { reads, lasting } = seen.isImport
       ? { reads: [], lasting: files.addLasting(opened) }
       : files.addCall(opened, this.#call.own);
@@ -145,7 +148,7 @@ export class CallWatch implements CallFiles {
       process: files.hasAny ? process.id : undefined,
       environment: seen.environment,
       ...nonEmpty({ reads, lasting, modules, wrote: seen.writes }),
-      ...nonEmpty({ changed: seen.reads.flatMap(({ path, isFresh }) => (isFresh ? path : [])) }),
+      ...nonEmpty({ changed: inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])) }),
     };
     // An import belongs to no call: what it has opened counts whatever becomes of this one.
     if (seen.isImport) this.#recordFiles("failed", definedOnly(line));

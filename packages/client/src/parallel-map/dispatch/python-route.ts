@@ -12,10 +12,10 @@ import { currentClient } from "../../current-client.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
-import { findInterpreter } from "../../python/interpreter.js";
-import { packagePlace } from "../../python/package-place.js";
-import { namedIn, type PythonFacts, type PythonTarget } from "../../python/python-facts.js";
-import { calledByMap, pythonFacts, sourceFile } from "../../python/python-function.js";
+import { findInterpreter, findModules } from "../../python/interpreter.js";
+import { placedFunction } from "../../python/package-place.js";
+import type { PythonFacts } from "../../python/python-facts.js";
+import { calledByMap, modulesOf, pythonFacts } from "../../python/python-function.js";
 import { callPython, type PythonSpec, startPython } from "../../python/run-python.js";
 import { checkShellInputs } from "../../python/shell-inputs.js";
 import type { ContextRules } from "../calls/current-call.js";
@@ -23,21 +23,31 @@ import type { CallJob, PythonResult } from "../calls/make-calls.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
-import { pythonCodeFiles } from "../rerun/python-files.js";
+import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
+
+type PythonMap = Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">;
 
 /**
- * The interpreter that our workers start for a map.
+ * The interpreter that our workers start for a map. Also finds the modules that its function imports.
  *
  * @returns undefined for a function that is not Python's, or whose calls go to Dask's workers
  * @throws ArgumentError if there is no such interpreter, the file cannot define the function, or
  *   that does not take the inputs
  */
-export async function interpreterOf(
-  plan: Pick<MapPlan, "fn" | "inputs" | "cwd" | "options" | "isHere">,
-): Promise<string | undefined> {
-  const { fn, inputs, options, isHere, cwd = process.cwd() } = plan;
-  const facts = pythonFacts(fn);
+export async function interpreterOf(plan: PythonMap): Promise<string | undefined> {
+  const facts = pythonFacts(plan.fn);
   if (facts === undefined) return undefined;
+  modulesOf.delete(facts.target);
+  try {
+    return await checkedInterpreter(plan, facts);
+  } finally {
+    // A plan needs them also where the calls are made elsewhere, or none is left.
+    if (!modulesOf.has(facts.target)) await findModules(facts, plan.cwd ?? process.cwd());
+  }
+}
+
+async function checkedInterpreter(plan: PythonMap, facts: PythonFacts) {
+  const { inputs, options, isHere, cwd = process.cwd() } = plan;
   if (!isHere && options.python === undefined && (await goesToDask(options))) {
     if (options.callsPerProcess === undefined) return undefined;
     throw new ArgumentError(
@@ -50,8 +60,10 @@ export async function interpreterOf(
   // A prologue may set PYTHONPATH; so may the configured one, for programs and for resumed runs.
   const isTyped = options.advice === "shell" && plan.cwd === undefined;
   const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
-  const search = { mayBeElsewhere, needsModule, cwd };
-  const executable = await findInterpreter(options.python ?? true, facts.target, search);
+  const isStored = runsStoredModules(plan);
+  const search = { mayBeElsewhere, needsModule, isStored, cwd };
+  const executable = await findInterpreter(options.python ?? true, facts, search);
+  if (isStored) return executable;
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
   await checkShellInputs(executable, facts, { count, argumentsOf, cwd });
@@ -99,10 +111,9 @@ export function jobInProcess(
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
   const facts = pythonFacts(fn) as PythonFacts;
   const modules =
-    sources ?? pythonCodeFiles(facts.target, cwd).modules.flatMap((path) => readSource(path) ?? []);
+    sources ?? pythonCodeFiles(facts.target).modules.flatMap((path) => readSource(path) ?? []);
   const served = {
-    ...namedIn(facts),
-    ...placeOfText(facts.target, cwd),
+    ...placedFunction(facts, cwd),
     texts: textsOf(modules),
     form: formOf(options),
   };
@@ -116,13 +127,6 @@ export function jobInProcess(
     prepare: startPython.bind(null, spec),
     python: "process",
   };
-}
-
-/** Where the text of a function belongs. */
-function placeOfText(target: PythonTarget, cwd: string) {
-  const path = sourceFile(target);
-  if (target.type === "module" || path === undefined) return undefined;
-  return { path, package: packagePlace(path, target.source.text, cwd) };
 }
 
 /** A module that cannot be decoded is left to Python, which says why if it is ever imported. */

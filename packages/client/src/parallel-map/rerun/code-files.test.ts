@@ -1,9 +1,11 @@
 // Which files belong to the code of a Python function.
-// They are real files; nothing is run.
+// They are real files, which a real interpreter searches without running them.
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { expect, test } from "vitest";
-import { python } from "../../python/python-function.js";
+import { findModules } from "../../python/interpreter.js";
+import type { PythonFacts } from "../../python/python-facts.js";
+import { python, pythonFacts } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { codeFiles } from "./code-files.js";
 
@@ -13,14 +15,17 @@ function project(files: Record<string, string>) {
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);
   }
-  const of = (fn: (...args: never[]) => unknown) =>
-    codeFiles(fn, [], cwd)
-      .scripts.map((path) => relative(cwd, path))
-      .sort();
+  const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
+  const of = async (where: string) => {
+    const fn = python(where);
+    await findModules(pythonFacts(fn) as PythonFacts, cwd);
+    const { scripts, modules } = codeFiles(fn, []);
+    return { scripts: shown(scripts), modules: shown(modules) };
+  };
   return { cwd, of };
 }
 
-test("the user's own modules that Python source imports, however it says so", () => {
+test("the user's own modules that Python source imports, however it says so", async () => {
   const { cwd, of } = project({
     "src/study.py": "import os, helper as h  # import unused\nfrom lab import (\n  filters,\n)\n",
     "src/helper.py": "def f():\n    import late\n",
@@ -34,6 +39,28 @@ test("the user's own modules that Python source imports, however it says so", ()
   });
   const lab = ["lab/__init__.py", "lab/base.py", "lab/deep/kernel.py", "lab/filters.py"];
   const imported = [...lab, "src/helper.py", "src/late.py"];
-  expect(of(python("lab.filters:smooth"))).toEqual(lab);
-  expect(of(python(`${cwd}/src/study.py:f`))).toEqual(imported);
+  expect(await of("lab.filters:smooth")).toEqual({ scripts: lab, modules: lab });
+  expect(await of(`${cwd}/src/study.py:f`)).toEqual({ scripts: imported, modules: imported });
+});
+
+test("modules behind a change of sys.path are stored, and do not stop a plain resume", async () => {
+  const { cwd, of } = project({
+    "src/study.py": `
+import importlib, os.path as osp, sys
+from pathlib import Path
+raise SystemExit("the file is not to run")
+ROOT = Path(__file__).resolve().parents[1]
+sys.path.insert(0, str(ROOT / "a"))
+sys.path += [osp.join(osp.dirname(__file__), "..", "b")]
+sys.path.append(Path("study.py").unlink())
+import one, broken
+importlib.import_module("two")`,
+    "a/one.py": "",
+    "b/two.py": "",
+    "src/broken.py": "def (",
+  });
+  expect(await of(`${cwd}/src/study.py:f`)).toEqual({
+    scripts: ["src/broken.py"],
+    modules: ["a/one.py", "b/two.py", "src/broken.py"],
+  });
 });

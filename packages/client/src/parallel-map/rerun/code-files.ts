@@ -21,19 +21,19 @@ export interface CodeFiles {
   readonly modules: readonly string[];
 }
 
-const none: CodeFiles = { scripts: [], sourced: [], data: [], modules: [] };
+export const noCodeFiles: CodeFiles = { scripts: [], sourced: [], data: [], modules: [] };
 
 /** @param frames - the packed function */
-export function codeFiles(fn: AnyFunction, frames: readonly Uint8Array[], cwd: string): CodeFiles {
+export function codeFiles(fn: AnyFunction, frames: readonly Uint8Array[]): CodeFiles {
   if (commandSpec(fn) !== undefined) return commandFilesOf(fn);
   const target = pythonFacts(fn)?.target;
-  return target ? pythonCodeFiles(target, cwd) : { ...none, data: loadedJson(frames) };
+  return { ...noCodeFiles, ...(target ? pythonCodeFiles(target) : { data: loadedJson(frames) }) };
 }
 
 /** None for a function that is no command. */
 export function commandFilesOf(fn: AnyFunction): CodeFiles {
   const spec = commandSpec(fn);
-  return spec === undefined ? none : programFiles(spec);
+  return spec === undefined ? noCodeFiles : programFiles(spec);
 }
 
 /** `require` with a computed name, or under another name, leaves no trace in a module's text. */

@@ -20,9 +20,10 @@ import {
 } from "@acme/runs";
 import { ArgumentError } from "../../errors.js";
 import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
-import { type CodeFiles, codeFiles } from "./code-files.js";
+import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
+import { runsStoredModules } from "./python-files.js";
 import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
 import type { Code } from "./stored-code.js";
 
@@ -70,7 +71,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     FileRecord.read(known, map.cwd),
     observationsOf(known, map.cwd),
   ]);
-  const ofCode = codeFiles(map.fn, given.code.frames, map.cwd);
+  const ofCode = runsStoredModules(map) ? noCodeFiles : codeFiles(map.fn, given.code.frames);
   const lookedMs = Date.now();
   const activeUntilMs = activeUntil(state, results);
   const files = await lookAtFiles({

@@ -95,7 +95,7 @@ function notWatchedBy(
   const large = [...files.dependencies.largeFolders].map((path) => shownPath(path, map.cwd));
   return [
     isObserved(map)
-      ? "other files that compiled libraries (h5py) or child processes open"
+      ? "files that other programs or most compiled libraries open"
       : `other files that ${reader} opens`,
     ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),

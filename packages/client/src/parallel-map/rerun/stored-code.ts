@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { Move } from "@acme/runs";
-import { codePath, type KnownRun, readFrames, refOf } from "@acme/runs";
+import { codePath, FileRecord, type KnownRun, readFrames, refOf } from "@acme/runs";
 import {
   boundArgument,
   codeChanges,
@@ -132,6 +132,12 @@ export async function codeDifferences(
   }
 }
 
+/** Runs of earlier versions have none, nor have those on Dask's workers. */
+async function hasStoredModules(known: KnownRun): Promise<boolean> {
+  const { watched } = await FileRecord.read(known, known.run.place?.cwd ?? process.cwd());
+  return (watched?.sources.length ?? 0) > 0;
+}
+
 /** How the function of a run is restored. */
 interface Restoring {
   readonly move: Move | undefined;
@@ -157,7 +163,11 @@ export async function restoreFunction(
     return stored as AnyFunction;
   }
   const { target, keywords } = stored as PythonFacts;
-  if (target.type === "module") return python(`${target.module}:${target.name}`).with(keywords);
+  if (target.type === "module") {
+    const named = python(`${target.module}:${target.name}`).with(keywords);
+    if (!reload && (await hasStoredModules(known))) restored.set(named, read);
+    return named;
+  }
   const { text, name, filename } = target.source;
   const { pythonFile = "" } = known.run;
   const path = move?.(pythonFile) ?? pythonFile;

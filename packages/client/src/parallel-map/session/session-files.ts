@@ -2,6 +2,7 @@
 // hashed while the cluster starts, tells workers what to watch, and at the end finds what has changed
 // meanwhile. Which results are valid is decided by plans.
 
+import { join } from "node:path";
 import {
   FileRecord,
   type FileStamp,
@@ -27,6 +28,7 @@ import { pythonFacts } from "../../python/python-function.js";
 import type { WatchRules } from "../calls/call-watch.js";
 import { hashFile } from "../calls/hash-file.js";
 import { commandFilesOf } from "../rerun/code-files.js";
+import { runsStoredModules } from "../rerun/python-files.js";
 import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
 import type { OpenRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
@@ -49,6 +51,9 @@ export const hashOnWorkers =
       for (const future of futures) future.release();
     }
   };
+
+const storedSources = ({ paths }: OpenRun["known"], { watched }: FileRecord): Source[] =>
+  (watched?.sources ?? []).map(([path, sha256]) => storedSource(paths, path, sha256));
 
 export class SessionFiles {
   readonly record: FileRecord;
@@ -81,10 +86,7 @@ export class SessionFiles {
     const { known, planned } = run;
     if (planned === undefined) {
       const record = await FileRecord.read(known, map.cwd);
-      const stored = (record.watched?.sources ?? []).map(([path, sha256]) =>
-        storedSource(known.paths, path, sha256),
-      );
-      return new SessionFiles(map, run, record, stored);
+      return new SessionFiles(map, run, record, storedSources(known, record));
     }
     const { record, files, codeFiles, plan, lookedMs } = planned.compared;
     const { survey, dependencies, facts } = files;
@@ -96,7 +98,9 @@ export class SessionFiles {
       if (now !== undefined && !(latest && hasSameContent(latest, now))) enter(path);
     }
     const modules = new Set([...codeFiles.modules, ...facts.observations.modulePaths()]);
-    const sources = [...modules].flatMap((path) => readSource(path) ?? []);
+    const sources = runsStoredModules(map)
+      ? storedSources(known, record)
+      : [...modules].flatMap((path) => readSource(path) ?? []);
     const isOnDask = pythonFacts(map.fn) !== undefined && typeof map.options.python !== "string";
     const scripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
@@ -119,6 +123,7 @@ export class SessionFiles {
     if (watched === undefined) return undefined;
     return {
       folder: known.paths.observed,
+      results: [known.paths.container, join(known.paths.payload, `${known.paths.name}_`)],
       revision: known.run.revision ?? 0,
       syncs: known.run.fsync,
       replaces: calls.filter(({ newest }) => newest).length > this.#run.kept.size,

@@ -1,0 +1,78 @@
+// What it costs to observe the files of Python calls; run it with --before and a checkout that does not.
+// Each figure is of a whole command, from the shell to its end.
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { Repetition } from "../repetition.js";
+import type { Sample, Workload } from "../workload.js";
+
+const functions = {
+  tiny: "def f(i): return i",
+  reading: 'def f(i):\n    with open(f"data/{i}.csv") as file: return len(file.read())',
+  pandas: `
+import pandas as pd
+def f(i):
+    frame = pd.read_csv(f"data/{i}.csv")
+    parts = [part.merge(part, on="x").describe() for _, part in frame.groupby("group")]
+    return float(pd.concat(parts).sum().sum())`,
+};
+
+/** GNU time counts the processes that have ended, which is all of them here. */
+async function timed(repetition: Repetition, calls: number, name: string, expected: string) {
+  const { folder, checkout, python } = repetition;
+  const args = [
+    ...["-f", "used: %e %U %S %M", process.execPath, join(checkout, "packages/acme/bin/acme.js")],
+    ...["map", "work.py#f", "-i", `0:${calls}`, "--python", python, "--local", "-w", "2"],
+    ...["-o", "out", "--update"],
+  ];
+  const [said] = await repetition.measure(() =>
+    repetition.start({ file: "/usr/bin/time", args, env: {}, cwd: folder }).succeeded(),
+  );
+  if (!said.includes(expected)) throw new Error(`"${expected}" is missing in\n${said}`);
+  const used = /used: (.*)/.exec(said)?.[1]?.split(" ").map(Number) ?? [];
+  const [seconds, user, system, kilobytes] = used as [number, number, number, number];
+  return {
+    [`${name} (s)`]: seconds,
+    [`${name}, CPU (s)`]: user + system,
+    [`${name}, largest process (MB)`]: kilobytes / 1000,
+  };
+}
+
+async function run(repetition: Repetition, kind: keyof typeof functions, fullCalls: number) {
+  const calls = repetition.quick ? Math.ceil(fullCalls / 10) : fullCalls;
+  const { folder } = repetition;
+  const rows = Array.from({ length: kind === "pandas" ? 2_000 : 10 }, (_, x) => `${x % 50},${x}`);
+  mkdirSync(join(folder, "data"));
+  for (let i = 0; i < calls && kind !== "tiny"; i++) {
+    writeFileSync(join(folder, `data/${i}.csv`), ["group,x", ...rows].join("\n"));
+  }
+  writeFileSync(join(folder, "work.py"), functions[kind]);
+  const sample: Sample = await timed(repetition, calls, "first run", `${calls}/${calls}`);
+  if (kind !== "reading") return sample;
+  return { ...sample, ...(await timed(repetition, calls, "nothing to do", `${calls} kept`)) };
+}
+
+const common = { others: [], environment: "functions" } as const;
+
+export const observing: readonly Workload[] = [
+  {
+    ...common,
+    name: "observing-tiny",
+    measures: "500 calls of a Python function that does nothing",
+    run: (repetition) => run(repetition, "tiny", 500),
+  },
+  {
+    ...common,
+    name: "observing-pandas",
+    measures: "20 Python calls that read a table, and group, merge and describe it with pandas",
+    run: (repetition) => run(repetition, "pandas", 20),
+  },
+  ...[10, 30, 100].map(
+    (thousands): Workload => ({
+      ...common,
+      name: `observing-${thousands}k`,
+      measures: `${thousands},000 Python calls that each open a small file, and an update after them`,
+      slow: true,
+      run: (repetition) => run(repetition, "reading", thousands * 1000),
+    }),
+  ),
+];
