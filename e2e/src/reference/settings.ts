@@ -61,6 +61,10 @@ export const listenSettings: readonly Setting[] = [
 
 export const readVariables: readonly Variable[] = [
   ["ACME_HOME", "Folder for credentials, job logs and detached runs. Default: `~/.acme`."],
+  [
+    "ACME_EDIT_WAIT_SECONDS",
+    "How long calls wait for an edit of a program's script to be undone. Default: 600.",
+  ],
   ["ACME_CONFIG", "An additional configuration file or folder. It must exist."],
   ["ACME_ROOT_CONFIG", "Replaces `/etc/acme`."],
   ["DASK_CONFIG", "An additional configuration file or folder of Dask."],

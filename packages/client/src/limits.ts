@@ -299,4 +299,10 @@ export const scriptLimits = Object.freeze({
   /** So much is read to find the interpreter of a file, and the arguments of a call in a script. */
   firstLineBytes: 256,
   argumentChars: 2_000,
+  /** Calls wait so long for an edit of a script to be undone; then the run stops. */
+  waitMs: 10 * 60_000,
+  /** How often a run, and a call that waits, look at the scripts. */
+  lookMs: 1_000,
+  /** A script that is saved unchanged during more attempts of a call is saved by the program itself. */
+  repeatsAfterSaving: 2,
 });

@@ -76,8 +76,11 @@ export interface CodeVersion {
 }
 
 export interface RunWarning {
-  /** `files`: each plan finds these anew. `inputs`: of how they were read. `calls`: of what they did. */
-  readonly of: "files" | "inputs" | "calls";
+  /**
+   * `files`: each plan finds these anew. `inputs`: of how they were read. `calls`: of what they did.
+   * `session`: why calls wait or have stopped, until the next plan.
+   */
+  readonly of: "files" | "inputs" | "calls" | "session";
   readonly text: string;
   /** The revision whose results it is about, for those of calls. */
   readonly revision?: number;

@@ -9,7 +9,6 @@ import {
   assembleArguments,
   type CallLayout,
   copyOf,
-  type FileStamp,
   markPythonTuple,
   PickledResult,
   type ResultLayout,
@@ -30,7 +29,7 @@ import { type Callable, callOnce } from "./call-once.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { TaskWatch, type WatchRules } from "./call-watch.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
-import { refuseEdited } from "./edited-scripts.js";
+import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
 /** What all calls of a run have in common where they run. */
@@ -56,8 +55,8 @@ export interface CallJob extends Callable {
   readonly measures?: "thread" | "process" | undefined;
   /** What is recorded of the files of the calls; undefined: nothing. */
   readonly watch?: WatchRules | undefined;
-  /** The files of the code as they were submitted; a call fails if one has changed. */
-  readonly scripts?: readonly (readonly [path: string, FileStamp])[] | undefined;
+  /** Calls wait while one of these differs, and run again if it was edited under them. */
+  readonly scripts?: SubmittedScripts | undefined;
 }
 
 /** The calls of one task: the number of each, then its own values. */
@@ -188,7 +187,11 @@ class TaskCalls {
     const store = this.#store;
     // Calls that share a task are short, and without a journal nobody asks what they used.
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
-    for (const [index, ...own] of rows) {
+    const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
+    // A call that is to run again adds nothing to the report.
+    while (this.report.values.length < rows.length) {
+      const [index, ...own] = rows[this.report.values.length] as SentCalls["rows"][number];
+      if (scripts) await scripts.begin(runningTask()?.signal, () => this.flush());
       const startCpuMs = measures === "thread" ? threadCpuMs() : 0;
       let usage: Measured | undefined;
       const startMs = performance.now();
@@ -200,13 +203,12 @@ class TaskCalls {
         value = isPromise(found) ? await found : found;
         if (value !== undefined) usage = "found";
         else {
-          refuseEdited(this.#job.scripts);
           value = this.#call(call, own);
           // What microtasks of the call print is shown with the rest.
           if (isPromise(value) || context.isShown) value = await value;
           // A function that heeds its signal returns early, with a part of its result.
           throwIfCancelled();
-          refuseEdited(this.#job.scripts);
+          if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
           call.files?.end(true);
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
           else if (measures || call.usage?.randomStates) usage = call.usage;
@@ -216,6 +218,7 @@ class TaskCalls {
         }
       } catch (error) {
         call.files?.end(false);
+        if (scripts?.hasOverlapped(call)) continue;
         this.#fail(call, error);
         value = null;
       } finally {

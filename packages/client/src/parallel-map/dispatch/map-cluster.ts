@@ -28,6 +28,7 @@ import { pythonFacts } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
 import type { CallShare } from "../calls/call-variables.js";
 import type { ContextRules } from "../calls/current-call.js";
+import type { SubmittedScripts } from "../calls/edited-scripts.js";
 import {
   type CallJob,
   type CallsReport,
@@ -52,6 +53,7 @@ import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/c
 import { callFacts } from "../rerun/call-files.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
+import { submittedScripts } from "./script-edits.js";
 
 interface MapClientOptions
   extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout" | "local"> {
@@ -162,6 +164,8 @@ export interface MapTask {
   readonly shared: readonly unknown[];
   /** Knows what functions had captured when the run was asked for. */
   readonly snapshot: Snapshot | undefined;
+  /** Of a program, where its calls wait for an edit to be undone. */
+  readonly scripts: SubmittedScripts | undefined;
   /** The calls are made by Dask's workers: the task stores what they give. */
   readonly python: PythonCallsOfMap | undefined;
   /** What the keys of this run begin with, and of no other. */
@@ -219,11 +223,12 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
   const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
   const share = shareOf(plan);
+  const scripts = folder && submittedScripts(plan, folder.files);
   const isElsewhere = isHere || isOnDask || ranks !== undefined;
   const job: CallJob = {
     ...{ ...called, ...limits, context },
     ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
-    ...(plan.coordinator && { scripts: folder?.files.record.watched?.scripts }),
+    ...(scripts && { scripts }),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),
@@ -242,7 +247,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
   const batchMark = plan.coordinator ? `s${folder?.session}` : "";
-  const common = { task, snapshot, prefix, batchMark, idOf, options: placed };
+  const common = { task, snapshot, scripts, prefix, batchMark, idOf, options: placed };
   if (!isOnDask) return { ...common, shared, python: undefined };
   const given = functionOnDask(plan, context);
   const productsOf = (id: number, args: readonly unknown[]) =>

@@ -7,6 +7,7 @@ import { otherTaskId, taskIdAt } from "@acme/runs";
 import { formatWalltime, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { BatchJobs } from "../../target.js";
+import type { SubmittedScripts } from "../calls/edited-scripts.js";
 import type { PythonResult } from "../calls/make-calls.js";
 import {
   type CallSize,
@@ -27,6 +28,7 @@ import {
   errorCodeOf,
   isOutOfMemory,
   type MapFailure,
+  ScriptEditedError,
 } from "../errors/map-errors.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
@@ -47,6 +49,7 @@ import {
   taskOfMap,
 } from "./map-cluster.js";
 import { pythonValue } from "./python-route.js";
+import { watchEdits } from "./script-edits.js";
 import { TaskSender } from "./task-sender.js";
 
 interface RunParts {
@@ -82,6 +85,8 @@ export class RunCalls {
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   #nextIndex = 0;
+  /** Why the calls were cancelled, if a script has stayed edited. */
+  #edited: ScriptEditedError | undefined;
 
   constructor(parts: RunParts) {
     this.#plan = parts.plan;
@@ -114,7 +119,11 @@ export class RunCalls {
     this.#deliver(done);
   }
 
-  /** Has the core decide and carries out what it wants, until it says that this is the end. */
+  /**
+   * Has the core decide and carries out what it wants, until it says that this is the end.
+   *
+   * @throws ScriptEditedError
+   */
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await taskOfMap(this.#plan, this.#folder);
     this.mapId = mapOfKey(task.prefix);
@@ -122,6 +131,7 @@ export class RunCalls {
     const state = new MapState(this.#rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
+    const unwatch = task.scripts && this.#watchEdits(task.scripts);
     try {
       return await new Promise<MapEnd>((resolve, reject) => {
         const sender = this.#senderOf(task, client, reject);
@@ -141,7 +151,8 @@ export class RunCalls {
             for (const retry of out.retries) this.#retried(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
-            if (out.end !== null) resolve(out.end);
+            if (out.end === "cancelled" && this.#edited !== undefined) reject(this.#edited);
+            else if (out.end !== null) resolve(out.end);
           },
           onCrash: reject,
         });
@@ -151,10 +162,31 @@ export class RunCalls {
       });
     } finally {
       signal.removeEventListener("abort", cancel);
+      unwatch?.();
+      this.#folder?.explain(this.#edited?.message);
       this.#loop?.stop();
       await this.#sender?.close();
       await source.close();
     }
+  }
+
+  #watchEdits(scripts: SubmittedScripts): () => void {
+    // What an earlier coordinator has waited for may be over.
+    this.#folder?.explain(undefined);
+    return watchEdits(scripts, {
+      onWaiting: (text) => {
+        this.#folder?.explain(text);
+        if (text === undefined) this.#printer.say("the edit was undone: calls go on");
+        else this.#printer.say(text, "WARNING");
+      },
+      onTimeUp: (path) => this.#stopForEdit(path),
+    });
+  }
+
+  #stopForEdit(path: string): void {
+    this.#edited ??= new ScriptEditedError(path);
+    adviseReader(this.#edited, this.#plan.options.advice);
+    this.#loop?.post({ type: "cancel" });
   }
 
   #senderOf(
@@ -167,6 +199,10 @@ export class RunCalls {
         if (!this.hasBegun) this.ownJobs?.releaseIdle();
         this.hasBegun = true;
         this.#printer.log?.begin();
+      }
+      // A worker has waited in vain, perhaps since before this coordinator began. Its calls have not failed.
+      if (event.type === "task-failed" && event.fault.code === "SCRIPT_EDITED") {
+        this.#stopForEdit(((event.fault.payload as FailedCall).error as ScriptEditedError).path);
       }
       this.#loop?.post(event);
     };

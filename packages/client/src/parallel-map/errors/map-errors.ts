@@ -161,7 +161,7 @@ export function errorCodeOf(error: Error): string | null {
   return typeof code === "string" ? code : null;
 }
 
-/** Thrown when a source file of a detached run was edited after the run was submitted. */
+/** Thrown when a run stops because a script of its program was edited, and the edit was not undone in time. */
 export class ScriptEditedError extends AcmeError {
   readonly code = "SCRIPT_EDITED";
   /** Path of the file. */
@@ -170,8 +170,9 @@ export class ScriptEditedError extends AcmeError {
   constructor(path: string) {
     super(
       (spell) =>
-        `${path} was edited after the run was submitted: undo the edit and resume the run, or resume ` +
-        `it with ${spell("resume: { update: true }", "--update")} to compute all calls with the new version`,
+        `the run has stopped because ${path} was edited after the run was submitted: undo the edit and ` +
+        `resume the run, or resume it with ${spell("resume: { update: true }", "--update")} to compute ` +
+        `all calls with the new version; if the program writes this file, declare it with ${spell("makes", "--makes")}`,
     );
     this.path = path;
   }

@@ -11,10 +11,12 @@ import { pythonCodeFiles } from "./python-files.js";
 
 /** Absolute paths of files that exist. */
 export interface CodeFiles {
-  /** Scripts, programs and modules, which no call writes. They are part of the `code_hash`. */
+  /** Scripts, programs and modules. They are part of the `code_hash`. */
   readonly scripts: readonly string[];
   /** Those among them that only other scripts name. An edit of one does not stop a plain resume. */
   readonly sourced: readonly string[];
+  /** Those among them that the program itself writes, so that calls must not wait when one changes. */
+  readonly rewritten?: readonly string[];
   /** Other files that the code names. Calls may write these, as they do a log. */
   readonly data: readonly string[];
   /** The files whose texts are stored, so that calls run what was submitted. */

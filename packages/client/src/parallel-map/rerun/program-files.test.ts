@@ -126,9 +126,12 @@ test("scripts are followed through other languages and in circles, up to a limit
   );
 });
 
-test("a script that the program writes is no code", () => {
-  const own = filesOf(["sh", "fit.sh"], { "fit.sh": 'echo "# ran" >> "$0"' });
-  expect(own).toEqual({ direct: [], sourced: [], data: ["fit.sh"] });
-  const made = filesOf(["sh", "-c", "echo 'echo {0}' > job.sh; sh job.sh"], empty("job.sh"));
-  expect(made).toEqual({ direct: [], sourced: [], data: ["job.sh"] });
+test("calls do not wait for a script that the program writes", () => {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, "fit.sh"), 'sed -i s/a/b/ "$0"');
+  writeFileSync(join(cwd, "job.sh"), "");
+  const { scripts, rewritten } = commandFilesOf(
+    command("sh", ["-c", "echo 'echo {0}' > job.sh; sh job.sh; sh fit.sh"], { cwd }),
+  );
+  expect([scripts.length, rewritten]).toEqual([2, scripts]);
 });

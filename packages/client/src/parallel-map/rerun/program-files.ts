@@ -16,11 +16,13 @@ export function programFiles(spec: CommandSpec) {
   const direct = imports.follow(scripts.filter((path) => path.endsWith(".py"))).found;
   for (const path of scripts) direct.add(path);
   const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, shellTexts);
-  // A script that the program writes is one of its outputs.
-  const code = [...new Set([...direct, ...found])].filter((path) => !written.has(path));
+  // A further script that the program writes is one of its outputs.
+  const sourced = [...found].filter((path) => !direct.has(path) && !written.has(path));
+  const code = [...direct, ...sourced];
   return {
     scripts: code,
-    sourced: code.filter((path) => !direct.has(path)),
+    sourced,
+    rewritten: code.filter((path) => written.has(path)),
     data: named.filter((path) => !code.includes(path)),
     modules: [],
   };

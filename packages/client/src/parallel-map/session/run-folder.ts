@@ -222,6 +222,12 @@ export class RunFolder {
     this.#stored.warn(text);
   }
 
+  /** Stores why calls wait or have stopped, in place of the reason before. The next plan drops it. */
+  explain(text: string | undefined): void {
+    if (text !== undefined) this.#shown.add(text);
+    this.#stored.replaceWarnings("session", text === undefined ? [] : [text]);
+  }
+
   get calls(): CallList {
     return this.#run.known.calls;
   }
@@ -398,7 +404,7 @@ export class RunFolder {
     const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? made]));
     const warnings = await this.files.end(results, how);
     if (warnings === undefined) await this.files.save();
-    else this.#stored.replaceFileWarnings(warnings);
+    else this.#stored.replaceWarnings("files", warnings);
     const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
     if (path === undefined) return;
     const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(known.calls, at)));

@@ -100,10 +100,11 @@ export class StoredRun {
     this.#change(withWarning(this.#warnings, { of: "calls", text, revision }));
   }
 
-  /** Puts what the files show now in place of what they showed before. */
-  replaceFileWarnings(texts: readonly string[]): void {
-    const others = this.#warnings.filter(({ of }) => of !== "files");
-    this.#change([...others, ...texts.map((text) => ({ of: "files", text }) as const)]);
+  /** Puts what holds now in place of the earlier warnings of that kind. */
+  replaceWarnings(kind: "files" | "session", texts: readonly string[]): void {
+    if (texts.length === 0 && !this.#warnings.some(({ of }) => of === kind)) return;
+    const others = this.#warnings.filter(({ of }) => of !== kind);
+    this.#change([...others, ...texts.map((text) => ({ of: kind, text }))]);
   }
 
   #change(warnings: RunWarning[]): void {

@@ -102,7 +102,8 @@ export class SessionFiles {
       ? storedSources(known, record)
       : [...modules].flatMap((path) => readSource(path) ?? []);
     const isOnDask = pythonFacts(map.fn) !== undefined && typeof map.options.python !== "string";
-    const scripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
+    const ofProgram = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
+    const scripts = ofProgram.filter((path) => !codeFiles.rewritten?.includes(path));
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
     record.watched = isOnDask
       ? undefined

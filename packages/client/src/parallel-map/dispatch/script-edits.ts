@@ -1,0 +1,62 @@
+// Tells the user when a script of a running program is edited, and stops the run if it stays so.
+// The calls do not depend on this: they look at the scripts themselves, and wait, on their workers.
+import { resolve } from "node:path";
+import { commandSpec } from "../../command/command.js";
+import { readDeclared } from "../../command/declared-files.js";
+import { ArgumentError } from "../../errors.js";
+import { scriptLimits } from "../../limits.js";
+import { ScriptWatch, type SubmittedScripts } from "../calls/edited-scripts.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { shownPath } from "../rerun/call-files.js";
+import type { SessionFiles } from "../session/session-files.js";
+
+/** Undefined if there are none to watch. @throws ArgumentError */
+export function submittedScripts(
+  { fn, options, isHere, cwd = process.cwd() }: MapPlan,
+  { record }: Pick<SessionFiles, "record">,
+): SubmittedScripts | undefined {
+  const { scripts = [], lookedMs = 0 } = record.watched ?? {};
+  const makes = [readDeclared(options), commandSpec(fn)?.files].flatMap((one) => one?.makes ?? []);
+  const made = new Set(makes.map((template) => resolve(cwd, template.join(""))));
+  const files = scripts.filter(([path]) => !made.has(path));
+  return isHere || files.length === 0 ? undefined : { files, cwd, lookedMs, waitMs: waitMs() };
+}
+
+function waitMs(): number {
+  const text = process.env.ACME_EDIT_WAIT_SECONDS;
+  if (!text) return scriptLimits.waitMs;
+  if (Number(text) >= 0) return Number(text) * 1_000;
+  throw new ArgumentError(`ACME_EDIT_WAIT_SECONDS is a number of seconds, not "${text}"`);
+}
+
+interface EditListener {
+  /** Calls wait from now on, for that reason; undefined: they go on. */
+  onWaiting(text: string | undefined): void;
+  /** That script has differed for too long. */
+  onTimeUp(path: string): void;
+}
+
+/** @returns what ends the watch */
+export function watchEdits(submitted: SubmittedScripts, listener: EditListener): () => void {
+  const watch = new ScriptWatch(submitted);
+  let sinceMs: number | undefined;
+  const timer = setInterval(() => {
+    const path = watch.edited();
+    if (path === undefined) {
+      if (sinceMs !== undefined) listener.onWaiting(undefined);
+      sinceMs = undefined;
+    } else if (sinceMs === undefined) {
+      sinceMs = performance.now();
+      listener.onWaiting(waitingText(shownPath(path, submitted.cwd), submitted.waitMs));
+    } else if (performance.now() - sinceMs >= submitted.waitMs) listener.onTimeUp(path);
+  }, scriptLimits.lookMs).unref();
+  return () => clearInterval(timer);
+}
+
+function waitingText(path: string, ms: number): string {
+  const time = ms >= 120_000 ? `${Math.round(ms / 60_000)} minutes` : `${ms / 1_000} s`;
+  return (
+    `${path} was edited after the run was submitted, so calls wait: undo the edit to let them go on, ` +
+    `or the run stops in ${time}`
+  );
+}
