@@ -27,6 +27,7 @@ const programs = {
   jobqueue: ["src/shell/watchdog-main.ts"],
   mpi: ["src/team/member-main.ts", "src/team/member-thread.ts"],
   scheduler: ["src/cli.ts"],
+  serialize: ["src/load/stored-hooks-main.ts"],
   worker: [
     "src/cli.ts",
     "src/exec/thread-main.ts",

@@ -104,8 +104,9 @@ it.each([0, 700, 1_500, 3_000, 8_000])("leaves no job when cancelled after %i ms
   expect([await queued(farm), (await acme.describe("out")).done]).toEqual([[], done]);
 });
 
-it("says why it waits, and dies of code that is edited meanwhile", async () => {
-  await acme.run(...map(2, 0), "--coordinator-option=--hold");
+it("says why it waits, and stops for a script that stays edited", async () => {
+  const impatient = new AcmeCommand(acme.cwd, { ...farm.env, ACME_EDIT_WAIT_SECONDS: "2" });
+  await impatient.run(...map(2, 0), "--coordinator-option=--hold");
   const { stderr } = await acme.run("results", "out");
   expect(stderr).toMatch(/state +waiting\ncoordinator +job \d+_0, PENDING \(JobHeld/);
   expect((await acme.run("jobs", "clean", "--yes")).stderr).toContain("No orphaned jobs");
@@ -116,7 +117,7 @@ it("says why it waits, and dies of code that is edited meanwhile", async () => {
   const waited = await acme.run("results", "out", "--wait");
   expect([waited.exitCode, waited.stderr]).toEqual([
     1,
-    expect.stringMatching(/died: .*call.sh changed/),
+    expect.stringMatching(/died: .*call.sh was edited/),
   ]);
   expect((await acme.describe("out")).done).toBe(0);
   await expect.poll(() => queued(farm), long).toEqual([]);

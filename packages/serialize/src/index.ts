@@ -40,6 +40,7 @@ export {
   type LoadedFunction,
   loadExport,
 } from "./load/modules.js";
+export { type StoredModules, useStoredModules } from "./load/stored-modules.js";
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
 export {
   FunctionShipError,

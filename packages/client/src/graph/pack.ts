@@ -1,6 +1,13 @@
 // From a function and the arguments of its calls to bytes: one template for all calls, and the arguments of
 // each. This is the plain way; Python, commands and MPI have packers of their own (`packers.ts`).
-import { type EncodedTemplate, encodeItems, encodeTemplate, item, Snapshot } from "@acme/serialize";
+import {
+  type EncodedTemplate,
+  encodeItems,
+  encodeTemplate,
+  item,
+  Snapshot,
+  type StoredModules,
+} from "@acme/serialize";
 import { type NameRemote, ReferenceNames, RemoteValue } from "./references.js";
 import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./task-batch.js";
 
@@ -11,6 +18,8 @@ export interface PackContext {
   readonly snapshot?: Snapshot | undefined;
   /** Of a graph or a map, whose calls all see the captured values of one moment. */
   readonly templates?: TemplateCache | undefined;
+  /** Of a map with a run folder: the texts that its calls run. */
+  readonly stored?: StoredModules | undefined;
   /** Packs JavaScript functions for a scheduler that does not take them in the plain way. */
   readonly packFunction?: Pack | undefined;
   /** Is told of calls that need a team of so many MPI processes. */
@@ -74,7 +83,7 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
 async function templateOf(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
   const arity = calls.ownArgs[0]?.length ?? 0;
   const byArity = context.templates?.get(calls.fn) ?? new Map<number, Promise<TemplateAttempt>>();
-  const making = byArity.get(arity) ?? newTemplate(calls, arity, new ReferenceNames(context));
+  const making = byArity.get(arity) ?? newTemplate(calls, arity, context);
   context.templates?.set(calls.fn, byArity.set(arity, making));
   const attempt = await making;
   if (attempt.waitFor.size > 0) byArity.delete(arity);
@@ -84,8 +93,12 @@ async function templateOf(calls: CallsToPack, context: PackContext): Promise<Tem
 async function newTemplate(
   { fn, shared }: CallsToPack,
   arity: number,
-  names: ReferenceNames,
+  context: PackContext,
 ): Promise<TemplateAttempt> {
+  const names = new ReferenceNames(context);
   const args = [...Array.from({ length: arity }, (_, at) => item(at)), ...shared];
-  return { template: await encodeTemplate({ fn, args }, names), waitFor: names.waitFor };
+  return {
+    template: await encodeTemplate({ fn, args, stored: context.stored }, names),
+    waitFor: names.waitFor,
+  };
 }

@@ -1,7 +1,7 @@
 // Calls that several MPI processes make together: their task hands the function, as it was packed here,
 // to the team of its worker. What that does with it is `@acme/mpi`'s.
 import { runOnTeam } from "@acme/mpi/run-on-team";
-import { encodeTemplate, item, Snapshot } from "@acme/serialize";
+import { encodeTemplate, item, Snapshot, type StoredModules } from "@acme/serialize";
 import { ArgumentError, FutureUseError } from "../errors.js";
 import { packCalls } from "../graph/pack.js";
 import { type Packer, packerOf } from "../graph/packers.js";
@@ -35,6 +35,7 @@ export async function onTeam(
   fn: AnyFunction,
   ranks: number | undefined,
   snapshot: Snapshot | undefined,
+  stored?: StoredModules,
 ): Promise<AnyFunction> {
   if (ranks === undefined) return fn;
   const refusal = packerOf(fn).whyNoRanks?.(ranks);
@@ -46,7 +47,7 @@ export async function onTeam(
         "pass it as an argument",
     );
   };
-  const { frames } = await encodeTemplate({ fn, args: [item(0)] }, { refOf, snapshot });
+  const { frames } = await encodeTemplate({ fn, args: [item(0)], stored }, { refOf, snapshot });
   const task = runOnTeam.bind(null, ranks, frames) as AnyFunction;
   return Object.defineProperty(task, "name", { value: fn.name });
 }

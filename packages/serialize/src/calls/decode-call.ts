@@ -3,6 +3,7 @@
 import { serializeLimits } from "../limits.js";
 import { decodeValue, keptBytes, loadFunction, withFutures } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
+import { areStoredModules, useStoredModules } from "../load/stored-modules.js";
 import { noteTsxSender } from "../load/typescript.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -83,10 +84,11 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
     if (!Array.isArray(parts) || typeof parts[0] !== "string" || typeof parts[1] !== "number") {
       throw badDocument("its header is not that of a call template");
     }
-    const [, , , versions = [], classes = [], loaders] = parts as unknown[];
+    const [, , , versions = [], classes = [], loaders, stored] = parts as unknown[];
     if (!areVersions(versions) || !areClasses(classes)) {
       throw badDocument("its header names modules or classes that are none");
     }
+    if (areStoredModules(stored)) useStoredModules({ folder: stored[0], modules: stored[1] });
     // Once for each template; a refused one is looked at again the next time.
     checkVersions(versions);
     if (Array.isArray(loaders) && loaders.includes("tsx")) noteTsxSender();

@@ -1,12 +1,14 @@
 // Encodes calls and values for other processes. What all tasks of a map share, the function and the
 // arguments that stay the same, is one template; what each has of its own, and results, are values:
 // plain data is packed as it is, all else goes through the graph walk.
+import { pathToFileURL } from "node:url";
 import type { Description } from "../functions/description.js";
 import { type PackedFunction, packFunction } from "../functions/pack-function.js";
 import { type EncodeOptions, modulesIn, writeFunctions } from "../functions/write-functions.js";
+import type { StoredModules } from "../load/stored-modules.js";
 import { usesTsx } from "../load/typescript.js";
 import { isPromise, type MaybePromise } from "../maybe-promise.js";
-import type { NeededModules } from "../modules/versions.js";
+import { firstSeenHash, type NeededModules } from "../modules/versions.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { registeredClasses, type SentClasses, type StoredEncoding } from "../values/classes.js";
 import { hashFrames, mark, packHeader, tag } from "../values/document.js";
@@ -18,6 +20,8 @@ export interface CallTemplate {
   readonly fn: (...args: never[]) => unknown;
   /** Shared values, and `item(n)` where each task has its own. */
   readonly args: readonly unknown[];
+  /** Those who make the calls load these texts in place of the modules' files. */
+  readonly stored?: StoredModules | undefined;
 }
 
 /** A call template ready to travel. */
@@ -54,9 +58,10 @@ export async function encodeTemplate(
   // Both begin at once, so that both see the values of this moment.
   const packing = packFunction(template.fn, options);
   const registering = encodeClasses();
-  if (items === undefined) {
+  const { stored } = template;
+  if (items === undefined || stored !== undefined) {
     const sharing = encodeShared(template.args, options);
-    return joined(...(await Promise.all([packing, sharing, registering])));
+    return joined(...(await Promise.all([packing, sharing, registering])), stored);
   }
   const [packed, classes] = await Promise.all([packing, registering]);
   const ofPacked = ofItems.get(packed) ?? new Map<string, EncodedTemplate>();
@@ -95,9 +100,19 @@ async function encodeShared(args: readonly unknown[], options: EncodeOptions): P
   return { ...encoder.finish(warnings, root), count: args.length, sources };
 }
 
-function joined(packed: PackedFunction, shared: SharedPart, classes: SentClasses): EncodedTemplate {
+function joined(
+  packed: PackedFunction,
+  shared: SharedPart,
+  classes: SentClasses,
+  stored?: StoredModules,
+): EncodedTemplate {
   // Not in the document of the arguments, which is read for every task.
-  const extra = [shared.sources, classes, usesTsx() ? ["tsx"] : []];
+  const extra = [
+    shared.sources,
+    classes,
+    usesTsx() ? ["tsx"] : [],
+    stored ? sentModules(stored) : [],
+  ];
   while (extra.at(-1)?.length === 0) extra.pop();
   const header = packHeader([packed.hash, packed.frames.length, shared.count, ...extra]);
   const frames = [header, ...packed.frames, ...shared.frames];
@@ -108,6 +123,13 @@ function joined(packed: PackedFunction, shared: SharedPart, classes: SentClasses
     refs: [...packed.refs, ...shared.refs],
     warnings: [...packed.warnings, ...shared.warnings],
   };
+}
+
+/** A text that was stored after an edit is not what this process has packed, and must not stand for it. */
+function sentModules({ folder, modules }: StoredModules): unknown[] {
+  const isPacked = ([path, sha256]: (typeof modules)[number]) =>
+    firstSeenHash(pathToFileURL(path).href) === sha256;
+  return [folder, modules.filter(isPacked)];
 }
 
 /** Stands for the n-th per-task value in the arguments of a template. */

@@ -12,6 +12,7 @@ import {
   tag,
   unpackDocument,
 } from "../values/document.js";
+import { modulesIn } from "./write-functions.js";
 
 /** What a source record says of the place of its text. */
 const nowhere = { url: "", line: 0, column: 0, mapped: false, classId: null };
@@ -132,7 +133,7 @@ function editedFiles(old: Side, young: Side): Set<string> {
 }
 
 /**
- * The paths of the user's own modules that a packed function needs.
+ * The paths of the modules that a packed function needs, or the functions and classes in a packed value.
  *
  * @throws FunctionShipError with code BAD_DOCUMENT
  * @example
@@ -142,7 +143,12 @@ function editedFiles(old: Side, young: Side): Set<string> {
  */
 export function moduleFilesOf(frames: readonly Uint8Array[]): string[] {
   const document = unpackDocument(frames[0]);
-  return document.plain ? [] : filesOf(document).flatMap(([url]) => filePath(url) ?? []);
+  if (document.plain) return [];
+  // Only a packed function lists what its modules import in turn.
+  const { sources } = modulesIn({
+    functionEntries: () => document.functions.map((at) => document.table[at]),
+  });
+  return [...new Set([...filesOf(document), ...sources].flatMap(([url]) => filePath(url) ?? []))];
 }
 
 function filesOf({ functions, table }: GraphDocument): (readonly [string, string])[] {

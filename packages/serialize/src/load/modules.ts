@@ -1,6 +1,5 @@
 // Loads and keeps the modules that functions refer to, and turns every way of failing into an
 // error that names the module, the host and the remedy.
-import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { isAbsolute } from "node:path";
@@ -8,6 +7,7 @@ import { fileURLToPath } from "node:url";
 import { urlHere } from "../modules/installed-here.js";
 import { importFrom, importUrl, namespaceOf, stripQuery } from "../modules/native-import.js";
 import { filePath, resolveSpecifier } from "../modules/specifiers.js";
+import { isLoadable } from "../modules/stored-texts.js";
 import { checkVersion, firstSeenHash, noteVersions } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord, Interop, ReferenceRecord } from "../values/document.js";
@@ -58,7 +58,7 @@ export async function loadReference(record: ReferenceRecord): Promise<void> {
   const { url, sha256, name } = record;
   const here = urlHere(url);
   const path = filePath(here);
-  if (path !== undefined && !existsSync(path)) throw notFound(url, url, undefined);
+  if (path !== undefined && !isLoadable(path)) throw notFound(url, url, undefined);
   if (path !== undefined && sha256 !== null) {
     checkVersion(here, sha256, `function '${name}' cannot be loaded`);
   }
@@ -80,7 +80,7 @@ export async function loadModule(use: ModuleUse, parentUrl: string): Promise<voi
 function placeToImportFrom(parentUrl: string): string {
   const here = urlHere(parentUrl);
   const path = filePath(here);
-  return path === undefined || existsSync(path) ? here : import.meta.url;
+  return path === undefined || isLoadable(path) ? here : import.meta.url;
 }
 
 async function withTypeScript(
@@ -122,7 +122,7 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
   const { code } = (cause ?? {}) as { code?: unknown };
   if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
     const path = filePath(urlHere(specifier));
-    const isThere = path !== undefined && existsSync(path);
+    const isThere = path !== undefined && isLoadable(path);
     return isThere ? lacksImport(specifier, cause as Error) : notFound(specifier, parentUrl, cause);
   }
   const reason = cause instanceof Error ? cause.message : String(cause);
@@ -233,7 +233,7 @@ async function findExport(reference: ExportReference, baseUrl: string): Promise<
   const { module, export: name } = reference;
   const specifier = resolveSpecifier(module, baseUrl);
   const path = filePath(specifier) ?? (isAbsolute(specifier) ? specifier : undefined);
-  if (path !== undefined && !existsSync(path)) throw noFile(module, path, baseUrl);
+  if (path !== undefined && !isLoadable(path)) throw noFile(module, path, baseUrl);
   const load = () => importFrom(baseUrl, specifier);
   const namespace = await withTypeScript(specifier, baseUrl, load);
   const value = exportOf(namespace, name);

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { orElse } from "@acme/runtime/values";
 import { filePath } from "./specifiers.js";
+import { isLoadable } from "./stored-texts.js";
 
 const require = createRequire(import.meta.url);
 const found = new Map<string, string>();
@@ -15,7 +16,7 @@ export function urlHere(url: string): string {
   const known = found.get(url);
   if (known !== undefined) return known;
   const path = filePath(url);
-  if (path === undefined || existsSync(path)) return url;
+  if (path === undefined || isLoadable(path)) return url;
   const place = placesOf(path).find((each) => existsSync(each));
   if (place === undefined) return url;
   const here = pathToFileURL(place).href;

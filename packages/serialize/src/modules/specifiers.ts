@@ -2,6 +2,7 @@
 // file: URLs, bare ones left as they are, to be resolved there from the original module.
 import { existsSync, statSync } from "node:fs";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { storedTexts } from "./stored-texts.js";
 
 // TypeScript lets `./x.js` mean x.ts, and leaves extensions and index files to be guessed.
 const rewrites: readonly (readonly [string, string])[] = [
@@ -75,5 +76,5 @@ function existingFile(path: string): string | undefined {
 }
 
 function isFile(path: string): boolean {
-  return existsSync(path) && statSync(path).isFile();
+  return storedTexts.has(path) || (existsSync(path) && statSync(path).isFile());
 }

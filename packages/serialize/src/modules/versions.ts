@@ -14,6 +14,7 @@ import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
 import { urlHere } from "./installed-here.js";
 import { filePath, resolveSpecifier } from "./specifiers.js";
+import { storedText } from "./stored-texts.js";
 
 const seen = new Map<string, string>();
 
@@ -48,6 +49,20 @@ export function loadedHash(url: string, source: string): string | undefined {
     return undefined;
   }
   return firstSeenHash(url);
+}
+
+/**
+ * Notes that this process is going to load that version of a module, whatever its file has.
+ *
+ * @throws FunctionShipError if it has seen another one
+ */
+export function expectVersion(path: string, sha256: string): void {
+  if (getOrInsert(seen, path, () => sha256) === sha256) return;
+  throw new FunctionShipError("MODULE_OUTDATED", {
+    what: `this process has loaded another version of ${path} than the one that was submitted`,
+    hint: "start this process again, so that it loads the submitted one",
+    location: path,
+  });
 }
 
 /** Hash of a file as it is now. */
@@ -132,7 +147,7 @@ function textOf(url: string): string {
   const path = filePath(url);
   if (path === undefined || !/\.[cm]?[jt]sx?$/.test(path)) return "";
   // Whoever imports it will say that it is missing.
-  return orElse(() => readFileSync(path, "utf8"), "");
+  return storedText(path) ?? orElse(() => readFileSync(path, "utf8"), "");
 }
 
 const installed = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;

@@ -127,7 +127,11 @@ export class ScriptWatch {
   }
 }
 
-function wasSaved(path: string, before: FileStamp | undefined, now: FileStamp | undefined): boolean {
+function wasSaved(
+  path: string,
+  before: FileStamp | undefined,
+  now: FileStamp | undefined,
+): boolean {
   if (before === undefined || now === undefined) return before !== now;
   if (!hasSameSizeAndTime(before, now) || before.ino !== now.ino) return true;
   // Moving a file away and back changes only this time, and so does the `chmod +x` of many programs.

@@ -12,7 +12,7 @@ import { standardError } from "@acme/runtime";
 import { detachLimits } from "../../limits.js";
 import { takeInputs } from "../inputs/inputs.js";
 import type { Coordinator } from "../options/coordinator-facts.js";
-import { restoreRun } from "../rerun/restore-run.js";
+import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import { countEnded } from "../status/describe-run.js";
 import { endRun, removePrivateFiles, watchUntil } from "../status/end-run.js";
@@ -128,7 +128,7 @@ async function resume(run: Request, job?: string): Promise<void> {
 
 async function compute(run: Request, signal: AbortSignal): Promise<RunEnd> {
   process.chdir(run.cwd);
-  const { fn, inputs, cwd, options: stored } = await restoreRun(run.folder, run);
+  const { fn, inputs, cwd, options: stored } = await restoreSubmitted(run.folder, run);
   const { output, outputDir, resultShape, resultDtype } = stored;
   const options = { ...run.options, output, outputDir, resultShape, resultDtype };
   const onBegin: Coordinator["onBegin"] = async (dashboard) => {

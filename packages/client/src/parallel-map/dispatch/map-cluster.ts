@@ -13,7 +13,13 @@ import {
   type StorePlace,
   taskIdAt,
 } from "@acme/runs";
-import { decodeError, decodeValue, isPromise, type Snapshot } from "@acme/serialize";
+import {
+  decodeError,
+  decodeValue,
+  isPromise,
+  type Snapshot,
+  type StoredModules,
+} from "@acme/serialize";
 import { Client } from "../../client.js";
 import { provideCluster, startLocalCluster, thisMachineTitle } from "../../cluster-provider.js";
 import { commandSpec } from "../../command/command.js";
@@ -51,6 +57,7 @@ import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
 import { callFacts } from "../rerun/call-files.js";
+import { storedModulesOf } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
@@ -164,6 +171,8 @@ export interface MapTask {
   readonly shared: readonly unknown[];
   /** Knows what functions had captured when the run was asked for. */
   readonly snapshot: Snapshot | undefined;
+  /** Of a JavaScript function: the texts of its modules as they were submitted. */
+  readonly stored: StoredModules | undefined;
   /** Of a program, where its calls wait for an edit to be undone. */
   readonly scripts: SubmittedScripts | undefined;
   /** The calls are made by Dask's workers: the task stores what they give. */
@@ -213,9 +222,11 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   };
   const isPython = pythonFacts(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
+  const stored =
+    folder && !isPython ? storedModulesOf(folder.paths, folder.files.record) : undefined;
   const called = isOnDask
     ? storingJob
-    : { ...(await calledOf(plan, folder)), calls: inputs.layout };
+    : { ...(await calledOf(plan, folder, stored)), calls: inputs.layout };
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
@@ -247,7 +258,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
   const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
   const batchMark = plan.coordinator ? `s${folder?.session}` : "";
-  const common = { task, snapshot, scripts, prefix, batchMark, idOf, options: placed };
+  const common = { task, snapshot, stored, scripts, prefix, batchMark, idOf, options: placed };
   if (!isOnDask) return { ...common, shared, python: undefined };
   const given = functionOnDask(plan, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
@@ -262,9 +273,10 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
 async function calledOf(
   plan: MapPlan,
   folder: ResultPlace | undefined,
+  stored: StoredModules | undefined,
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = plan;
-  const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot);
+  const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot, stored);
   if (pythonFacts(fn) === undefined) return { fn: onWorkers };
   return jobInProcess(plan, options.python as string, folder?.files.sources);
 }

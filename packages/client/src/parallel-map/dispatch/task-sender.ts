@@ -127,7 +127,8 @@ export class TaskSender implements CallSender {
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
-    const ofMap = { ...context, name, snapshot: this.#task.snapshot, templates: this.#templates };
+    const { snapshot, stored } = this.#task;
+    const ofMap = { ...context, name, snapshot, stored, templates: this.#templates };
     const calls = { fn: task as (...args: never[]) => unknown, ownArgs, shared };
     const { template, packedArgs, warnings } = await packCalls(calls, ofMap);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);

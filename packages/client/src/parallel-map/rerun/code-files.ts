@@ -8,6 +8,7 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 import { pythonFacts } from "../../python/python-function.js";
 import { programFiles } from "./program-files.js";
 import { pythonCodeFiles } from "./python-files.js";
+import { isStorableModule } from "./stored-code.js";
 
 /** Absolute paths of files that exist. */
 export interface CodeFiles {
@@ -25,11 +26,18 @@ export interface CodeFiles {
 
 export const noCodeFiles: CodeFiles = { scripts: [], sourced: [], data: [], modules: [] };
 
-/** @param frames - the packed function */
-export function codeFiles(fn: AnyFunction, frames: readonly Uint8Array[]): CodeFiles {
+type Frames = readonly Uint8Array[];
+
+/**
+ * @param frames - the packed function
+ * @param inputs - the packed arguments, among which there may be functions and classes
+ */
+export function codeFiles(fn: AnyFunction, frames: Frames, inputs?: Frames): CodeFiles {
   if (commandSpec(fn) !== undefined) return commandFilesOf(fn);
   const target = pythonFacts(fn)?.target;
-  return { ...noCodeFiles, ...(target ? pythonCodeFiles(target) : { data: loadedJson(frames) }) };
+  if (target !== undefined) return { ...noCodeFiles, ...pythonCodeFiles(target) };
+  const modules = (inputs ? [frames, inputs] : [frames]).flatMap(moduleFilesOf);
+  return { ...noCodeFiles, data: loadedJson(frames), modules: modules.filter(isStorableModule) };
 }
 
 /** None for a function that is no command. */
@@ -39,7 +47,7 @@ export function commandFilesOf(fn: AnyFunction): CodeFiles {
 }
 
 /** `require` with a computed name, or under another name, leaves no trace in a module's text. */
-function loadedJson(frames: readonly Uint8Array[]): string[] {
+function loadedJson(frames: Frames): string[] {
   const modules = new Set(moduleFilesOf(frames));
   const loaded = Object.values(createRequire(import.meta.url).cache);
   return loaded.flatMap((module) => {

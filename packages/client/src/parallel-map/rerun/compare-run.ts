@@ -71,7 +71,9 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     FileRecord.read(known, map.cwd),
     observationsOf(known, map.cwd),
   ]);
-  const ofCode = runsStoredModules(map) ? noCodeFiles : codeFiles(map.fn, given.code.frames);
+  const ofCode = runsStoredModules(map)
+    ? noCodeFiles
+    : codeFiles(map.fn, given.code.frames, given.inputs.frames);
   const lookedMs = Date.now();
   const activeUntilMs = activeUntil(state, results);
   const files = await lookAtFiles({

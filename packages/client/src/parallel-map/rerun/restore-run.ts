@@ -4,6 +4,7 @@
 import { expectKind } from "@acme/protocol";
 import {
   type EncodedInputs,
+  FileRecord,
   fileNameOf,
   findRun,
   type InputsReading,
@@ -14,12 +15,12 @@ import {
   type WhichRun,
   workingFolder,
 } from "@acme/runs";
-import { decodeValue, FunctionShipError } from "@acme/serialize";
+import { decodeValue, FunctionShipError, useStoredModules } from "@acme/serialize";
 import type { All } from "../../known-options.js";
 import { type Inputs, makeInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
-import { type Code, restoreFunction } from "./stored-code.js";
+import { type Code, restoreFunction, storedModulesOf } from "./stored-code.js";
 
 /** Selects a run, and the version of its function to resume with. */
 export interface WhichMap extends WhichRun {
@@ -85,6 +86,17 @@ export async function restoreRun(dir: string, which: WhichMap): Promise<Restored
     resultDtype: dtype ?? undefined,
   };
   return { fn, inputs, cwd, options };
+}
+
+/**
+ * Like {@link restoreRun}, with the modules as they were submitted. For a process that does nothing else: it
+ * cannot load their files afterwards.
+ */
+export async function restoreSubmitted(dir: string, which: WhichRun): Promise<RestoredRun> {
+  const known = await findRun(dir, which);
+  const stored = storedModulesOf(known.paths, await FileRecord.read(known, process.cwd()));
+  if (stored !== undefined) useStoredModules(stored);
+  return restoreRun(dir, which);
 }
 
 /**

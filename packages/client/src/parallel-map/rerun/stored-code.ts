@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { Move } from "@acme/runs";
-import { codePath, FileRecord, type KnownRun, readFrames, refOf } from "@acme/runs";
+import { codePath, FileRecord, type KnownRun, type RunPaths, readFrames, refOf } from "@acme/runs";
 import {
   boundArgument,
   codeChanges,
@@ -14,6 +14,7 @@ import {
   packFunction,
   relocate,
   type Snapshot,
+  type StoredModules,
   withCurrentModules,
 } from "@acme/serialize";
 import { commandOf, commandSpec } from "../../command/command.js";
@@ -137,6 +138,16 @@ async function hasStoredModules(known: KnownRun): Promise<boolean> {
   const { watched } = await FileRecord.read(known, known.run.place?.cwd ?? process.cwd());
   return (watched?.sources.length ?? 0) > 0;
 }
+
+/** The JavaScript modules of a run's last accepted plan; undefined if it has none. */
+export function storedModulesOf(paths: RunPaths, record: FileRecord): StoredModules | undefined {
+  const modules = record.watched?.sources.filter(([path]) => isStorableModule(path)) ?? [];
+  return modules.length === 0 ? undefined : { folder: paths.sources, modules };
+}
+
+/** Not installed packages, nor what node cannot load from a text, such as an addon. */
+export const isStorableModule = (path: string): boolean =>
+  /\.(?:[cm]?[jt]sx?|json)$/.test(path) && !path.includes("/node_modules/");
 
 /** How the function of a run is restored. */
 interface Restoring {

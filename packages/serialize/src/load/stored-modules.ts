@@ -1,0 +1,100 @@
+// Makes this thread load stored texts in place of the files of modules. They keep their paths, and so their
+// `import.meta.url` and `__filename`. Does not know who has stored them.
+import { hash } from "node:crypto";
+import fs from "node:fs";
+import Module, { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { MessageChannel } from "node:worker_threads";
+import { orElse } from "@acme/runtime/values";
+import { filePath } from "../modules/specifiers.js";
+import { storedText, storedTexts } from "../modules/stored-texts.js";
+import { areVersions, expectVersion } from "../modules/versions.js";
+import { loadStored, resolveStored, vanishedModule } from "./stored-hooks.js";
+
+/** The texts of modules, each in a file that is named by its SHA-256. */
+export interface StoredModules {
+  readonly folder: string;
+  readonly modules: readonly (readonly [path: string, sha256: string])[];
+}
+
+/** Of what another process has sent. */
+export const areStoredModules = (sent: unknown): sent is [string, StoredModules["modules"]] =>
+  Array.isArray(sent) && typeof sent[0] === "string" && areVersions(sent[1]);
+
+/** Undefined until node has been given the hooks. */
+let tellHooks: ((path: string, bytes: Uint8Array) => void) | undefined;
+
+/**
+ * From now on this thread loads these modules from their stored texts. Where a text is missing or damaged,
+ * the module's own file is used, and is refused if it differs from the sender's.
+ *
+ * @throws FunctionShipError with code MODULE_OUTDATED if another version of one has been loaded here
+ * @example
+ * ```ts
+ * useStoredModules({ folder: "/study/out/.acme/.sources", modules: [["/study/fit.mjs", sha256]] });
+ * const fit = await loadFunction(frames);
+ * ```
+ */
+export function useStoredModules({ folder, modules }: StoredModules): void {
+  for (const [path, sha256] of modules) {
+    const bytes = orElse(() => fs.readFileSync(join(folder, sha256)), undefined);
+    if (bytes === undefined || hash("sha256", bytes) !== sha256) continue;
+    expectVersion(path, sha256);
+    tellHooks ??= installHooks();
+    // Node knows a module that is reached through a link by its real path.
+    for (const known of new Set([path, orElse(() => fs.realpathSync(path), path)])) {
+      if (!storedTexts.has(known)) tellHooks(known, bytes);
+      storedTexts.set(known, bytes);
+    }
+  }
+}
+
+/** What node has, but does not declare in all versions. */
+interface Loader {
+  registerHooks?(hooks: object): unknown;
+  _resolveFilename(request: string, parent: { filename?: string } | null, ...rest: never[]): string;
+  readonly prototype: { load(filename: string): void };
+}
+
+const loader = Module as unknown as Loader;
+
+function installHooks(): NonNullable<typeof tellHooks> {
+  patchRequire();
+  if (loader.registerHooks !== undefined) {
+    loader.registerHooks({ resolve: resolveStored, load: loadStored });
+    return () => {};
+  }
+  const manifest = createRequire(import.meta.url).resolve("@acme/serialize/package.json");
+  const program = pathToFileURL(join(dirname(manifest), "dist/bundle/stored-hooks-main.js"));
+  const { port1, port2 } = new MessageChannel();
+  Module.register(program, { data: port2, transferList: [port2] });
+  port1.unref();
+  return (path, bytes) => port1.postMessage([path, new Uint8Array(bytes)]);
+}
+
+/** `require` does not ask the older hooks, and its handlers, tsx's too, read the file themselves. */
+function patchRequire(): void {
+  const { _resolveFilename: resolve } = loader;
+  loader._resolveFilename = function (request, parent, ...rest) {
+    const url = vanishedModule(request, pathToFileURL(parent?.filename ?? "").href);
+    return filePath(url ?? "") ?? resolve.call(this, request, parent, ...rest);
+  };
+  const { load } = loader.prototype;
+  loader.prototype.load = function (filename) {
+    const text = storedText(filename);
+    if (text === undefined) return load.call(this, filename);
+    const { readFileSync } = fs;
+    // Only for the handler's one read: the module's own code is to see files as they are.
+    fs.readFileSync = ((...args: Parameters<typeof readFileSync>) => {
+      if (args[0] !== filename) return readFileSync(...args);
+      fs.readFileSync = readFileSync;
+      return text;
+    }) as typeof readFileSync;
+    try {
+      load.call(this, filename);
+    } finally {
+      fs.readFileSync = readFileSync;
+    }
+  };
+}
