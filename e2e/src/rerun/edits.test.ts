@@ -1,6 +1,7 @@
 // Code that is edited after a run was submitted: calls of a program wait or run again, and those of a
 // JavaScript function run the submitted modules. Real runs on this machine.
 import { existsSync, readFileSync, rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { describeRun } from "@acme/client";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { readContainer } from "./fixtures/container.js";
@@ -13,7 +14,8 @@ const warningsOf = async (project: Project) =>
   (await describeRun(project.path("out")).catch(() => undefined))?.warnings.join("\n") ?? "";
 const mapOf = (inputs: string, ...more: string[]) => [
   ...["map", "--command", "sh fit.sh {0}", "--reads", "numbers", "--input", inputs, "-o", "out"],
-  ...more,
+  // One call at a time, so that an edit meets only the call that makes it.
+  ...["--cpus-per-call", `${availableParallelism()}`, ...more],
 ];
 
 /** Each call runs its hook once, before and after it reads the helper. */

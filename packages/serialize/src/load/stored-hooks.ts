@@ -26,7 +26,10 @@ export function vanishedModule(specifier: string, parentUrl = ""): string | unde
 
 export const resolveStored: Hook = (specifier, context, next) => {
   const url = vanishedModule(specifier, context.parentURL);
-  return url === undefined ? next(specifier, context) : { url, shortCircuit: true };
+  if (url === undefined) return next(specifier, context);
+  // Where node does not know TypeScript, tsx would have said what the file is.
+  const isUnknown = /\.m?tsx?$/.test(url) && !process.features.typescript;
+  return { url, shortCircuit: true, ...(isUnknown && { format: "module" }) };
 };
 
 /**
