@@ -80,7 +80,7 @@ const longUnits = [
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",
   "packages/serialize/src/functions/{free-variables,sent-often,shipping}.test.ts",
-  "packages/serialize/src/load/loading.test.ts",
+  "packages/serialize/src/load/{loading,stored-modules}.test.ts",
   "packages/worker/src/exec/{deaths,edited-modules,executors,hand-over,seceding}.test.ts",
   "packages/worker/src/exec/profile/sampler.test.ts",
   "packages/worker/src/scenarios/random.test.ts",

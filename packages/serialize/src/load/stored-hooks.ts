@@ -28,7 +28,7 @@ export const resolveStored: Hook = (specifier, context, next) => {
   const url = vanishedModule(specifier, context.parentURL);
   if (url === undefined) return next(specifier, context);
   // Where node does not know TypeScript, tsx would have said what the file is.
-  const isUnknown = /\.m?tsx?$/.test(url) && !process.features.typescript;
+  const isUnknown = /\.m?tsx?$/.test(url) && !Reflect.get(process.features, "typescript");
   return { url, shortCircuit: true, ...(isUnknown && { format: "module" }) };
 };
 

@@ -27,6 +27,7 @@ import { filesOf, readDeclared } from "../../command/declared-files.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { WatchRules } from "../calls/call-watch.js";
 import { hashFile } from "../calls/hash-file.js";
+import { shownPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { lookAtFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
@@ -215,7 +216,20 @@ export class SessionFiles {
         redo: new Set(),
       },
     );
-    return warnings;
+    return [...this.#mixedScripts(files), ...warnings];
+  }
+
+  /** Calls do not wait for a script that the program writes, nor in this process. */
+  #mixedScripts({ survey }: RunFiles): string[] {
+    const { fn, isHere, cwd } = this.#map;
+    const waitedFor = new Map(isHere ? [] : this.record.watched?.scripts);
+    return commandFilesOf(fn).scripts.flatMap((path) => {
+      if (waitedFor.has(path)) return [];
+      survey.hashOf(path);
+      const [before, now] = [this.record.table.latest(path), survey.present.get(path)];
+      if (!before || !now || hasSameContent(before, now)) return [];
+      return `${shownPath(path, cwd)} changed while calls ran: results may come from either version`;
+    });
   }
 
   get #sameCalls(): MatchedCalls {
