@@ -615,6 +615,10 @@ importers:
       '@acme/serialize':
         specifier: workspace:^
         version: link:../serialize
+    devDependencies:
+      fast-check:
+        specifier: 'catalog:'
+        version: 4.10.2
 
   packages/runtime:
     optionalDependencies:

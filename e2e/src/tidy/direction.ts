@@ -109,3 +109,31 @@ export function findDirectionOffences(packages: readonly Package[]): string[] {
       .map((name) => `${folder}/package.json: depends on ${name}, which it must not know`);
   });
 }
+
+/** The folders of a topic, such that each imports only from those before it. */
+export const folderOrders: Readonly<Record<string, readonly string[]>> = {
+  "packages/runs/src": [
+    "core",
+    "files",
+    "inputs",
+    "records",
+    "container",
+    "state",
+    "table",
+    "upkeep",
+  ],
+  "packages/client/src/parallel-map": [
+    "errors",
+    "core",
+    "inputs",
+    "calls",
+    "options",
+    "report",
+    "rerun",
+    "status",
+    "session",
+    "dispatch",
+    "run",
+    "detached",
+  ],
+};

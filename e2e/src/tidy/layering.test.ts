@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { allowedPackages, findDirectionOffences } from "./direction.js";
+import { allowedPackages, findDirectionOffences, folderOrders } from "./direction.js";
 import { expectNone } from "./offences.js";
-import { fromRoot, listPackages, listPaths, repositoryRoot } from "./repository.js";
+import { fromRoot, listPackages, listPaths, readSource, repositoryRoot } from "./repository.js";
 
 it("has no circle in the table of packages", () => {
   const done = new Set<string>();
@@ -28,6 +28,19 @@ it("is kept by what packages depend on", () => {
   ]);
   const offences = findDirectionOffences(listPackages());
   expectNone(offences, "Dependencies go against docs/internals/architecture.md, section 1:");
+});
+
+it.each(Object.entries(folderOrders))("has no circle among the folders of %s", (top, order) => {
+  const offences = listPaths(top).flatMap((path) => {
+    const [folder = "", file] = path.slice(top.length + 1).split("/");
+    if (file === undefined || folder === "fixtures" || path.endsWith(".test.ts")) return [];
+    const allowed = order.slice(0, order.indexOf(folder) + 1);
+    if (allowed.length === 0) return [`${path}: its folder is missing in direction.ts`];
+    const imports = readSource(path).text.matchAll(/(?:from |import\()"\.\.\/([\w-]+)\//g);
+    const others = Array.from(imports, ([, name = ""]) => name);
+    return others.flatMap((name) => (allowed.includes(name) ? [] : `${path}: imports ${name}/`));
+  });
+  expectNone(offences, "These imports go against e2e/src/tidy/direction.ts:");
 });
 
 /** The files in which biome.json allows nothing impure. */

@@ -28,7 +28,7 @@ import type { CallInputs } from "../inputs/call-layout.js";
 import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
-import type { KnownRun, RunFile } from "../records/run-description.js";
+import type { KnownRun, RunFile } from "../records/run-file.js";
 import { namesIn } from "../records/run-paths.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { collectFields } from "./field-collector.js";

@@ -10,7 +10,7 @@ import {
   type NDArray,
   readDataset,
 } from "@acme/hdf5";
-import type { KnownRun } from "../records/run-description.js";
+import type { KnownRun } from "../records/run-file.js";
 import { wholeAttribute } from "./container.js";
 import { StackedReader } from "./stacked-reader.js";
 

@@ -13,7 +13,7 @@ import {
 import { sizeOf } from "@acme/runtime/values";
 import type { ResultLayout } from "../files/result-values.js";
 import { storageLimits } from "../limits.js";
-import type { KnownRun } from "../records/run-description.js";
+import type { KnownRun } from "../records/run-file.js";
 
 interface StoredStack {
   readonly path: string;

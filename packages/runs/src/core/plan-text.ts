@@ -3,7 +3,7 @@
 
 import type { Reader } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
-import type { CallsByReason, Plan } from "./plan.js";
+import type { CallsByReason, Plan } from "./plan-types.js";
 
 /** `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)` */
 export function planText({ kept, added, unfinished, removed, outdated }: Plan): string {

@@ -2,7 +2,7 @@
 // Reads no files.
 import { getOrInsert } from "@acme/runtime/values";
 import type { PythonEnvironment } from "./observed-lines.js";
-import type { CallsByReason, PlanMap } from "./plan.js";
+import type { CallsByReason, PlanMap } from "./plan-types.js";
 import { firstOf, reasonTexts } from "./plan-text.js";
 
 interface Doubts {

@@ -12,7 +12,7 @@ import {
 import { NoRunError, systemCodeOf } from "../errors.js";
 import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
-import type { KnownRun } from "./run-description.js";
+import type { KnownRun } from "./run-file.js";
 import { isFileName } from "./run-trust.js";
 
 /** What workers need to know of files, also those that a later coordinator starts. */

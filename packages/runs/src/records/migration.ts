@@ -5,7 +5,7 @@ import type { FileEntries, FileStamp, FileVersion } from "../core/file-versions.
 import type { StorageRules } from "../files/result-values.js";
 import type { RunPlace } from "./project-move.js";
 import { sessionsIn } from "./provenance.js";
-import type { RunFile } from "./run-description.js";
+import type { RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
 export const currentSchema = 3;

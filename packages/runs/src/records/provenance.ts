@@ -9,7 +9,7 @@ import { type Attributes, publishBytes } from "@acme/hdf5";
 import { decodeValue } from "@acme/serialize";
 import { readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
-import type { KnownRun, RunFile } from "./run-description.js";
+import type { KnownRun, RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
 const require = createRequire(import.meta.url);

@@ -21,7 +21,7 @@ import {
 } from "../inputs/given-arguments.js";
 import { recordLimits, storageLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
-import type { KnownRun, RunFile } from "./run-description.js";
+import type { KnownRun, RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
 /** Inputs as one value. */

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { HeldResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
-import { countsUnder, type ResultFacts } from "../core/plan.js";
+import { countsUnder } from "../core/plan.js";
+import { type ResultFacts } from "../core/plan-types.js";
 import { systemCodeOf } from "../errors.js";
 import {
   checksum,
@@ -17,7 +18,7 @@ import {
 import { resultLimits, storageLimits } from "../limits.js";
 import type { DoneEntry, FailedEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migration.js";
-import type { KnownRun } from "../records/run-description.js";
+import type { KnownRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
 import { isFileName } from "../records/run-trust.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";

@@ -8,7 +8,7 @@ import { argumentsText, isLittle } from "../inputs/arguments-text.js";
 import { argumentsAt, type CallInputs } from "../inputs/call-layout.js";
 import { argumentNames, plainEntries } from "../inputs/given-arguments.js";
 import { resultLimits, storageLimits } from "../limits.js";
-import type { KnownRun } from "../records/run-description.js";
+import type { KnownRun } from "../records/run-file.js";
 import { givenArguments, readInputs } from "../records/stored-inputs.js";
 
 /** The fields of the arguments of a call, by its position; each path begins with the argument's name. */

@@ -147,8 +147,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   /** Called when calls finish; calls that finish together cause one invocation. */
   readonly onProgress?: ((progress: MapProgress) => void) | undefined;
   /**
-   * Patterns of files that are no dependencies, such as `"cache/"` or `"*.log"`, among those that Python opens and those
-   * in input folders. They are stored with the run, and never hide code, arguments or `needs`.
+   * Patterns of files that are no dependencies, such as `"cache/"` or `"*.log"`, among those that Python opens and
+   * those in input folders. They are stored with the run, and never hide code, arguments or `needs`.
    */
   readonly ignore?: string | readonly string[] | undefined;
   /** @internal What was doubtful when `acme map` read the inputs; stored with the run. */

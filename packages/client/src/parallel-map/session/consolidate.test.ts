@@ -108,7 +108,7 @@ resource.setrlimit(resource.RLIMIT_NOFILE, (64, 64))
 one, two = [h5py.File(path, "r")["result_0"] for path in paths]
 want = 1000 * numpy.arange(800).reshape(800, 1) + numpy.arange(200)
 result = [bool((one[()] == numpy.arange(800)).all()), bool((two[()] == want).all())]`;
-  const containers = runs.map(({ container }) => container as string);
+  const containers = runs.map(({ container }) => container.path as string);
   expect(runH5py(context, check, ...containers)).toEqual([true, true]);
 });
 

@@ -150,15 +150,15 @@ result = [name for name in wanted if not numpy.array_equal(r[name][()], wanted[n
   expect(runH5py(context, code, container)).toEqual([]);
 });
 
-test("files of objects stay after tidy, and one that is gone is not completed", async (context) => {
+test("files of objects stay after tidy, and the container is not replaced if one is gone", async (context) => {
   const { folder, container } = await runHere([{ loss: 1 }, { loss: 2 }, 3]);
   expect((await tidy(folder)).removed).toBe(1);
   expect(await readSerialized(join(folder, "f_payload", "f_1.msgpack"))).toEqual({ loss: 2 });
   expect(groupsOf(context, container).results?.loss).toEqual(["float64", [3], [1, 2, null]]);
   const linked = await runHere([{ loss: 1 }, { loss: 2 }], { container: "linked" });
   rmSync(join(linked.folder, "f_payload", "f_0.msgpack"));
-  await consolidate(linked.folder);
-  expect(groupsOf(context, linked.container).completed).toEqual(["bool", [2], [false, true]]);
+  await expect(consolidate(linked.folder)).rejects.toThrow("resume the run");
+  expect(groupsOf(context, linked.container).results?.loss).toEqual(["float64", [2], [1, 2]]);
 });
 
 test("a damaged object is not copied into a linked container", async (context) => {

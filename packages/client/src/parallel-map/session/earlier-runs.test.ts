@@ -82,6 +82,7 @@ test("they are gone on with, and what was done is in the container with the rest
   }
   const files = await goOn("score");
   expect([...files.done.keys()]).toEqual([0, 1, 3]);
+  await files.accept();
   const written = await storeResult(files.job, 2, [Float64Array.of(3, 0.5), "seen at last"]);
   files.finished(2, written);
   await files.close("done", 4);

@@ -158,10 +158,11 @@ test("a damaged result is no number, and one without a line in the journal count
   expect(await results.rows()).toMatchObject([
     { loss: null, ...damaged },
     { result_0: null, ...damaged },
-    { result_0: null, status: "missing", error: null },
+    // Its file is gone, but the container has it.
+    { result_0: 3.5, status: "done", error: null },
     { loss: 4.5, status: "done", seconds: null },
   ]);
-  for (const call of [0, 1, 2]) await expect(results.value(call)).rejects.toThrow("no result");
+  for (const call of [0, 1]) await expect(results.value(call)).rejects.toThrow("no result");
 });
 
 test("a tidied run is read without its journal", async () => {
@@ -173,11 +174,11 @@ test("a tidied run is read without its journal", async () => {
   expect(await results.value(1)).toEqual(values[1]);
 });
 
-test("files that go while the table is read are not taken for missing results", async () => {
+test("files that go while the table is read are read from the container", async () => {
   const { folder } = await runHere([1, 2]);
   const results = await readResults(folder);
   await tidy(folder);
-  await expect(results.rows()).rejects.toThrow("the folder has changed while it was read");
+  expect(await results.rows()).toMatchObject([{ result_0: 1 }, { result_0: 2 }]);
 });
 
 test("inputs are columns beside an argument that is too large to be stored", async () => {

@@ -1,5 +1,12 @@
 // Going on with a run, here in this process: what counts as done, what is refused, what is tidied.
-import { appendFileSync, readdirSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { runPaths } from "@acme/runs";
 import { expect, test } from "vitest";
@@ -21,6 +28,7 @@ function double(x: number, _all?: unknown): unknown {
 async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1, 2, 3, 4]]) {
   const inputs = zipInputs(fn as never, args);
   const files = await RunFolder.open({ fn, inputs, options: { outputDir } });
+  await files.accept();
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
       const written = await storeResult(files.job, i, fn(inputs.row(i)[0] as number));
@@ -59,6 +67,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
     const options = { outputDir, resultShape: [null, 2], resultDtype };
     const files = await RunFolder.open({ fn: double, inputs, options });
     try {
+      await files.accept();
       files.finished(i, await storeResult(files.job, i, Float32Array.of(i, 1)));
     } finally {
       await files.close("done", 2);
@@ -76,6 +85,7 @@ test("files count, not the journal", async () => {
   const first = await begin(outputDir);
   await first.compute(0, 1, 2, 3);
   await first.end();
+  rmSync(join(outputDir, "double.h5"));
   const payload = join(outputDir, "double_payload");
   truncateSync(join(payload, "double_0.h5"), 100);
   writeFileSync(join(payload, ".double_4.h5.host.1.0.tmp"), "half");
@@ -284,6 +294,8 @@ test("without flushing, what the journal does not vouch for is computed again", 
   const bytes = readFileSync(damaged);
   bytes.fill(0, 48, 64);
   writeFileSync(damaged, bytes);
+  // It has a copy of the result.
+  rmSync(join(outputDir, "double.h5"));
   const again = await RunFolder.open({ fn: double, inputs, options });
   expect(missing(again)).toEqual([1, 2, 3, 4]);
   await again.close("cancelled", 3);

@@ -29,6 +29,7 @@ async function begin({ outputDir, fn, rules, kind = "single" }: Begun) {
     inputs,
     options: { outputDir, output: kind, ...rules },
   });
+  await files.accept();
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
       const written = await storeResult(files.job, i, fn(inputs.row(i)[0] as number));
