@@ -10,7 +10,7 @@ import {
   utimesSync,
 } from "node:fs";
 import { join } from "node:path";
-import { ParallelMap, range } from "@acme/client";
+import { describeRun, ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
 import { readContainer } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
@@ -34,13 +34,18 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
   expect(await project.fails(...mapOf("c.dat,b.dat,a.dat"))).toMatch(
     /1 new input \(2 calls then, 3 now\); b\.dat changed: call 1\. Give --update /,
   );
-  const plan = "1 kept, 1 new, 1 outdated (b.dat changed)";
-  expect(await project.succeeds(...mapOf("c.dat,b.dat,a.dat", "--dry-run"))).toBe(`acme: ${plan}`);
+  expect(await project.plan(...mapOf("c.dat,b.dat,a.dat"))).toMatchObject({
+    kept: 1,
+    new: 1,
+    outdated: [{ reason: "b.dat changed", calls: [1] }],
+    unfinished: 0,
+    removed: 0,
+  });
   expect([project.takeCalls(), await resultsOf(project)]).toEqual([[], [10, 20]]);
   const { stdout, stderr } = await project.run(
     ...mapOf("c.dat,b.dat,a.dat", "--update", "--paths"),
   );
-  expect(stderr).toContain(plan);
+  expect(stderr).toMatch(/1 kept, 1 new, 1 outdated \(b\.dat changed\)\n.*watched: arguments/);
   expect(stdout.split("\n")).toEqual(
     [2, 1, 0].map((id) => project.path(`out/sh_payload/sh_${id}.h5`)),
   );
@@ -60,9 +65,8 @@ test("an edited script is another version, whose results are told from the old o
   await project.succeeds("resume", "out", "--accept-new-code");
   const { results, versions } = await readContainer(project.path("out/sh.h5"));
   expect([results.flat(), new Set(versions).size]).toEqual([[10, 200], 2]);
-  expect(await project.succeeds("resume", "out", "--update")).toContain(
-    "1 kept, 0 new, 1 outdated",
-  );
+  expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, outdated: [{ calls: [0] }] });
+  await project.succeeds("resume", "out", "--update");
   expect(await resultsOf(project)).toEqual([100, 200]);
 });
 
@@ -222,4 +226,19 @@ test("a file that all calls share makes all outdated, and a long list of words i
   await expect(map.compute(how)).rejects.toThrow(
     "mask.dat changed: calls 0, 1, 2, 3, 4 and 45 more",
   );
+});
+
+test("a refused update changes nothing, and warnings stay with the run until they no longer hold", async () => {
+  const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
+  await project.succeeds(...mapOf("a"));
+  project.write({ "a/x": "2" });
+  await project.fails(...mapOf("a", "--update", "--mem-per-call", "900TB"));
+  expect(await describeRun(project.path("out"))).toMatchObject({ done: 1, warnings: [] });
+  expect(await project.succeeds("resume", "out")).toContain("a/x changed: call 0");
+  expect(await project.succeeds("results", "out")).toMatch(/warning: .*a\/x changed: call 0/);
+  await project.succeeds("resume", "out", "--update", "--ignore", "*.txt");
+  project.write({ "a/notes.txt": "read it" });
+  expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
+  expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
+  expect(await resultsOf(project)).toEqual([2]);
 });

@@ -6,8 +6,23 @@ export { type FileRead, type FilesLine, type ObservedLine } from "./core/observe
 export { ResultValueError, systemCodeOf } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { appendObserved } from "./files/observed-writer.js";
-export { ResultFiles, type StorePlace, type WrittenResult, describeResult } from "./files/result-files.js";
-export { PickledResult, type ResultLayout, type ResultShape, fitsSlot, markPythonTuple, resultArrays, resultDtype, resultLayout, tuple } from "./files/result-values.js";
+export {
+  ResultFiles,
+  type StorePlace,
+  type WrittenResult,
+  describeResult,
+} from "./files/result-files.js";
+export {
+  PickledResult,
+  type ResultLayout,
+  type ResultShape,
+  fitsSlot,
+  markPythonTuple,
+  resultArrays,
+  resultDtype,
+  resultLayout,
+  tuple,
+} from "./files/result-values.js";
 export { copyOf } from "./files/stacked-arrays.js";
 export { type CallLayout, assembleArguments, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";

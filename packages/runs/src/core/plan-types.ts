@@ -82,4 +82,3 @@ export interface Plan {
   /** Results have to be told from those of the last accepted plan, so this one needs a new revision. */
   readonly isRevised: boolean;
 }
-

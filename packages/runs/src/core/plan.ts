@@ -4,14 +4,8 @@
 
 import { addTo } from "@acme/runtime/values";
 import { hasSameContent } from "./file-versions.js";
-import {
-  type FileChange,
-  type FileFacts,
-  type FileGroup,
-  type Fingerprint,
-  Fingerprints,
-} from "./fingerprints.js";
-import { type CallList, type MatchedCalls, taskIdAt } from "./match-calls.js";
+import { type FileChange, type FileGroup, type Fingerprint, Fingerprints } from "./fingerprints.js";
+import { taskIdAt } from "./match-calls.js";
 import type { CallsByReason, Plan, PlanMap, PlanState, ResultFacts } from "./plan-types.js";
 import { planWarnings } from "./plan-warnings.js";
 

@@ -7,16 +7,9 @@ import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
 import { NoRunError, systemCodeOf } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
-import type { FileOutputKind, ResultLayout, StorageRules } from "../files/result-values.js";
+import type { ResultLayout, StorageRules } from "../files/result-values.js";
 import { firstPlace, isReadableSchema } from "./migration.js";
-import type { RunPlace } from "./project-move.js";
-import {
-  fileNameOf,
-  markedFileNameOf,
-  plainFileNameOf,
-  type RunPaths,
-  runPaths,
-} from "./run-paths.js";
+import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
 import type { KnownRun, RunFile } from "./run-file.js";
 import { isCount, isFileName } from "./run-trust.js";
 

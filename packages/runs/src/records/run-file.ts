@@ -1,7 +1,7 @@
 // The content of `run.json`, and a run as it is known from that file.
 // Only types.
 import type { CallList } from "../core/match-calls.js";
-import type { FileOutputKind, ResultLayout, StorageRules } from "../files/result-values.js";
+import type { FileOutputKind, StorageRules } from "../files/result-values.js";
 import type { RunPlace } from "./project-move.js";
 import type { RunPaths } from "./run-paths.js";
 
@@ -79,4 +79,3 @@ export interface KnownRun {
   readonly paths: RunPaths;
   readonly calls: CallList;
 }
-
