@@ -6,9 +6,9 @@ import { type FileRead, rerunLimits } from "@acme/runs/write";
 import { addTo, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 
 /** The values that tell a call from the others, as texts, by the input or field that they are of. */
-export type InputTexts = ReadonlyMap<string, string>;
+type InputTexts = ReadonlyMap<string, string>;
 
-export function inputTexts(own: readonly unknown[]): InputTexts {
+function inputTexts(own: readonly unknown[]): InputTexts {
   const texts = new Map<string, string>();
   const add = (name: string, value: unknown, depth: number): void => {
     const isNumber = typeof value === "number" || typeof value === "bigint" || isWholeFloat(value);
