@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { describeRun, readResults } from "@acme/client";
 import { expect, test } from "vitest";
+import { numbersIn } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
 
 /** By `<commit>-<what happened>`: the files of a project, in base64. */
@@ -27,7 +28,7 @@ async function valuesIn(out: string): Promise<number[]> {
   const results = await readResults(out);
   const done = (await results.rows()).filter(({ status }) => status === "done");
   const values = await Promise.all(done.map(({ call }) => results.value(call as number)));
-  return values.flatMap((value) => Array.from(value as Float64Array));
+  return values.flatMap(numbersIn);
 }
 
 test.each(Object.keys(recorded))("the folder %s", async (name) => {
