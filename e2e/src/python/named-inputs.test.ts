@@ -36,6 +36,14 @@ def quiet(function):
         return function(*args, **kwargs)
     return wrapper
 
+def switched(function):
+    @functools.wraps(function)
+    def wrapper(*args, verbose=False, **kwargs):
+        return [*function(*args, **kwargs), verbose]
+    return wrapper
+
+@switched
+def switched_lone(x): return [x]
 def plain(subject, rate=0.1): return [subject, rate]
 def defaults(subject=0, rate=0.1): return [subject, rate]
 def one_default(rate=0.1): return [rate]
@@ -85,6 +93,12 @@ it.concurrent.for<[...Case, expected: unknown]>([
   ["wrapped_thrice", [both], 1, [1, 0.5]],
   ["wrapped_row", [both], 1, [both]],
   ["wrapped_lone", [{ subject: 1 }], 1, [1]],
+  ["switched_lone", [{ x: 1, verbose: true }], 1, [1, true]],
+  ["switched_lone", [1, { verbose: true }], 1, [1, true]],
+  ["switched_lone", [both, { verbose: true }], 2, [both, true]],
+  ["plain", [{ id: 1 }], 1, [{ id: 1 }, 0.1]],
+  ["plain", [{ id: 1, rate: 2 }, { rate: 0.5 }], 2, [{ id: 1, rate: 2 }, 0.5]],
+  ["plain", [{ id: 1, rate: 2 }], 0, [{ id: 1, rate: 2 }, 0.1]],
   ["filtered", [{ subject: 1, verbose: true }], 1, [1]],
 ])("%s takes %j", async ([name, args, count, expected], context) => {
   context.expect(await call(pythonFor(context), [name, args, count])).toEqual(expected);
@@ -92,6 +106,8 @@ it.concurrent.for<[...Case, expected: unknown]>([
 
 it.concurrent.for<[...Case, message: string]>([
   ["plain", [1, { rat: 0.5 }], 1, "Did you mean rate?"],
+  ["plain", [{ subjet: 1, rate: 0.5 }], 1, "Did you mean subject instead of subjet?"],
+  ["wrapped", [{ id: 1, rate: 0.5 }], 1, "rate keeps its default"],
   ["one_default", [{ rat: 0.5 }], 1, "no parameter rat"],
   ["defaults", [{ id: 1 }, { rate: 0.5 }], 2, "no parameter id"],
   ["defaults", [{ rate: 1 }, { rate: 0.5 }], 2, "rate is both"],

@@ -30,16 +30,25 @@ Request = Mapping[str, Any]
 Definition = (ast.FunctionDef, ast.AsyncFunctionDef)
 
 
-def problem_of(request: Request) -> str:
-    """Empty if the calls may well succeed."""
+#: How alike a key and a parameter must be for a warning; "rho" is not a misspelt "row".
+NEAR_MISS = 0.75
+
+
+def verdict_of(request: Request) -> dict[str, str]:
+    """A ``problem`` if the calls are certain to fail, a ``warning`` if a name looks misspelt."""
     rules: dict[str, Any] = {}
     exec(request["rules"], rules)
     outline, is_plain = _outline(request)
     if outline is not None:
-        problem = _mismatch(outline, request, rules)
-        if is_plain or not problem:
-            return problem
-    return _mismatch(_imported(request), request, rules)
+        verdict = _verdict(outline, request, rules)
+        if is_plain or not any(verdict.values()):
+            return verdict
+    return _verdict(_imported(request), request, rules)
+
+
+def _verdict(function: Function, request: Request, rules: Mapping[str, Any]) -> dict[str, str]:
+    problem = _mismatch(function, request, rules)
+    return {"problem": problem, "warning": "" if problem else _near_miss(function, request, rules)}
 
 
 def _outline(request: Request) -> tuple[Function | None, bool]:
@@ -97,12 +106,12 @@ def _executed(text: str, path: str) -> types.ModuleType:
 
 
 def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) -> str:
-    layers = [inner for layer in rules["layers_of"](function) for inner in _with_wrapped(layer)]
+    layers = rules["with_wrapped"](rules["layers_of"](function))
     wrappers = layers[:-1]
     if not all(map(_forwards_keywords, wrappers)):
         return ""
     signature = inspect.signature(layers[-1])
-    own = [name for wrapper in wrappers for name in _named_parameters(wrapper)]
+    own = [one.name for wrapper in wrappers for one in rules["named_parameters"](wrapper)]
     title = f"{request['name']}()"
     for shape in request["shapes"]:
         try:
@@ -111,7 +120,8 @@ def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) ->
             return str(error)
         unknown = [name for name in keywords if name not in own and not _takes(signature, name)]
         if unknown:
-            return _unknown_name(title, unknown[0], [*_named_parameters(layers[-1]), *own])
+            names = [one.name for one in rules["named_parameters"](layers[-1])]
+            return _unknown_name(title, unknown[0], [*names, *own])
         try:
             # A wrapper may add arguments of its own.
             if not wrappers:
@@ -121,9 +131,23 @@ def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) ->
     return ""
 
 
-def _with_wrapped(function: Function) -> list[Function]:
-    wrapped = getattr(function, "__wrapped__", None)
-    return [function] if wrapped is None else [function, *_with_wrapped(wrapped)]
+def _near_miss(function: Function, request: Request, rules: Mapping[str, Any]) -> str:
+    """Of a dict that is passed whole, as documented, though a key of it resembles a parameter."""
+    layers = rules["layers_of"](function)
+    signature = inspect.signature(layers[-1])
+    for shape in request["shapes"]:
+        args, keywords = rules["by_name"](function, shape, request["keywords"])
+        options = sorted(rules["wrapper_options"](layers) - keywords.keys())
+        first_named = len(shape) - request["keywords"][rules["NAMED_ARGUMENTS"]]
+        for receiver, named, unset in rules["whole_dicts"](signature, args, keywords, first_named):
+            keys = {key.lower(): key for key in named if key not in signature.parameters}
+            for name in [one for one in [receiver, *unset, *options] if one not in named]:
+                for near in difflib.get_close_matches(name.lower(), keys, 1, NEAR_MISS):
+                    return (
+                        f"{request['name']}() gets {', '.join(named)} as one dict in its parameter "
+                        f"{receiver}. Did you mean {name} instead of {keys[near]}?"
+                    )
+    return ""
 
 
 def _forwards_keywords(wrapper: Function) -> bool:
@@ -144,15 +168,6 @@ def _forwards_keywords(wrapper: Function) -> bool:
     shown = [node.value for node in nodes if isinstance(node, ast.FormattedValue)]
     uses = [node for node in nodes if isinstance(node, ast.Name) and node.id == name]
     return any(use in spread for use in uses) and all(use in spread + shown for use in uses)
-
-
-def _named_parameters(function: Function) -> list[str]:
-    try:
-        parameters = inspect.signature(function, follow_wrapped=False).parameters.values()
-    except ValueError:
-        return []
-    named = (inspect.Parameter.POSITIONAL_OR_KEYWORD, inspect.Parameter.KEYWORD_ONLY)
-    return [one.name for one in parameters if one.kind in named]
 
 
 def _takes(signature: inspect.Signature, name: str) -> bool:
@@ -177,7 +192,7 @@ if __name__ == "__main__":
     answer = os.fdopen(os.dup(1), "w")
     # What the module prints while it is imported is not part of the answer.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    answer.write(json.dumps({"problem": problem_of(json.load(sys.stdin.buffer))}))
+    answer.write(json.dumps(verdict_of(json.load(sys.stdin.buffer))))
     answer.flush()
     # Threads that the import has started are not waited for.
     os._exit(0)

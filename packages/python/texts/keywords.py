@@ -29,17 +29,100 @@ def by_name(function: Function, args: Sequence[Any], keywords: Mapping[str, Any]
     if not args or not _has_names(args[-1]):
         return args, keywords
     try:
-        signature = inspect.signature(layers_of(function)[-1])
+        layers = layers_of(function)
+        signature = inspect.signature(layers[-1])
     except (TypeError, ValueError):
         # Built-in functions may not tell.
         return args, keywords
-    args, keywords = _by_signature(signature, args, keywords, is_lone)
+    own = wrapper_options(layers) - signature.parameters.keys()
+    args, options = _split_off(own, args, first_named)
+    if options and len(args) == 1 and _has_names(args[0]):
+        is_lone = len(args[0]) == 1
+    if args and _has_names(args[-1]):
+        args, keywords = _by_signature(signature, args, keywords, is_lone)
     while len(args) > first_named and _has_names(args[-1]) and _is_misplaced(signature, args):
         twice = keywords.keys() & args[-1].keys()
         if twice:
             raise TypeError(f"{min(twice)} is both a column of the table and a named input")
         args, keywords = args[:-1], {**args[-1], **keywords}
-    return args, keywords
+    for receiver, named, unset in whole_dicts(signature, args, keywords, first_named):
+        ignored = [name for name in unset if name in named]
+        if ignored:
+            raise TypeError(_ignored_text(ignored[0], receiver, named))
+    return args, {**keywords, **options}
+
+
+def whole_dicts(
+    signature: inspect.Signature, args: Sequence[Any], keywords: Mapping[str, Any], first_named: int
+) -> Iterator[tuple[str, Mapping[str, Any], list[str]]]:
+    """Each parameter that gets names as one dict, that dict, and the parameters left to default."""
+    if len(args) <= first_named:
+        return
+    parameters = signature.parameters.values()
+    filled = [one.name for one in parameters if one.kind in _POSITIONAL][: len(args)]
+    optional = [one.name for one in parameters if one.default is not one.empty]
+    unset = [name for name in optional if name not in filled and name not in keywords]
+    for receiver, value in list(zip(filled, args))[first_named:]:
+        if _has_names(value):
+            yield receiver, value, unset
+
+
+def _ignored_text(ignored: str, receiver: str, named: Mapping[str, Any]) -> str:
+    # Only now: every process that makes calls loads this file.
+    import difflib
+
+    near = difflib.get_close_matches(receiver, named.keys() - {ignored}, 1, 0.6)
+    guess = f" Did you mean {receiver} instead of {near[0]}?" if near else ""
+    return (
+        f"no input is named {receiver}, so that parameter would get {', '.join(named)} as one dict "
+        f"while {ignored} keeps its default.{guess} Name an input {receiver}; or, if the dict is "
+        f"meant, remove the parameter {ignored} and read it from the dict"
+    )
+
+
+def _split_off(names: set[str], args: Sequence[Any], first_named: int) -> Arguments:
+    """The arguments without the named inputs and columns of these names, and those."""
+    if not names:
+        return args, {}
+    rest = list(args[:first_named])
+    taken: dict[str, Any] = {}
+    for value in args[first_named:]:
+        if not _has_names(value) or names.isdisjoint(value):
+            rest.append(value)
+            continue
+        taken.update({name: one for name, one in value.items() if name in names})
+        others = {name: one for name, one in value.items() if name not in names}
+        if others:
+            rest.append(others)
+    return rest, taken
+
+
+def wrapper_options(layers: list[Function]) -> set[str]:
+    """The keyword parameters that the wrappers among ``layers_of`` have for themselves."""
+    return {
+        one.name
+        for wrapper in with_wrapped(layers)[:-1]
+        for one in named_parameters(wrapper)
+        if one.kind is one.KEYWORD_ONLY or one.default is not one.empty
+    }
+
+
+def with_wrapped(layers: list[Function]) -> list[Function]:
+    """Adds the layers that ``functools.wraps`` has recorded."""
+    found: list[Function] = []
+    for layer in layers:
+        wrapped = getattr(layer, "__wrapped__", None)
+        found += [layer] if wrapped is None else [layer, *with_wrapped([wrapped])]
+    return found
+
+
+def named_parameters(function: Function) -> list[inspect.Parameter]:
+    """Those of this very layer that can be given by name."""
+    try:
+        parameters = inspect.signature(function, follow_wrapped=False).parameters.values()
+    except (TypeError, ValueError):
+        return []
+    return [one for one in parameters if one.kind in (one.POSITIONAL_OR_KEYWORD, one.KEYWORD_ONLY)]
 
 
 def _has_names(value: Any) -> bool:

@@ -2,6 +2,7 @@
 // check, before any worker starts, that the function takes those names. Calls are not made here.
 import { execFile } from "node:child_process";
 import { pythonText } from "@acme/python";
+import { standardError } from "@acme/runtime";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
@@ -43,9 +44,18 @@ interface MapCalls {
   readonly cwd: string | undefined;
 }
 
+/** What `check_call.py` says; empty texts if all is well. */
+interface Verdict {
+  readonly problem?: string;
+  readonly warning?: string;
+}
+
+/** A map that first tries some calls is checked twice, and is to warn once. */
+const warned = new WeakSet<PythonFacts>();
+
 /**
  * Asks Python whether a function of `acme map` takes its inputs. If Python cannot tell, as when the
- * module can be imported only on compute nodes, the calls will.
+ * module can be imported only on compute nodes, the calls will. Warns of a name that looks misspelt.
  *
  * @throws ArgumentError if they are certain to fail
  */
@@ -64,15 +74,18 @@ export async function checkShellInputs(
     rules: pythonText("keywords"),
     shapes,
   };
-  const problem = await new Promise<string>((resolve) => {
+  const { problem, warning } = await new Promise<Verdict>((resolve) => {
     const options = { cwd: calls.cwd, timeout: pythonProcessLimits.checkMs };
     const child = execFile(executable, ["-c", pythonText("check_call")], options, (_, stdout) => {
       const answer = /\{"problem".*/.exec(stdout)?.[0];
-      resolve(answer === undefined ? "" : JSON.parse(answer).problem);
+      resolve(answer === undefined ? {} : JSON.parse(answer));
     });
     child.stdin?.on("error", () => {}).end(JSON.stringify(request));
   });
-  if (problem !== "") throw new ArgumentError(problem);
+  if (problem) throw new ArgumentError(problem);
+  if (!warning || warned.has(facts)) return;
+  warned.add(facts);
+  standardError.write(`acme: WARNING: ${warning}\n`);
 }
 
 /** The different forms of the first calls' arguments: names without values. */
