@@ -76,8 +76,16 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     python: isPython ? true : undefined,
     ...(flags.command === undefined && { needs, makes }),
     resultShape: resultShape === undefined ? undefined : readShape(resultShape),
+  }).catch((error: unknown) => {
+    const hasWorkbook = flags.inputs.some(({ text }) => /\.xlsx$/i.test(text));
+    if (hasWorkbook && isAcmeError(error, "INPUTS_CHANGED")) warn(workbookNote);
+    throw error;
   });
 }
+
+const workbookNote =
+  "if the workbook has not changed: earlier versions read times and merged cells wrongly, and " +
+  "--update computes those rows again";
 
 /** @throws NoRunError, InputsChangedError, CodeChangedError, RunInUseError, … */
 export async function resumeCommand(folder: string, flags: ResumeFlags): Promise<MapOutcome> {
@@ -90,7 +98,8 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     if (!flags.quiet) process.stderr.write(`acme: working in ${cwd}\n`);
     process.chdir(cwd);
   }
-  const which = { name, fn, reload: update || dryRun || acceptNewCode };
+  const reload = update || dryRun || acceptNewCode;
+  const which = { name, fn, reload, interactive: flags.interactive };
   if (fn && isPythonTarget(target ?? "")) {
     const { calls } = await opened(path, folder, which);
     which.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
@@ -218,7 +227,7 @@ async function compute(
   };
   const isValues = options.output === "memory" || options.output === "none";
   const linesOf = (results: readonly unknown[] | StackedResults) =>
-    isValues ? values(results, options.output) : places(pmap, flags, results);
+    isValues ? values(results, options) : places(pmap, flags, results);
   // Options that are undefined count as given, where some make no sense together.
   const all = { ...definedOnly({ ...options, client }), ...optionsOf(flags) };
   try {
@@ -262,10 +271,13 @@ async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client |
   return scheduler === undefined ? undefined : Client.connect(scheduler);
 }
 
-function values(results: readonly unknown[] | StackedResults, output: Output | undefined) {
+function values(
+  results: readonly unknown[] | StackedResults,
+  { output, python }: ComputeMapOptions,
+) {
   if (output === "none") return [];
   const all = Array.isArray(results) ? results : [results];
-  return all.map(memoryLine);
+  return all.map((result) => memoryLine(result, python !== undefined));
 }
 
 function places(

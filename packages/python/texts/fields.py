@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import dataclasses
 import datetime
+import itertools
 import numbers
 import pickle
 import struct
@@ -32,7 +33,12 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
 
     ``named``: a dict with one entry per dataset. ``outputs``: a tuple that is stored as one value.
     """
-    kind, content = stored(value, form)
+    try:
+        kind, content = stored(value, form)
+    except MemoryError:
+        raise
+    except Exception as error:
+        raise TypeError(_unstorable_text(stored, value, error)) from None
     if kind == "pickle":
         return kind, _pickle_with_fields(content, value)
     if not isinstance(value, tuple) or form != "datasets":
@@ -41,6 +47,44 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
         return "outputs", content
     names = _names_of(value)
     return (kind, content) if names is None else ("named", [names, content])
+
+
+def _unstorable_text(stored: Callable[[Any, str], Any], value: Any, error: Exception) -> str:
+    """Names the innermost part that cannot be stored either."""
+
+    def fails(part: Any) -> bool:
+        try:
+            stored(part, "value")
+        except Exception:
+            return True
+        return False
+
+    path: list[str] = []
+    while len(path) < DEPTH_MAX:
+        name, part = next((one for one in _parts_of(value) if fails(one[1])), (None, value))
+        if name is None:
+            break
+        path.append(name)
+        value = part
+    what = f"its field {'.'.join(path)}" if path else "it"
+    names = _names_of(value) if isinstance(value, tuple) else None
+    example = f", such as its {' and '.join(names[:2])}" if names else ""
+    return (
+        f"the return value could not be stored: {what} is of type {type(value).__name__}, which "
+        f"cannot be pickled ({error}). In its place return the numbers, text or arrays that you "
+        f"need{example}"
+    )
+
+
+def _parts_of(value: Any) -> list[tuple[str, Any]]:
+    try:
+        entries = value if isinstance(value, dict) else _entries_of(value, is_whole=False)
+    except Exception:
+        # The user's properties and mappings may raise.
+        return []
+    if entries is None:
+        entries = dict(enumerate(value)) if isinstance(value, (list, tuple)) else {}
+    return [(str(name), part) for name, part in itertools.islice(entries.items(), FIELDS_MAX)]
 
 
 def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:

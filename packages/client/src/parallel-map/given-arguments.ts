@@ -16,9 +16,10 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { shortenEnd } from "@acme/runtime/text";
-import { isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { rawNumber } from "../command/value-text.js";
 import { mapLimits } from "../limits.js";
+import { jsonText } from "../table/results-table.js";
 import { argumentsText, isLittle } from "./arguments-text.js";
 import type { ArgumentSource } from "./calls/make-calls.js";
 import { inFixedWidth } from "./calls/stacked-arrays.js";
@@ -36,13 +37,15 @@ export interface ArgumentColumn {
 /** A value that is neither a number nor a text. */
 interface Json {
   readonly json: string;
+  /** Of a float such as `1.0`, which needs its text only among values that are no numbers. */
+  readonly float?: number;
 }
 
 type Entry = number | bigint | string | Json | undefined;
 
 function entryOf(value: unknown): Entry {
   if (typeof value === "number" || typeof value === "bigint") return value;
-  if (isWholeFloat(value)) return value.valueOf();
+  if (isWholeFloat(value)) return { json: floatText(value), float: value.valueOf() };
   if (typeof value === "string" && isStorableText(value)) return cut(value);
   return { json: rawNumber(value) ?? jsonOf(value) };
 }
@@ -54,7 +57,7 @@ function jsonOf(value: unknown): string {
   const isShort = isTyped && (value as Uint8Array).length <= mapLimits.argumentEntries;
   const plain = isShort ? Array.from(value as Uint8Array, Number) : value;
   return isLittle(plain, mapLimits.inputChars)
-    ? JSON.stringify(plain)
+    ? jsonText(plain)
     : argumentsText([value]).replaceAll("\0", "\\0");
 }
 
@@ -90,7 +93,7 @@ function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn
   for (const value of values) {
     const entry = entryOf(value);
     if (typeof entry === "string") room -= entry.length;
-    else if (typeof entry === "object") room -= entry.json.length;
+    else if (typeof entry === "object" && entry.float === undefined) room -= entry.json.length;
     if (room < 0) return column(name, ["too large to show"], { isShared: true });
     entries.push(entry);
   }
@@ -124,8 +127,9 @@ function column(
   const shape = isShared ? [] : [entries.length];
   const known = entries.filter((entry) => entry !== undefined);
   const are = (type: string) => known.every((entry) => typeof entry === type);
-  if (are("number")) {
-    const data = Float64Array.from(entries as number[], (entry) => entry ?? Number.NaN);
+  const numberOf = (entry: Entry) => (typeof entry === "object" ? entry.float : entry);
+  if (known.every((entry) => typeof numberOf(entry) === "number")) {
+    const data = Float64Array.from(entries, (entry) => Number(numberOf(entry)));
     return { name, array: { data, shape, dtype: "float64" }, isJson: false };
   }
   const is64 = (entry: unknown) => BigInt.asIntN(64, entry as bigint) === entry;

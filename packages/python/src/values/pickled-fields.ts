@@ -1,7 +1,10 @@
 // Reads the fields that `fields.py` has put at the start of a result's pickle.
 // Must not know what becomes of them.
+import { isPlainObject } from "@acme/runtime/values";
+import { type PickleNode, PyObject, PyTuple } from "../pickle/nodes.js";
 import { opcodes } from "../pickle/opcodes.js";
-import { type PythonObject, readPythonPickle } from "./read-value.js";
+import { readPickle } from "../pickle/read-pickle.js";
+import { PythonObject, readPythonPickle, ValueReader } from "./read-value.js";
 
 const signature = Buffer.from("acme fields 1\n");
 
@@ -26,8 +29,64 @@ export function readPickledFields(pickle: Uint8Array): Record<string, unknown> |
   return readPythonPickle(fields) as Record<string, unknown>;
 }
 
-/** @internal The same of a whole result that was handed back; undefined for any other object. */
+/**
+ * @internal A result that was handed back, with its records as objects of all their fields, arrays
+ * included.
+ *
+ * @param handle - the result, or any part of it
+ * @returns the record that the handle stands for; undefined if it is none
+ */
 export function pythonFields({ payload, path }: PythonObject): Record<string, unknown> | undefined {
   const [pickle] = payload.frames;
-  return path?.length === 0 && pickle !== undefined ? readPickledFields(pickle) : undefined;
+  if (path === null || pickle === undefined) return undefined;
+  if (!completed.has(payload)) {
+    const fields = readPickledFields(pickle);
+    const reader = new ValueReader(payload, null);
+    completed.set(payload, fields && complete(fields, readPickle(pickle), reader));
+  }
+  let found = completed.get(payload);
+  for (const step of path) {
+    const name = typeof step === "number" ? `result_${step}` : String(step);
+    found = isPlainObject(found) ? found[name] : undefined;
+  }
+  return isPlainObject(found) ? found : undefined;
+}
+
+/** A result may have many handles, and is read once for all. */
+const completed = new WeakMap<object, unknown>();
+
+/** Takes from the pickle itself what is no single value. */
+function complete(fields: unknown, node: PickleNode | undefined, reader: ValueReader): unknown {
+  if (fields instanceof PythonObject) {
+    return node === undefined
+      ? new PythonObject("object", fields.payload, null)
+      : reader.read(node);
+  }
+  if (!isPlainObject(fields)) return fields;
+  const entries = Object.entries(fields);
+  const parts = partsOf(node);
+  const partAt = (name: string, at: number) => {
+    if (parts instanceof Map) return parts.get(name);
+    return parts?.length === entries.length ? parts[at] : undefined;
+  };
+  return Object.fromEntries(
+    entries.map(([name, field], at) => [name, complete(field, partAt(name, at), reader)]),
+  );
+}
+
+/** The fields of a record, by name or in their order. */
+function partsOf(
+  node: PickleNode | undefined,
+): Map<PickleNode, PickleNode> | readonly PickleNode[] | undefined {
+  if (node instanceof Map) return node;
+  if (node instanceof PyTuple) return node.items;
+  if (!(node instanceof PyObject)) return undefined;
+  const { state, entries, made, args } = node;
+  if (entries !== null) return entries;
+  // A named tuple.
+  if (made === "new" && args.length > 0) return args;
+  // A frozen dataclass with slots has a list; another class with slots has two dicts or None.
+  if (state instanceof Map || Array.isArray(state)) return state;
+  if (!(state instanceof PyTuple)) return undefined;
+  return new Map(state.items.flatMap((one) => (one instanceof Map ? [...one] : [])));
 }

@@ -1,12 +1,13 @@
 // Goes through the results that are objects, and keeps what the container needs of each field: single
 // values and small arrays themselves, and of large arrays where they are.
+import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { isStorableText, type NDArray } from "@acme/hdf5";
+import { inspectFile, isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
 import { mapLimits, resultLimits } from "../../limits.js";
 import { isLittle } from "../arguments-text.js";
 import { copyOf } from "../calls/make-calls.js";
-import type { WrittenResult } from "../calls/result-files.js";
+import { outputsApart, type WrittenResult } from "../calls/result-files.js";
 import { hasStorableTexts } from "../calls/result-values.js";
 import {
   type ElementSource,
@@ -14,9 +15,10 @@ import {
   elementsOf,
   inFixedWidth,
 } from "../calls/stacked-arrays.js";
-import { keyOf, type Scalar, scalarOf } from "./fields.js";
+import { keyOf, onlyElement, type Scalar, scalarOf } from "./fields.js";
 import {
   arrayIn,
+  checkedStart,
   hasUnread,
   type ObjectFile,
   objectFiles,
@@ -49,7 +51,7 @@ export interface CollectedFields {
 
 /**
  * @param options - `copiesLarge` false: large arrays are left out
- * @returns undefined if all results are HDF5 files
+ * @returns undefined if all results are HDF5 files, and none is a named tuple
  */
 export async function collectFields(
   payload: string,
@@ -65,7 +67,29 @@ export async function collectFields(
     // Files are read in this thread, which has heartbeats to send.
     if (++count % resultLimits.callsAtOnce === 0) await nextTurn();
   }
+  for (const [at, outputs] of collector.singleOutputs(results)) {
+    await collector.addOutputs(at, payload, results[at] as WrittenResult, outputs);
+    if (++count % resultLimits.callsAtOnce === 0) await nextTurn();
+  }
   return count === 0 ? undefined : collector.collected;
+}
+
+/** A dataset of a call's file, and the field that it is. */
+interface Output {
+  readonly field: string;
+  readonly dataset: string;
+  readonly isSingle: boolean;
+}
+
+/** Each dataset under its own name, and that of a named tuple under the tuple's too. */
+function outputsOf({ shapes = [], apart, names }: WrittenResult): Output[] {
+  const others = outputsApart(apart);
+  return Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`)
+    .filter((dataset) => !Object.hasOwn(others, dataset))
+    .flatMap((dataset, k) => {
+      const isSingle = sizeOf(shapes[k] ?? []) === 1;
+      return [names?.[k] ?? [], dataset].flat().map((field) => ({ field, dataset, isSingle }));
+    });
 }
 
 const unstorable = Symbol("unstorable");
@@ -107,6 +131,48 @@ class FieldCollector {
         if (column !== undefined) column.cells[at] = cell as Cell | undefined;
         else if (this.#leftOut.size < resultLimits.fields) this.#leftOut.add(path.join("."));
       }
+    }
+  }
+
+  /**
+   * By the position of the call, the datasets that belong in columns, as the table has them: the single
+   * values of named tuples, and of other tuples where a call with `None` in it has begun the column.
+   */
+  *singleOutputs(results: readonly (WrittenResult | undefined)[]): Generator<[number, Output[]]> {
+    const begun = [...this.#columns.values()]
+      .filter(({ path, cells }) => path.length === 1 && cells.every((c) => typeof c !== "object"))
+      .flatMap(({ path }) => path.filter((name) => /^result_\d+$/.test(name)));
+    const wanted = (result: WrittenResult | undefined) =>
+      result === undefined || (result.names === undefined && begun.length === 0)
+        ? []
+        : outputsOf(result).filter(
+            ({ field, dataset }) => field !== dataset || begun.includes(field),
+          );
+    const arrays = new Set<string>();
+    for (const result of results) {
+      for (const { field, isSingle } of wanted(result)) if (!isSingle) arrays.add(field);
+    }
+    for (const field of arrays) {
+      // It would say that no call has a value.
+      const cells = this.#columns.get(keyOf([field]))?.cells;
+      if (cells?.every((cell) => cell === undefined)) this.#columns.delete(keyOf([field]));
+    }
+    for (const [at, result] of results.entries()) {
+      const outputs = wanted(result).filter(({ field }) => !arrays.has(field));
+      if (outputs.length > 0) yield [at, outputs];
+    }
+  }
+
+  async addOutputs(at: number, payload: string, result: WrittenResult, outputs: readonly Output[]) {
+    const values = await readSingles(join(payload, result.file), result, outputs).catch(() => {});
+    if (values === undefined) return void this.#lost.add(at);
+    for (const { field, dataset } of outputs) {
+      const value = values.get(dataset);
+      const cell = typeof value === "string" ? this.#keepText(value, value.length) : value;
+      // A complex number is no single value, and is in the container as its dataset.
+      if (cell === undefined || cell === unstorable) continue;
+      const column = this.#columnOf([field]);
+      if (column !== undefined) column.cells[at] = cell;
     }
   }
 
@@ -169,6 +235,18 @@ class FieldCollector {
     };
     return { ...kind, read };
   }
+}
+
+/** @throws Error if the file is gone or damaged */
+async function readSingles(file: string, written: WrittenResult, outputs: readonly Output[]) {
+  const names = outputs.map(({ dataset }) => dataset);
+  const { bytes, size } = checkedStart(file, written);
+  const found = await inspectFile(bytes.length === size ? bytes : file, names);
+  const values = new Map<string, Scalar | undefined>();
+  for (const one of found?.datasets.filter(({ name }) => names.includes(name)) ?? []) {
+    values.set(one.name, onlyElement((await readDataset(file, one)) as NDArray));
+  }
+  return found && values;
 }
 
 interface FieldPlace {
