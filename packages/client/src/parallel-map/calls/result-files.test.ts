@@ -1,6 +1,7 @@
 // Whole runs without a cluster: every call's file and the container, read back by h5py.
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync } from "node:fs";
 import { join } from "node:path";
+import { dataset, file, publishFile } from "@acme/hdf5";
 import { decodeMessage } from "@acme/protocol";
 import { decodeError, decodeValue } from "@acme/serialize";
 import { expect, onTestFinished, type TestContext, test } from "vitest";
@@ -324,6 +325,14 @@ result = [[found(f[f"comp_{i}"]) for i in range(4)], f["completed"][()].tolist()
   expect(again).toMatchObject({ apart: ["several_0.result_1.msgpack"], shapes: [[2], []] });
   const { ok, problems } = await verify(files.paths.folder);
   expect([ok, problems]).toEqual([true, []]);
+});
+
+test("a result cannot name a file outside its folder as one of its outputs", async () => {
+  const folder = temporaryFolder();
+  const members = new Map([["result_0", dataset(Float64Array.of(1))]]);
+  const attributes = { result_1: "f_0.result_1.msgpack", result_2: "../f_0.result_2.msgpack" };
+  await publishFile(join(folder, "f_0.h5"), file({ members, attributes }));
+  expect((await describeResult(folder, "f_0.h5"))?.apart).toEqual(["f_0.result_1.msgpack"]);
 });
 
 test("a wrong shape writes nothing", async () => {

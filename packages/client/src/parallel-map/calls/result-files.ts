@@ -22,6 +22,7 @@ import {
 import { runningTask } from "@acme/runtime/task";
 import { encodeValue, exportsOf } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
+import { isFileName } from "../folder/run-trust.js";
 import { ResultValueError, systemCodeOf } from "../map-errors.js";
 import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
 import {
@@ -341,7 +342,9 @@ export async function describeResult(
 /** Outputs that are in files of their own, of which the attributes tell. */
 function apartIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
   const named = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
-  return named.length === 0 ? {} : { apart: named.map(([, file]) => String(file)) };
+  // Somebody else may have written the file, and a path in it would lead out of the folder.
+  const apart = named.map(([, file]) => file).filter(isFileName);
+  return apart.length === 0 ? {} : { apart };
 }
 
 /** What is known of the arrays of a result. */
