@@ -53,7 +53,7 @@ const long = [
   "e2e/src/client/{forgotten-futures,large-maps,new-scheduler,no-idle-slots}.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
-  "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,top}.test.ts",
+  "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,detach,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",

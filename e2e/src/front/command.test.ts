@@ -22,7 +22,8 @@ it("lists, prints an environment, and tells a status", async () => {
   const link = `${cluster.pageUrl}/status?token=${cluster.token}`;
   expect([status.exitCode, status.stdout]).toEqual([0, link]);
   expect(status.stderr).toMatch(/^0 workers with 0 threads/);
-  const json = await cluster.acme("status", "front", "--json");
+  // Without a name, the only one that runs.
+  const json = await cluster.acme("status", "--json");
   expect(JSON.parse(json.stdout)).toMatchObject({ workerCount: 0, tasks: { memory: 0 } });
 });
 

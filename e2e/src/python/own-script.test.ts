@@ -148,7 +148,7 @@ it("a resumed run warns when it repeats the numbers of an earlier call", async (
   });
   const map = (...words: string[]) => project.acme(["map", "sim.py#f", "-o", "out", ...words]);
   expect((await map("-i", "0:1")).stderr).not.toContain("same random numbers");
-  expect((await map("-i", "0:2", "--update")).stderr).toMatch(
-    /calls 0 and 1 drew the same random numbers from random.*random\.seed\(int\(os/,
+  expect((await map("-i", "0:2", "--update", "-q")).stderr).toMatch(
+    /WARNING: calls 0 and 1 drew the same random numbers from random.*random\.seed\(int\(os/,
   );
 });

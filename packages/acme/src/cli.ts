@@ -11,7 +11,7 @@ import { isAcmeError } from "@acme/protocol";
 import { isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { cleanJobs } from "./clean-jobs.js";
-import { listedClusters, listText, lookAtCluster } from "./cluster-list.js";
+import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
 import { DashboardReader } from "./dashboard-reader.js";
 import { jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
@@ -83,7 +83,8 @@ const actions: Actions = {
     else tell("There are no clusters. npx acme-scheduler --name NAME starts one.\n");
   },
 
-  async status(name, { json }) {
+  async status(given, { json }) {
+    const name = given ?? (await unnamedCluster("status"));
     const reader = await DashboardReader.open(openRunningCluster(name));
     const numbers = await reader.ask<StatusNumbers>("status.json");
     const { dashboard } = reader;
@@ -97,7 +98,8 @@ const actions: Actions = {
     }
   },
 
-  async top(name, { once = false }) {
+  async top(given, { once = false }) {
+    const name = given ?? (await unnamedCluster("top"));
     const isScreen = process.stdout.isTTY === true && process.env.TERM !== "dumb";
     if (once || !isScreen) process.stdout.write(await topOnce(name));
     else tell(await topOnScreen(name, stoppedBySignals()));

@@ -1,8 +1,9 @@
 // All clusters of this user, and which of them have a scheduler that answers. Changes nothing:
 // what a killed scheduler left is told about, not removed.
 
-import { listClusters } from "@acme/credentials";
+import { defaultClusterName, listClusters } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
+import { NoSchedulerError } from "./errors.js";
 import { answers, elsewhere, openRunningCluster, type RunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
 
@@ -35,6 +36,27 @@ export async function lookAtCluster(name: string): Promise<ListedCluster> {
   if (host !== null) return { name, state: "elsewhere", address, note: `on ${host}` };
   if (await answers(cluster)) return { name, state: "alive", address, note: `process ${pid}` };
   return { name, state: "stale", address, note: `process ${pid} does not answer` };
+}
+
+/**
+ * The cluster that is meant where none is named. That of a map has a generated name, which nobody knows.
+ *
+ * @throws NoSchedulerError if others are running, but it is not clear that one of them is meant
+ */
+export async function unnamedCluster(command: string): Promise<string> {
+  const clusters = await listedClusters();
+  const usual = clusters.find(({ name }) => name === defaultClusterName);
+  const running = clusters.filter(({ state }) => state === "alive").map(({ name }) => name);
+  const isDown = usual === undefined || usual.state === "stale" || usual.state === "no scheduler";
+  const [first] = running;
+  if (!isDown || first === undefined) return defaultClusterName;
+  // A script may be waiting for its default cluster, and must not take another one for it.
+  if (usual === undefined && running.length === 1) return first;
+  throw new NoSchedulerError(
+    defaultClusterName,
+    `The cluster ${defaultClusterName} is not running. Name one that is (${running.join(", ")}), ` +
+      `as in acme ${command} ${first}`,
+  );
 }
 
 /** As columns. */

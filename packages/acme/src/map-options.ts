@@ -314,7 +314,7 @@ function addCluster(command: Command): void {
     .optionsGroup("Output:")
     .option("--paths", "print the path of each call's result instead of the container's")
     .option("--no-interactive", "never prompt, even on a terminal")
-    .option("-q, --quiet", "print no progress messages, only errors");
+    .option("-q, --quiet", "print no progress messages, only errors and warnings of wrong values");
 }
 
 function count(text: string): number {

@@ -6,12 +6,16 @@ import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-comman
 import { Command } from "commander";
 import { addMapCommands, type MapActions } from "./map-options.js";
 
+const watchedCluster =
+  "cluster name or scheduler address " +
+  `(default: "${defaultClusterName}", else the only running one)`;
+
 /** What each command does. */
 export interface Actions extends MapActions, SparkActions {
   env(name: string): Promise<void>;
   list(options: { json?: boolean }): Promise<void>;
-  status(name: string, options: { json?: boolean }): Promise<void>;
-  top(name: string, options: { once?: boolean }): Promise<void>;
+  status(name: string | undefined, options: { json?: boolean }): Promise<void>;
+  top(name: string | undefined, options: { once?: boolean }): Promise<void>;
   connect(target: string, name: string, options: ConnectFlags): Promise<void>;
   jobs(options: { json?: boolean }): Promise<void>;
   cleanJobs(cluster: string | undefined, options: { yes?: boolean }): Promise<void>;
@@ -41,15 +45,15 @@ export function program(actions: Actions, version: string): Command {
   acme
     .command("status")
     .description("show a cluster's workers, tasks and dashboard link")
-    .argument("[name]", "cluster name or scheduler address", defaultClusterName)
+    .argument("[name]", watchedCluster)
     .option("--json", "print JSON to stdout")
-    .action((name: string, options) => actions.status(name, options));
+    .action((name: string | undefined, options) => actions.status(name, options));
   acme
     .command("top")
     .description("monitor a cluster live: progress, functions, failures, jobs, workers")
-    .argument("[name]", "cluster name or scheduler address", defaultClusterName)
+    .argument("[name]", watchedCluster)
     .option("--once", "print one snapshot to stdout and exit")
-    .action((name: string, options) => actions.top(name, options));
+    .action((name: string | undefined, options) => actions.top(name, options));
   acme
     .command("connect")
     .description("open an ssh tunnel to a cluster on another machine, until Ctrl-C")

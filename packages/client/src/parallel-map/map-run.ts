@@ -113,6 +113,7 @@ export class MapRun<R, O extends Output = "files">
     this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
       verbose: options.verbose,
+      isShell: options.advice === "shell",
     });
   }
 

@@ -216,7 +216,7 @@ export class RunCalls {
     const text = this.usages.draws.warning(id, randomStates);
     if (text === undefined) return;
     this.#told.add("draws");
-    this.#printer.say(text, "WARNING");
+    this.#printer.warnOfResults(text);
   }
 
   /** Calls were read from the inputs; some of them may be done since an earlier session. */

@@ -33,6 +33,7 @@ export class RunPrinter {
   readonly #prints: boolean;
   /** false: only what is odd; true: also what calls write. */
   readonly #verbose: boolean | undefined;
+  readonly #isShell: boolean;
   /** Gets everything that is said, printed or not. */
   log: LogFile | undefined;
   #bar: ProgressBar | undefined;
@@ -41,12 +42,17 @@ export class RunPrinter {
   constructor(
     name: string,
     report: MapReport,
-    how: { readonly prints: boolean; readonly verbose?: boolean | undefined },
+    how: {
+      readonly prints: boolean;
+      readonly verbose?: boolean | undefined;
+      readonly isShell?: boolean;
+    },
   ) {
     this.#name = name;
     this.#report = report;
     this.#prints = how.prints;
     this.#verbose = how.verbose;
+    this.#isShell = how.isShell ?? false;
   }
 
   say(text: string, level: LogLevel = "INFO"): void {
@@ -55,6 +61,14 @@ export class RunPrinter {
     if (!this.#prints || isQuiet) return;
     this.#bar?.clear();
     tell(text);
+  }
+
+  /** Results are probably not what was meant. Like a warning of inputs, `--quiet` does not hide it. */
+  warnOfResults(text: string): void {
+    this.log?.line("WARNING", text);
+    if (!this.#prints && !this.#isShell) return;
+    this.#bar?.clear();
+    tell(`WARNING: ${text}`);
   }
 
   /** The same estimate, with a word before and after it; undefined if calls cannot be tried here. */

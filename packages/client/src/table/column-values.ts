@@ -195,9 +195,20 @@ function tellOfText(column: ColumnPlace, reader: TableReader): void {
   const areIds = others.every((row) => /^\d+$/.test(cellOf(row)));
   const [first = others[0]] = words;
   if (first === undefined || words.length > given.length / 2 || areIds) return;
-  const advice = words.length > 0 ? "" : ". Save it as plain numbers, such as -1250.5";
+  const advice =
+    words.length > 0 ? mixedAdvice(column, reader) : ". Save it as plain numbers, such as -1250.5";
   const where = `line ${first.line} says ${JSON.stringify(cellOf(first))}`;
   tell(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
+}
+
+/** A column has one type, but a parameter such as `max_features` takes both words and numbers. */
+function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
+  if (advice !== "shell") return "";
+  const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";
+  return (
+    ". Correct that cell; or, to mix numbers and text, give the rows as JSON Lines " +
+    `(--input rows.jsonl#rows) or the values as a list (--input ${input}=auto,0.5)`
+  );
 }
 
 /** Warns if the last row seems to sum up the others. */
