@@ -1,10 +1,9 @@
 // What is typed for a Python function is what it gets: a seeded comparison with a plain loop over the same
-// text, read by `ast.literal_eval` or `json`. And what becomes of runs from before floats were kept.
+// text, read by `ast.literal_eval` or `json`.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { each, ParallelMap, python } from "@acme/client";
 import fc from "fast-check";
 import { afterAll, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
@@ -106,51 +105,4 @@ it("gives a mapped function the values and types of a plain loop", async (contex
   const back = (row: Record<string, number>) => [row.listed_back! + 0, row.entry_back! + 0];
   expect(rows.map(back)).toEqual(expected.map(back));
   expect(run(tableTypes, [`${listed}`], table).trim()).toBe("True");
-});
-
-it("keeps the ints of an earlier run on resume, and corrects them on update", async (context) => {
-  const executable = pythonFor(context);
-  write(
-    "kinds.py",
-    "import os\ndef kind(x, y):\n    open('calls.txt', 'a').write(f'{x}\\n')\n" +
-      "    assert x != 2 or os.path.exists('go')\n    return {'kind': type(x).__name__}\n",
-  );
-  // What earlier versions made of x=0.5,1.0,2.0.
-  const earlier = new ParallelMap(python(join(folder, "kinds.py:kind")), {
-    x: each([0.5, 1, 2]),
-    y: each([1, 2, 3]),
-  });
-  const cwd = process.cwd();
-  process.chdir(folder);
-  try {
-    await earlier.compute({
-      outputDir: "kinds",
-      python: executable,
-      debug: true,
-      onError: "continue",
-    });
-  } catch (error) {
-    expect(String(error)).toContain("AssertionError");
-  } finally {
-    process.chdir(cwd);
-  }
-  write("go", "");
-  write("calls.txt", "");
-  const map = (x: string, ...more: string[]) =>
-    acme.run(
-      ...["map", "kinds.py#kind", "-i", `x=${x}`, "-i", "y=1:4", "-o", "kinds"],
-      ...["--python", executable, "--local", "-w", "1", ...more],
-    );
-  const kinds = async () => (await acme.table("kinds")).map(({ kind }) => kind);
-
-  const resumed = await map("0.5,1.0,2.0");
-  expect([resumed.exitCode, resumed.stderr]).toEqual([0, expect.stringContaining("--update")]);
-  expect(await kinds()).toEqual(["float", "int", "int"]);
-  expect((await map("0.5,1.0,2.0", "--update")).exitCode).toBe(0);
-  expect(await kinds()).toEqual(["float", "float", "float"]);
-  expect(acme.lines("calls.txt").sort()).toEqual(["1.0", "2", "2.0"]);
-  expect((await acme.run("results", "kinds", "--table")).stdout).toMatch(/^\d,1\.0,2,float,/m);
-  // From now on a type is part of the inputs.
-  expect((await acme.run("resume", "kinds")).exitCode).toBe(0);
-  expect((await map("0.5,1,2")).stderr).toContain("2 new inputs");
 });

@@ -11,6 +11,8 @@ const files = [
   "named-inputs",
   "result-columns",
   "typed-values",
+  "earlier-floats",
+  "exact-values",
 ];
 
 export async function testFunctionsOn(release: string): Promise<void> {
