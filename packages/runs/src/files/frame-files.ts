@@ -109,3 +109,4 @@ export function readFrames(path: string): Uint8Array[] {
   const file = readStart(path);
   return locateFrames(file).map((frame) => readPart(file, frame));
 }
+

@@ -319,7 +319,9 @@ export async function describeResult(
 /** Outputs that are in files of their own, of which the attributes tell. */
 function apartIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
   const named = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
-  return named.length === 0 ? {} : { apart: named.map(([, file]) => String(file)) };
+  // Somebody else may have written the file, and a path in it would lead out of the folder.
+  const apart = named.map(([, file]) => file).filter(isFileName);
+  return apart.length === 0 ? {} : { apart };
 }
 
 /** What is known of the arrays of a result. */
@@ -399,3 +401,8 @@ interface FileSum {
   readonly bytes: number;
   readonly crc32: number;
 }
+
+/** Whether a value is the name of a file, and no path. */
+export const isFileName = (name: unknown): name is string =>
+  typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";
+

@@ -1,6 +1,7 @@
 // Everything that is known of the run folders of earlier versions (schemas 1 and 2). Their records are
 // translated as they are read; a folder becomes schema 3 only when a map's plan for it is accepted.
 import { basename, resolve } from "node:path";
+import { boundArgument, formerCodeHash } from "@acme/serialize";
 import type { FileEntries, FileStamp, FileVersion } from "../core/file-versions.js";
 import type { StorageRules } from "../files/result-values.js";
 import type { RunPlace } from "./project-move.js";
@@ -67,3 +68,10 @@ export function rulesAsBegun(rules: StorageRules, { resultDtype }: RunFile): Sto
 /** Earlier versions left objects out of a container that holds all other results. */
 export const lacksFields = (hasFields: boolean, payloadNames: readonly string[]): boolean =>
   !hasFields && payloadNames.some((name) => /\.(?:msgpack|pickle)$/.test(name));
+
+/** What the first version recorded of a function: a hash without the modules that it imports. */
+export const olderCodeHash = (frames: readonly Uint8Array[]): string | undefined => formerCodeHash(frames);
+
+/** Earlier versions packed a command as a function of their own installation, bound to these frames. */
+export const olderCommandFrames = (frames: readonly Uint8Array[]): readonly Uint8Array[] | undefined =>
+  boundArgument(frames, "runCommand");

@@ -5,10 +5,6 @@ import { join } from "node:path";
 import { RunFolderLinkError } from "../errors.js";
 import { mainRecords, type RunPaths } from "./run-paths.js";
 
-/** Whether a value is the name of a file, and no path. */
-export const isFileName = (name: unknown): name is string =>
-  typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";
-
 /** Whether a value can be the number of a call or of a revision, which become parts of paths. */
 export const isCount = (value: unknown): boolean =>
   Number.isSafeInteger(value) && (value as number) >= 0;

@@ -2,6 +2,7 @@
 // its texts are kept from being taken for formulas or numbers. Reads and writes no files.
 import { isMissingText } from "@acme/config";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { jsonText } from "../inputs/json-text.js";
 
 /** The first column, and the last ones. */
 export const callColumn = "call";
@@ -30,23 +31,6 @@ export function rowLine(
   if (format !== "jsonl") return `${cells.map(cellText).join(format === "csv" ? "," : "\t")}\n`;
   const fields = cells.map((cell, k) => `${JSON.stringify(columns[k])}:${jsonText(cell)}`);
   return `{${fields.join(",")}}\n`;
-}
-
-/**
- * Plain data as JSON, in which Python's whole floats stay floats. JSON has no NaN, which becomes null,
- * and no infinity, which becomes a number that is too large for every reader.
- */
-export function jsonText(value: unknown): string {
-  if (typeof value === "bigint") return String(value);
-  if (isWholeFloat(value)) return floatText(value);
-  if (value === Number.POSITIVE_INFINITY) return "1e999";
-  if (value === Number.NEGATIVE_INFINITY) return "-1e999";
-  if (Array.isArray(value)) return `[${value.map(jsonText).join(",")}]`;
-  if (!isPlainObject(value)) return JSON.stringify(value) ?? "null";
-  const fields = Object.entries(value)
-    .filter(([, field]) => field !== undefined)
-    .map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field)}`);
-  return `{${fields.join(",")}}`;
 }
 
 function cellText(cell: unknown): string {

@@ -258,7 +258,7 @@ export class RunCalls {
     if (text === undefined) return;
     this.#told.add("draws");
     this.#folder?.warn(text);
-    this.#printer.say(text, "WARNING");
+    this.#printer.warnOfResults(text);
   }
 
   /** Calls were read from the inputs; some of them may be done since an earlier session. */

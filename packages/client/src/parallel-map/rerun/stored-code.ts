@@ -31,7 +31,7 @@ export interface Code {
   /** Of what it does: its place in its file may change. */
   readonly hash: string;
   /** What records have that are older than hashes of imported modules. */
-  readonly formerHash?: string;
+  readonly formerHash?: string | undefined;
   readonly frames: Frames;
 }
 
@@ -63,7 +63,7 @@ async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
 
 const codeOf = (frames: Frames): Code => ({
   hash: codeHash(frames),
-  formerHash: formerCodeHash(frames),
+  formerHash: olderCodeHash(frames),
   frames,
 });
 
@@ -82,8 +82,7 @@ async function readCode(
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
   const read = readFrames(codePath(paths, stored));
   const frames = relocate(read, import.meta.url, move);
-  // Earlier versions packed a command as a function of their own installation.
-  const bound = boundArgument(frames, "runCommand");
+  const bound = olderCommandFrames(frames);
   // Only data: comparing a map with a stored run must not execute anything of that run.
   const data = await dataIn(bound ?? frames);
   const command = bound ? (data as CommandSpec | undefined) : data?.command;

@@ -169,7 +169,7 @@ function otherStorage(
   throw new InputsChangedError(paths.records, why);
 }
 
-export const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
+const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
   options.ignore === undefined ? run.ignore : [options.ignore].flat();
 
 /** Whether the plan needs a revision of its own. */
