@@ -3,9 +3,12 @@
 
 /** In the order of the page. The first pattern that matches `package/path below src` counts. */
 const topics: readonly (readonly [title: string, files: RegExp])[] = [
-  ["Parallel maps", /^client\/(parallel-map\/(?!folder|results|detached)|provide-options)/],
-  ["Run folders and results", /^(client\/(parallel-map\/(folder|results)|table)|hdf5)\//],
-  ["Detached runs", /^client\/parallel-map\/detached\//],
+  ["Parallel maps", /^client\/(parallel-map\/(?!status|detached)|provide-options)/],
+  [
+    "Run folders and results",
+    /^(client\/(parallel-map\/status\/(describe-run|upkeep)|table\/)|(runs|hdf5)\/)/,
+  ],
+  ["Detached runs", /^client\/parallel-map\/(detached|status)\//],
   ["External programs", /^client\/command\//],
   ["Python functions and values", /^(client\/python|python)\//],
   ["Inside a task", /^client\/(task-context|in-task)/],

@@ -65,7 +65,10 @@ test("an edited script is another version, whose results are told from the old o
   await project.succeeds("resume", "out", "--accept-new-code");
   const { results, versions } = await readContainer(project.path("out/sh.h5"));
   expect([results.flat(), new Set(versions).size]).toEqual([[10, 200], 2]);
-  expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, outdated: [{ calls: [0] }] });
+  expect(await project.plan("resume", "out")).toMatchObject({
+    kept: 1,
+    outdated: [{ calls: [0] }],
+  });
   await project.succeeds("resume", "out", "--update");
   expect(await resultsOf(project)).toEqual([100, 200]);
 });

@@ -152,7 +152,8 @@ function addMap(acme: Command, actions: MapActions): void {
     patterns = [];
     return inputs.push({ text, isShared: false, morePatterns: patterns });
   };
-  const [input, types] = [noteInput(false), valueTypes.join(", ")];
+  const input = noteInput(false);
+  const types = valueTypes.join(", ");
   const map = acme
     .command("map")
     .description("run a function or program once per input, locally or on a cluster")

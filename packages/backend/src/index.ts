@@ -2,6 +2,14 @@
 // schedulers or workers.
 export { Backend, type Model } from "./backend.js";
 export { BroadcastValue } from "./broadcast-value.js";
-export * from "./errors.js";
+export {
+  BackendClosedError,
+  BackendInCallError,
+  BroadcastLostError,
+  RanksApartError,
+  RanksInUseError,
+  UnknownLauncherError,
+  WorldSizeError,
+} from "./errors.js";
 export { type BackendOptions, openBackend } from "./open-backend.js";
 export { ParallelData } from "./parallel-data.js";

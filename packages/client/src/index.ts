@@ -40,7 +40,22 @@ export {
   type RunJobs,
   registerClusterProvider,
 } from "./cluster-provider.js";
-export * from "./command/index.js";
+export {
+  CommandFailedError,
+  type CommandFunction,
+  CommandInputError,
+  type CommandOptions,
+  type CommandOutput,
+  CommandOutputError,
+  CommandStartError,
+  CommandTimeoutError,
+  type CommandValues,
+  command,
+  DeclaredFileError,
+  type DeclaredFilesOptions,
+  programLimits,
+  tinyglobby,
+} from "./command/index.js";
 export type { ClientLogEntry, FutureStatus } from "./core/index.js";
 export {
   type ComputeCallsOptions,
@@ -89,13 +104,113 @@ export type {
   SchedulerInfo,
 } from "./inspection.js";
 export { clientLimits } from "./limits.js";
-export * from "./parallel-map/index.js";
+export {
+  type CallArguments,
+  type CallDone,
+  type CallFailed,
+  CallKilledError,
+  type CallResult,
+  type CleanupOptions,
+  type CleanupReport,
+  ClosedRunError,
+  CodeChangedError,
+  type Computed,
+  type ComputeMapOptions,
+  type ComputeOnlyOptions,
+  type ContainerFields,
+  cancelRun,
+  cleanup,
+  consolidate,
+  coordinate,
+  type DetachedRun,
+  type DetachedStatus,
+  type DetachOptions,
+  DryRunDeclinedError,
+  type DryRunReport,
+  describeRun,
+  Each,
+  type EstimateOptions,
+  each,
+  type FailureRecord,
+  FolderNotSharedError,
+  Grid,
+  getTaskContext,
+  grid,
+  InputsChangedError,
+  type Lazy,
+  linspace,
+  MapError,
+  type MapEstimate,
+  type MapFailure,
+  type MapProgress,
+  type MapReport,
+  MapRun,
+  mapLimits,
+  NoResultError,
+  NoRunError,
+  type OnError,
+  type One,
+  OtherUsersRunError,
+  type Output,
+  OutputExistsError,
+  OutputFolderError,
+  ParallelMap,
+  type ResultRow,
+  type ResultShape,
+  ResultShapeError,
+  ResultValueError,
+  type ResumeOptions,
+  type ResumeRunOptions,
+  type RetryOptions,
+  type RunDescription,
+  RunDetachedError,
+  RunFolderLinkError,
+  RunFolderLostError,
+  RunInUseError,
+  type RunResults,
+  type RunTarget,
+  range,
+  readResults,
+  readSerialized,
+  recordLimits,
+  ScriptEditedError,
+  SerializedFileError,
+  Shared,
+  type StackedResults,
+  shared,
+  storedShellRun,
+  type TableFormat,
+  type TaskContext,
+  type TypedArray,
+  tidy,
+  tuple,
+  type UpdatePlan,
+  updateContainer,
+  type VerifyProblem,
+  type VerifyReport,
+  verify,
+  type WhichMap,
+  type WhichRun,
+  type Whole,
+  type WholeArguments,
+  waitForRun,
+  workingFolderOf,
+} from "./parallel-map/index.js";
 export type { CallNeeds, JobWish, KeptCluster, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";
 export type { ScatterOptions } from "./scatter.js";
-export * from "./shared/index.js";
+export {
+  Event,
+  Lock,
+  Queue,
+  type QueueOptions,
+  Semaphore,
+  type SemaphoreOptions,
+  type SharedValue,
+  Variable,
+} from "./shared/index.js";
 export type { WaitOptions } from "./shell/limited.js";
 export type { CallOptions } from "./shell/session.js";
 export {
@@ -109,4 +224,10 @@ export { usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 
-export * from "./wait.js";
+export {
+  asCompleted,
+  CompletionOrder,
+  type WaitForOptions,
+  type WaitResult,
+  wait,
+} from "./wait.js";

@@ -41,11 +41,23 @@ export {
 } from "./errors.js";
 export { type CommLimits, commLimits } from "./limits.js";
 export { listen, listenSomewhere } from "./listen.js";
-export * from "./local-address.js";
+export {
+  addressTowards,
+  InterfaceError,
+  interfaceAddress,
+  outwardAddress,
+} from "./local-address.js";
 export { ParkedReplies, type ParkedReply, RequestRefusedError } from "./parked-replies.js";
 export { RpcPool, type RpcPoolOptions, type RpcRequest } from "./rpc-pool.js";
 export { type ServeEnd, serve } from "./rpc-server.js";
-export type * from "./rpc-types.js";
+export type {
+  CallOptions,
+  RpcContext,
+  RpcHandler,
+  RpcHandlers,
+  RpcReply,
+  ServeOptions,
+} from "./rpc-types.js";
 export { plaintextWarning } from "./security.js";
 export { readSecurity, type SecurityFiles, SecurityFilesError } from "./security-files.js";
 export { Stream, type StreamOptions } from "./stream.js";

@@ -3,9 +3,42 @@
 
 export { type UnknownOption, unknownOption } from "@acme/runtime/text";
 export { Config } from "./config.js";
-export * from "./errors.js";
+export {
+  ConfigError,
+  type ConfigErrorCode,
+  type ConfigErrorOptions,
+  describeOrigin,
+  type Origin,
+} from "./errors.js";
 export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
-export { decodeText, decodePython, readPythonFile, readTextFile, type TextFile } from "./text-file.js";
-export * from "./text-values.js";
-export * from "./units.js";
+export {
+  decodePython,
+  decodeText,
+  readPythonFile,
+  readTextFile,
+  type TextFile,
+} from "./text-file.js";
+export {
+  convertText,
+  findSameNumber,
+  isMissingText,
+  looksLikeFalse,
+  looksLikeName,
+  looksLikePythonConstant,
+  parseInputNumber,
+  pythonNumber,
+  type TextValue,
+  type ValueType,
+  valueTypes,
+} from "./text-values.js";
+export {
+  formatBytes,
+  formatDuration,
+  formatStamp,
+  type ParseBytesOptions,
+  type ParseDurationOptions,
+  parseBytes,
+  parseDurationMs,
+  parseExactNumber,
+} from "./units.js";

@@ -1,6 +1,13 @@
 // Public API of this package; nothing else is reachable from outside.
 
-export * from "./access.js";
+export {
+  type Access,
+  accessByAddress,
+  accessByFile,
+  accessByName,
+  findClusterByAddress,
+  refuseUnlessEncrypted,
+} from "./access.js";
 export { type Certificates, makeCertificates, type Validity } from "./certificates.js";
 export { type ClaimOptions, claimClusterDirectory, type JobLife } from "./claim-directory.js";
 export {
@@ -19,9 +26,25 @@ export {
   removeContactFile,
   writeContactFile,
 } from "./contact-file.js";
-export * from "./dask-environment.js";
-export * from "./errors.js";
-export * from "./passing-cluster.js";
+export {
+  type CertificateFiles,
+  daskDashboardLink,
+  daskEnvironment,
+  pythonFolderEnvironment,
+} from "./dask-environment.js";
+export {
+  ClusterNameError,
+  ClusterNotFoundError,
+  ContactFileError,
+  CredentialsError,
+  LooseCredentialsError,
+  NoCredentialsError,
+} from "./errors.js";
+export {
+  createPassingCluster,
+  type PassingCluster,
+  removePassingCluster,
+} from "./passing-cluster.js";
 
 export { checkClusterName, clustersFolder, defaultClusterName, listClusters } from "./places.js";
 

@@ -50,8 +50,53 @@ export {
   isCompleteFile,
 } from "./inspect-file.js";
 export { RANK_MAX, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
-export * from "./ndarray.js";
-export * from "./publish-file.js";
+export {
+  type ArrayInput,
+  type AsArrayOptions,
+  asArray,
+  type NDArrayLike,
+  type Nested,
+} from "./ndarray.js";
+export {
+  PublishBatch,
+  type PublishBatchOptions,
+  type PublishedFile,
+  type PublishOptions,
+  publishBytes,
+  publishFile,
+  syncFolder,
+  writeFile,
+} from "./publish-file.js";
 export { arrayOfBytes, copyDataset, readDataset, readInto } from "./read-dataset.js";
 export { isTemporaryName } from "./temporary-files.js";
-export * from "./tree.js";
+export {
+  type Attributes,
+  type DatasetNode,
+  type DatasetOptions,
+  type Draft,
+  dataset,
+  type ExternalLinkNode,
+  externalLink,
+  type FileOptions,
+  type FilledGroupNode,
+  type FilledValue,
+  file,
+  filledGroup,
+  type GroupNode,
+  type GroupOptions,
+  group,
+  type Member,
+  type Members,
+  type RepeatedDatasetNode,
+  repeatedDataset,
+  type SoftLinkNode,
+  type StreamedDatasetNode,
+  type StreamedDatasetOptions,
+  softLink,
+  streamedDataset,
+  type VirtualDatasetNode,
+  type VirtualDatasetOptions,
+  type VirtualSource,
+  virtualDataset,
+  type WrittenGroupNode,
+} from "./tree.js";

@@ -3,9 +3,46 @@
 // These live in @acme/runtime, and stay here for programs written against earlier versions.
 export { tsxIn, unknownOption } from "@acme/runtime/text";
 export { checkOptions } from "./check-options.js";
-export * from "./errors.js";
-export * from "./frames.js";
-export * from "./ids.js";
+export {
+  AcmeError,
+  ArgumentError,
+  assert,
+  assertNever,
+  expectKind,
+  isAcmeError,
+  LimitError,
+  ProgramError,
+  type PythonException,
+  RemoteError,
+  UnserializableError,
+  UsageError,
+  valueOfFlag,
+  WireFormatError,
+  type WireFormatErrorOptions,
+  WorkersNotStartedError,
+  wrongArgument,
+} from "./errors.js";
+export {
+  FrameParser,
+  type FrameParserOptions,
+  frameHeader,
+  WsFrameAssembler,
+  wsFrameCount,
+} from "./frames.js";
+export {
+  type ClientId,
+  clientId,
+  jobOfWorker,
+  pythonWorkerPrefix,
+  type RunId,
+  runCounter,
+  runId,
+  runIncarnation,
+  type StimulusId,
+  stimulusId,
+  type WorkerAddress,
+  workerAddress,
+} from "./ids.js";
 export { keySplit, ownKey, type TaskKey, taskKey, type WireKey, wireKey } from "./key.js";
 export {
   broadcastBytesMax,
@@ -14,8 +51,21 @@ export {
   type WireLimits,
   wireLimits,
 } from "./limits.js";
-export * from "./map-keys.js";
-export * from "./messages/columns.js";
+export {
+  callOfKey,
+  internalKey,
+  interruptionsTopic,
+  isInternalKey,
+  mapKeyPrefix,
+  mapOfKey,
+} from "./map-keys.js";
+export {
+  type Columns,
+  computeTasks,
+  keysInMemory,
+  messagesInColumns,
+  tasksFinished,
+} from "./messages/columns.js";
 export {
   type ConstraintSpec,
   type NativeGraph,
@@ -23,7 +73,21 @@ export {
   outlineGraph,
   type TaskTemplate,
 } from "./messages/native-graph.js";
-export * from "./messages/requests.js";
+export {
+  acmeProtocol,
+  type ExtensionRequest,
+  extensionOps,
+  isOldDask,
+  type NannyRequest,
+  nannyRequest,
+  type OwnWorkers,
+  oldestDask,
+  type SchedulerRequest,
+  schedulerRequest,
+  type WorkerRequest,
+  withdrawableOps,
+  workerRequest,
+} from "./messages/requests.js";
 export { type MessageReader, type Shape, type UnknownOp, workerNameOf } from "./messages/schema.js";
 export {
   type ClientToScheduler,
@@ -43,7 +107,15 @@ export {
   workerToScheduler,
 } from "./messages/streams.js";
 export { type FromTeam, messageFromTeam, messageToTeam, type ToTeam } from "./messages/teams.js";
-export * from "./numpy.js";
+export {
+  decodeBytes,
+  decodeNumpy,
+  encodeBytes,
+  encodeNumpy,
+  isNumpy,
+  type NumpyArray,
+  type NumpyData,
+} from "./numpy.js";
 export { type PatchedBytes, patchBytes, patchedBytes } from "./patched-bytes.js";
 export {
   type CollectionPart,
@@ -61,6 +133,28 @@ export {
   Serialized,
   type ValuePart,
 } from "./payloads.js";
-export type * from "./python-side.js";
-export * from "./special-values.js";
-export * from "./wire-codec.js";
+export type {
+  DependencyRows,
+  PlacedShuffle,
+  ProgressWish,
+  SpecSlab,
+  SpreadPlugin,
+  UnfoldedGraph,
+  UnplacedShuffle,
+  UploadedFile,
+} from "./python-side.js";
+export {
+  LongValue,
+  type PackedPart,
+  plainNumber,
+  plainNumbers,
+  WholeFloat,
+  type WrittenPart,
+} from "./special-values.js";
+export {
+  decodeMessage,
+  encodeMessage,
+  packAhead,
+  type WireMap,
+  type WireValue,
+} from "./wire-codec.js";

@@ -8,9 +8,23 @@ export type {
   UnplacedShuffle,
   UploadedFile,
 } from "@acme/protocol";
-export * from "./errors.js";
+export {
+  PickleFormatError,
+  PythonCrashError,
+  PythonError,
+  PythonValueError,
+  RunSpecError,
+} from "./errors.js";
 export { type QuickGraph, quickUnfold } from "./graphs/quick-unfold.js";
-export * from "./graphs/unfold-question.js";
+export {
+  type FoldedGraph,
+  firstAnswers,
+  runFields,
+  thinGraph,
+  type UnfoldQuestion,
+  unfoldQuestion,
+  unfoldRequest,
+} from "./graphs/unfold-question.js";
 export {
   UnfoldedReader,
   type UnfoldFailure,
@@ -28,9 +42,18 @@ export {
   pyGlobal,
 } from "./pickle/nodes.js";
 export { readPickle } from "./pickle/read-pickle.js";
-export * from "./pickle/write-pickle.js";
+export {
+  type Pickle,
+  type PickleOptions,
+  PickleWriter,
+  writePickle,
+} from "./pickle/write-pickle.js";
 export { CallProcess, type PackagePlace, type ServedFunction } from "./processes/call-process.js";
-export * from "./processes/function-process.js";
+export {
+  FunctionProcess,
+  type FunctionProcessOptions,
+  type FunctionPython,
+} from "./processes/function-process.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {
   type PythonCallRules,
@@ -47,7 +70,7 @@ export {
   schedulerPickles,
   uploadedFile,
 } from "./scheduler-pickles.js";
-export * from "./shuffle.js";
+export { layoutFields, readLayout, standardWorkerPlugins } from "./shuffle.js";
 export { evaluateSpec, readSpecValue, type SpecSurroundings } from "./specs/evaluate-spec.js";
 export {
   type JsReference,
@@ -57,7 +80,13 @@ export {
   readRunSpec,
   type Spec,
 } from "./specs/run-spec.js";
-export * from "./specs/write-calls.js";
+export {
+  CallWriter,
+  KeywordArguments,
+  type PythonCalls,
+  type ReferenceOf,
+  type WrittenCall,
+} from "./specs/write-calls.js";
 export type { ArrayData, PythonArray } from "./values/arrays.js";
 export {
   exceptionPayload,

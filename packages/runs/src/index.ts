@@ -1,19 +1,19 @@
 // What the client needs of run folders; nothing else is reachable from outside.
 // Workers import the smaller `write.ts`.
 
-export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
 export {
-  type ContainerFields,
-  type LinkReason,
   beginContainer,
+  type ContainerFields,
   endContainer,
   fieldsIn,
   isCopied,
   isSafeView,
+  type LinkReason,
   linkResults,
   ownAttributes,
   removeCopied,
 } from "./container/container.js";
+export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
 export {
@@ -32,14 +32,14 @@ export {
 } from "./core/match-calls.js";
 export { Observations } from "./core/observations.js";
 export {
+  anyCall,
   type FilesLine,
   type ObservedLine,
   type PythonEnvironment,
-  anyCall,
 } from "./core/observed-lines.js";
-export { firstOf, planText, reasonTexts, updateText } from "./core/plan-text.js";
-export { type Plan, type PlanMap, type ResultFacts } from "./core/plan-types.js";
 export { plan } from "./core/plan.js";
+export { firstOf, planText, reasonTexts, updateText } from "./core/plan-text.js";
+export type { Plan, PlanMap, ResultFacts } from "./core/plan-types.js";
 export {
   NoResultError,
   NoRunError,
@@ -56,57 +56,65 @@ export {
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
 export {
+  describeResult,
+  holdsNothing,
   ResultFiles,
   type ResultOrigin,
   type StorePlace,
   type WrittenResult,
-  describeResult,
-  holdsNothing,
 } from "./files/result-files.js";
 export {
+  checkDims,
   type FileOutputKind,
   type ResultShape,
-  type StorageRules,
-  checkDims,
   resultDtype,
   resultLayout,
+  type StorageRules,
   tuple,
 } from "./files/result-values.js";
 export { type StackedResults, stackValues } from "./files/stacked-arrays.js";
 export { argumentsRecord, argumentsText, wholeArgumentsText } from "./inputs/arguments-text.js";
-export { type ArgumentSource, type CallLayout, assembleArguments } from "./inputs/call-layout.js";
+export { type ArgumentSource, assembleArguments, type CallLayout } from "./inputs/call-layout.js";
 export {
-  TakenArguments,
-  type TakenEntries,
   argumentColumns,
   plainEntries,
+  TakenArguments,
+  type TakenEntries,
   takenColumns,
 } from "./inputs/given-arguments.js";
+export { jsonText } from "./inputs/json-text.js";
 export { recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {
-  type RunTarget,
-  type WhichRun,
   findRun,
   folderOf,
   holdsSeveral,
   nameText,
+  type RunTarget,
+  type WhichRun,
 } from "./records/find-run.js";
-export { type CallFacts, type FailedEntry, Journal, entryIn } from "./records/journal.js";
-export { currentSchema, isOlderRun, migratedRun, rulesAsBegun } from "./records/migration.js";
+export { type CallFacts, entryIn, type FailedEntry, Journal } from "./records/journal.js";
+export {
+  currentSchema,
+  isOlderRun,
+  migratedRun,
+  olderCodeHash,
+  olderCommandFrames,
+  rulesAsBegun,
+} from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export {
-  type Move,
   isSameProject,
+  type Move,
   moveBetween,
   placeOf,
   workingFolder,
 } from "./records/project-move.js";
 export {
-  type SessionFacts,
-  type SessionStart,
   earlierAttributes,
   provenanceAttributes,
+  type SessionFacts,
+  type SessionStart,
   sessionStart,
   sessionsIn,
   writeProvenance,
@@ -121,15 +129,9 @@ export {
   warningsOf,
   writeRunFile,
 } from "./records/run-description.js";
+export type { CodeVersion, KnownRun, RunFile, RunWarning } from "./records/run-file.js";
+export { FolderWatch, isOwned, OwnerToken, ownerOf, releaseDead } from "./records/run-owner.js";
 export {
-  type CodeVersion,
-  type KnownRun,
-  type RunFile,
-  type RunWarning,
-} from "./records/run-file.js";
-export { FolderWatch, OwnerToken, isOwned, ownerOf, releaseDead } from "./records/run-owner.js";
-export {
-  type RunPaths,
   codePath,
   discardRunFolder,
   fileNameOf,
@@ -138,6 +140,7 @@ export {
   mainRecords,
   makeRunFolder,
   namesIn,
+  type RunPaths,
   removeIfEmpty,
   removeTemporaries,
   runPaths,
@@ -145,23 +148,23 @@ export {
 export { entryAt, isLink, refuseLinks } from "./records/run-trust.js";
 export {
   type EncodedInputs,
-  type InputsReading,
   encodeInputs,
   givenArguments,
+  type InputsReading,
   readInputs,
   readTaken,
   recordColumns,
   refOf,
 } from "./records/stored-inputs.js";
-export { type Source, readSource, storedSource } from "./records/stored-sources.js";
+export { readSource, type Source, storedSource } from "./records/stored-sources.js";
 export { type CallUsage, type MeasuredCall, UsageColumns } from "./records/usage-columns.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
-export { type CallState, RunState, type StoredResult, callsIn } from "./state/run-state.js";
+export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
 export { columnNames } from "./table/column-names.js";
 export { type ResultRow, type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
-export { type TableFormat, isResultsTable, jsonText, unescaped } from "./table/results-table.js";
+export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export {
   type CleanupOptions,

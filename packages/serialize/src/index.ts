@@ -1,7 +1,17 @@
 // Public API of this package; nothing else is reachable from outside.
 export { RemoteError } from "@acme/protocol";
 export { type DecodedCall, decodeCall, getReadyToCall } from "./calls/decode-call.js";
-export * from "./calls/encode-call.js";
+export {
+  type CallTemplate,
+  type EncodedTemplate,
+  encodeItems,
+  encodePrimitive,
+  encodeTemplate,
+  encodeValue,
+  encodeValues,
+  Item,
+  item,
+} from "./calls/encode-call.js";
 
 export { decodeError, encodeError } from "./calls/errors.js";
 export { Snapshot } from "./calls/snapshot.js";

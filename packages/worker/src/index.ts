@@ -4,4 +4,9 @@
 export { WorkFolderError } from "./shell/machine.js";
 export { RegistrationError, SchedulerLostError } from "./shell/scheduler-link.js";
 export type { WorkerServerOptions } from "./shell/worker-options.js";
-export * from "./shell/worker-server.js";
+export {
+  startWorker,
+  type WorkerEnd,
+  type WorkerHooks,
+  type WorkerServer,
+} from "./shell/worker-server.js";

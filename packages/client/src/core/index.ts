@@ -3,5 +3,23 @@
 export { GcTrigger } from "./gc-trigger.js";
 /** @deprecated Use `GatherRequest`. */
 export type { GatherRequest as GatherOrder } from "./state.js";
-export * from "./state.js";
+export {
+  type ClientEvent,
+  type ClientLogEntry,
+  ClientOutbox,
+  ClientState,
+  type Delivered,
+  type FutureEntry,
+  type FutureStatus,
+  type GatherRequest,
+  type Link,
+  newEntry,
+  newOutbox,
+  newState,
+  type RemoteBytes,
+  type SentGraph,
+  type Settled,
+  type Turn,
+  validate,
+} from "./state.js";
 export { step } from "./step.js";

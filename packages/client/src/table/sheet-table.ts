@@ -60,7 +60,8 @@ function gridOf(given: readonly SheetCell[], file: string): Grid {
 
 /** The index of the first of the ascending numbers that is at least `least`. */
 function firstFrom(numbers: readonly number[], least: number): number {
-  let [low, high] = [0, numbers.length];
+  let low = 0;
+  let high = numbers.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if ((numbers[middle] as number) < least) low = middle + 1;
@@ -73,8 +74,10 @@ function firstFrom(numbers: readonly number[], least: number): number {
 function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: string): void {
   let filled = 0;
   for (const [first, last] of merges) {
-    const [top, bottom] = [firstFrom(rows, first.row), firstFrom(rows, last.row + 1)];
-    const [left, right] = [firstFrom(columns, first.column), firstFrom(columns, last.column + 1)];
+    const top = firstFrom(rows, first.row);
+    const bottom = firstFrom(rows, last.row + 1);
+    const left = firstFrom(columns, first.column);
+    const right = firstFrom(columns, last.column + 1);
     const cell = cells[top]?.[left];
     if (cell?.row !== first.row || cell.column !== first.column) continue;
     if (top === 0 && right - left > 1) {

@@ -45,8 +45,13 @@ const pauseSeconds = 30;
 
 export class StreamBars {
   told: Told = {
-    ...{ startMs: 0, resolutionMs: 1, leftOut: 0 },
-    ...{ functions: [], submitters: [], lanes: [], spent: [] },
+    startMs: 0,
+    resolutionMs: 1,
+    leftOut: 0,
+    functions: [],
+    submitters: [],
+    lanes: [],
+    spent: [],
   };
   /** Beginning of the first bar, and end of the latest. */
   firstMs = 0;

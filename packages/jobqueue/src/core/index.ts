@@ -1,7 +1,20 @@
 // The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
 
-export * from "./limits.js";
-export * from "./outbox.js";
+export { type AdaptRules, adaptDefaults, type ReconcileLimits, reconcileLimits } from "./limits.js";
+export {
+  type ErrorCode,
+  type Forecast,
+  type JobReport,
+  type Notification,
+  newOutbox,
+  type Phase,
+  type ReconcileEvent,
+  ReconcileOutbox,
+  type RequestId,
+  type SubmitFailure,
+  type Untaken,
+  type WorkerSight,
+} from "./outbox.js";
 export * as view from "./state.js";
 export { newState, type ReconcileState, slotName } from "./state.js";
 export { step } from "./step.js";

@@ -79,7 +79,11 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
   const { options, directives } = jobOptionsFor("slurm", wish);
   return {
-    ...{ nWorkers: workersFor(wish), partition, timeout, interactive, ...options },
+    nWorkers: workersFor(wish),
+    partition,
+    timeout,
+    interactive,
+    ...options,
     ...(directives.length > 0 && { jobExtraDirectives: directives }),
     ...(wish.isTrial && { nWorkersStartup: 0 }),
     memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,

@@ -59,8 +59,15 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
     const ended = Promise.race([scheduler.ended, endOf(application)]);
     const tag = `acme:${directory.name}`;
     return {
-      ...{ driver: spark, commands: application.session, watchdog: watchOf(application) },
-      ...{ job, tag, script: scriptOf(job, tag), options, directory, ownLogs: logs },
+      driver: spark,
+      commands: application.session,
+      watchdog: watchOf(application),
+      job,
+      tag,
+      script: scriptOf(job, tag),
+      options,
+      directory,
+      ownLogs: logs,
       security: options.security === false ? undefined : directory.security,
       scheduler: { ...scheduler, ended },
       adopted: null,

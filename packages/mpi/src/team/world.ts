@@ -39,7 +39,11 @@ export async function joinWorld(member: WorldMember): Promise<void> {
         scheduler,
         security,
         options: {
-          ...{ name, host, memoryLimitBytes: null, localDirectory: null, logLevel: "error" },
+          name,
+          host,
+          memoryLimitBytes: null,
+          localDirectory: null,
+          logLevel: "error",
           launcher: startedBy[launcher.kind],
         },
         onReady: () => {},

@@ -102,7 +102,9 @@ export class CallProcess {
   constructor({ executable, cwd, env, onOutput }: CallProcessOptions) {
     this.#executable = executable;
     this.#child = new PythonChild({
-      ...{ executable, env, group: { cwd } },
+      executable,
+      env,
+      group: { cwd },
       onSaid: (bytes) => {
         this.#printedBytes += bytes.byteLength;
         onOutput(bytes);

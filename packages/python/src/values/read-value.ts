@@ -63,8 +63,11 @@ export function readPythonException(
   if (!(node instanceof PyObject)) {
     const message = typeof node === "string" ? node : "an exception that cannot be read here";
     return new PythonException({
-      ...{ module: "builtins", name: "Exception", args: [message] },
-      ...{ traceback: text, notes: [] },
+      module: "builtins",
+      name: "Exception",
+      args: [message],
+      traceback: text,
+      notes: [],
     });
   }
   const payload = exception instanceof Uint8Array ? undefined : exception;

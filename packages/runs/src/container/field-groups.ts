@@ -33,7 +33,8 @@ export function addFieldGroups(
   { dimension, completed }: CallAxis,
 ): string[] {
   const inRoot = new Set(root.keys());
-  const [results, present] = [new Map<string, Member>(), new Map<string, Member>()];
+  const results = new Map<string, Member>();
+  const present = new Map<string, Member>();
   const paths = columns.map(({ path }) => path);
   for (const [k, name] of fieldNames(paths, datasetName).entries()) {
     const { path, cells: sparse } = columns[k] as FieldColumn;

@@ -185,7 +185,8 @@ export class Fingerprints {
     if (before === undefined || !this.#differs(listing, before)) return undefined;
     if (kind === "needed") return { path: listing, isStrict: true };
     const folder = listing.slice(0, -1);
-    const [then, now] = [new Set(before.names), new Set(this.#facts.present.get(listing)?.names)];
+    const then = new Set(before.names);
+    const now = new Set(this.#facts.present.get(listing)?.names);
     const counts = (name: string) => this.counts(folder + name, group);
     // A folder that was made for the outputs is no input, whatever else is put there later.
     if (![...then].some(counts) && group.files.some((one) => this.isOutput(one))) return undefined;

@@ -32,12 +32,6 @@ export function otherTaskId(calls: CallList, position: number): { readonly taskI
   return taskId === position ? {} : { taskId };
 }
 
-/** Those entries whose calls are among the inputs, by their positions. */
-export function byPosition<T>({ ids }: CallList, byId: ReadonlyMap<number, T>): Map<number, T> {
-  if (ids === undefined) return new Map(byId);
-  return new Map(ids.flatMap((id, at) => (byId.has(id) ? [[at, byId.get(id) as T] as const] : [])));
-}
-
 /** The calls of the run before. */
 export interface EarlierCalls extends CallList {
   readonly keys: readonly string[];

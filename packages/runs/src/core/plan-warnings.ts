@@ -2,8 +2,8 @@
 // Reads no files.
 import { getOrInsert } from "@acme/runtime/values";
 import type { PythonEnvironment } from "./observed-lines.js";
-import type { CallsByReason, PlanMap } from "./plan-types.js";
 import { firstOf, reasonTexts } from "./plan-text.js";
+import type { CallsByReason, PlanMap } from "./plan-types.js";
 
 interface Doubts {
   /** Results that are kept although something has changed. */

@@ -211,7 +211,8 @@ class Planner {
     for (const [group, isPending] of this.#groups) {
       const paths = group.files.filter((path) => this.#files.counts(path, group));
       for (const path of group.listing === undefined ? paths : [...paths, group.listing]) {
-        const [latest, now] = [files.table.latest(path), files.present.get(path)];
+        const latest = files.table.latest(path);
+        const now = files.present.get(path);
         if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
         // A named file that came after its calls had ended was probably written by them.
         const isFirst =

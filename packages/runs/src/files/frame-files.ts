@@ -109,4 +109,3 @@ export function readFrames(path: string): Uint8Array[] {
   const file = readStart(path);
   return locateFrames(file).map((frame) => readPart(file, frame));
 }
-

@@ -364,7 +364,7 @@ export const payloadFile = (name: string, index: number, extension = "h5"): stri
   `${name}_${index}.${extension}`;
 
 /** `f_3.result_1.msgpack`: an output of call 3 that HDF5 cannot hold, beside the file of the others. */
-export const outputFile = (name: string, index: number, output: number): string =>
+const outputFile = (name: string, index: number, output: number): string =>
   `${name}_${index}.result_${output}.msgpack`;
 
 /** The outputs that are in such files, as attributes tell of them: `{ result_1: "f_3.result_1.msgpack" }`. */
@@ -405,4 +405,3 @@ interface FileSum {
 /** Whether a value is the name of a file, and no path. */
 export const isFileName = (name: unknown): name is string =>
   typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";
-

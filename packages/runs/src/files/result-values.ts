@@ -258,7 +258,8 @@ function outputsOf(value: unknown, layout: ResultLayout | null): readonly unknow
   if (layout === null) return value.every(isPlain) ? [value] : value;
   // A list is a list of outputs, as in ACME, unless only the list as a whole can fill the slot.
   const rank = layout.slot.length;
-  const [whole, first] = [shapeOf(value), shapeOf(value[0])];
+  const whole = shapeOf(value);
+  const first = shapeOf(value[0]);
   const isFlat = ([count, ...more]: readonly number[]) =>
     count !== undefined && more.length === 0 && filledSlot(layout, count) !== undefined;
   if (first.length !== rank && whole.length === rank) {

@@ -114,7 +114,8 @@ export function stackedElements(layout: ResultLayout, sources: ElementSources): 
 /** Results hardly ever differ in type; where they do, what is read is converted each time. */
 function inType(source: ElementSource, dtype: string): ElementSource {
   if (source.dtype === dtype) return source;
-  const [from, to] = [missingElement(source.dtype).length, missingElement(dtype).length];
+  const from = missingElement(source.dtype).length;
+  const to = missingElement(dtype).length;
   const converted = (bytes: Uint8Array): Uint8Array => {
     if (textWidth(source.dtype) !== undefined) return inWiderFields(bytes, from, to);
     if (textWidth(dtype) !== undefined) return writtenOut(bytes, source.dtype, to);
@@ -187,10 +188,12 @@ function* interleaved(sources: ElementSources, plan: Plan) {
     outer,
     Math.max(1, Math.floor(storageLimits.stackBytes / (count * rowBytes))),
   );
-  const [own, out] = [new Uint8Array(rows * rowBytes), new Uint8Array(rows * count * rowBytes)];
+  const own = new Uint8Array(rows * rowBytes);
+  const out = new Uint8Array(rows * count * rowBytes);
   // With the calls as the last dimension a row is one element, too little for a call of `set`.
   const Unit = rowBytes % 4 === 0 ? Uint32Array : Uint8Array;
-  const [given, target] = [new Unit(own.buffer), new Unit(out.buffer)];
+  const given = new Unit(own.buffer);
+  const target = new Unit(out.buffer);
   const width = rowBytes / Unit.BYTES_PER_ELEMENT;
   for (let from = 0; from < outer; from += rows) {
     const taken = Math.min(rows, outer - from);

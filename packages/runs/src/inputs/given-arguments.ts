@@ -19,10 +19,10 @@ import { shortenEnd } from "@acme/runtime/text";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { inFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
-import { jsonText } from "./json-text.js";
 import { argumentsText, isLittle } from "./arguments-text.js";
 import type { ArgumentSource, CallInputs } from "./call-layout.js";
 import { areLazy, rawNumber } from "./call-layout.js";
+import { jsonText } from "./json-text.js";
 
 /** One argument of all calls. */
 export interface ArgumentColumn {

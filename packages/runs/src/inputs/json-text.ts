@@ -18,4 +18,3 @@ export function jsonText(value: unknown): string {
     .map(([name, field]) => `${JSON.stringify(name)}:${jsonText(field)}`);
   return `{${fields.join(",")}}`;
 }
-

@@ -10,10 +10,10 @@ import {
   type FileVersion,
 } from "../core/file-versions.js";
 import { NoRunError, systemCodeOf } from "../errors.js";
+import { isFileName } from "../files/result-files.js";
 import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
 import type { KnownRun } from "./run-file.js";
-import { isFileName } from "./run-trust.js";
 
 /** What workers need to know of files, also those that a later coordinator starts. */
 export interface WatchedFiles {

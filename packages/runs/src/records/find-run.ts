@@ -5,8 +5,8 @@ import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
 import type { Reader } from "@acme/runtime/text";
 import { NoRunError, systemCodeOf } from "../errors.js";
-import { type KnownRun } from "./run-file.js";
 import { knownRun, readRunFile } from "./run-description.js";
+import type { KnownRun } from "./run-file.js";
 import { givenFolder, guestIn, mainRecords, runPaths } from "./run-paths.js";
 
 /** A run, given as its folder or as the map that computed it. */

@@ -4,9 +4,10 @@
 import { writeSync } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import type { WrittenResult } from "../files/result-files.js";
+import { isFileName } from "../files/result-files.js";
 import { recordLimits } from "../limits.js";
 import type { OutdatedEntry } from "./migration.js";
-import { isCount, isFileName } from "./run-trust.js";
+import { isCount } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";
 
 /** Where and how one call ran; all that is known of it. */
@@ -110,7 +111,8 @@ export class Journal {
   /** What became of the calls of this session, and where they ran. */
   get summary() {
     const { computed, failed, ms, hosts, jobs } = this.#added;
-    const [hostNames, jobIds] = [[...hosts].sort(), [...jobs].sort()];
+    const hostNames = [...hosts].sort();
+    const jobIds = [...jobs].sort();
     return { computed, failed, computeSeconds: ms / 1_000, hosts: hostNames, jobIds };
   }
 

@@ -70,8 +70,10 @@ export const lacksFields = (hasFields: boolean, payloadNames: readonly string[])
   !hasFields && payloadNames.some((name) => /\.(?:msgpack|pickle)$/.test(name));
 
 /** What the first version recorded of a function: a hash without the modules that it imports. */
-export const olderCodeHash = (frames: readonly Uint8Array[]): string | undefined => formerCodeHash(frames);
+export const olderCodeHash = (frames: readonly Uint8Array[]): string | undefined =>
+  formerCodeHash(frames);
 
 /** Earlier versions packed a command as a function of their own installation, bound to these frames. */
-export const olderCommandFrames = (frames: readonly Uint8Array[]): readonly Uint8Array[] | undefined =>
-  boundArgument(frames, "runCommand");
+export const olderCommandFrames = (
+  frames: readonly Uint8Array[],
+): readonly Uint8Array[] | undefined => boundArgument(frames, "runCommand");

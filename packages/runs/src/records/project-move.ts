@@ -57,7 +57,8 @@ export type Move = (text: string) => string;
  */
 export function moveBetween(from: string | undefined, to: string): Move | undefined {
   if (from === undefined || from === to) return undefined;
-  let [oldTop, newTop] = [from, to];
+  let oldTop = from;
+  let newTop = to;
   while (basename(oldTop) === basename(newTop))
     [oldTop, newTop] = [dirname(oldTop), dirname(newTop)];
   const movePath = (path: string): string => {

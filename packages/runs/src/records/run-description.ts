@@ -7,11 +7,12 @@ import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
 import { NoRunError, systemCodeOf } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
+import { isFileName } from "../files/result-files.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
 import { firstPlace, isReadableSchema } from "./migration.js";
-import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
 import type { KnownRun, RunFile } from "./run-file.js";
-import { isCount, isFileName } from "./run-trust.js";
+import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
+import { isCount } from "./run-trust.js";
 
 /** @param isGuest - another function was in the folder first @throws NoRunError */
 export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<KnownRun> {
@@ -90,7 +91,8 @@ export async function recordedName(
   fn: { readonly name: string },
   runFolder: string,
 ): Promise<string> {
-  const [usual, former] = [fileNameOf(fn), plainFileNameOf(fn)];
+  const usual = fileNameOf(fn);
+  const former = plainFileNameOf(fn);
   const title = fn.name || "anonymous";
   // What is wrong with the folder is told by whoever makes the run.
   const read = (name: string, isGuest: boolean) =>

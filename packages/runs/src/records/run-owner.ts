@@ -227,7 +227,8 @@ async function spokeLately(
   const probe = join(folder, `.probe.${process.pid}.${randomUUID()}.tmp`);
   try {
     await (await open(probe, "wx")).close();
-    const [now, then] = [await stat(probe), await stat(path)];
+    const now = await stat(probe);
+    const then = await stat(path);
     return now.mtimeMs - then.mtimeMs < recordLimits.silentMs;
   } catch (error) {
     if (systemCodeOf(error) === "ENOENT") return false;

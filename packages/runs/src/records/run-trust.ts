@@ -40,7 +40,8 @@ function linkInRun(paths: RunPaths): string | undefined {
   const inRecords = [...new Set([main, records, logs, paths.observed, paths.sources])].flatMap(
     (one) => linksIn(one),
   );
-  const [log, staging] = [linksIn(folder, `ACME_${name}_`), linksIn(payload, `.${name}.next-`)];
+  const log = linksIn(folder, `ACME_${name}_`);
+  const staging = linksIn(payload, `.${name}.next-`);
   return places.find(isLink) ?? [...inRecords, ...log, ...staging][0];
 }
 

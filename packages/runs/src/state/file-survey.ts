@@ -91,7 +91,8 @@ export class FileSurvey {
   async #hashLarge(paths: readonly string[], hashElsewhere: HashFiles): Promise<void> {
     const stamps = paths.length === 0 ? [] : await hashElsewhere(paths);
     for (const [at, path] of paths.entries()) {
-      const [now, there] = [this.present.get(path), stamps[at]];
+      const now = this.present.get(path);
+      const there = stamps[at];
       // Another host may number the inodes of the same file system differently.
       if (now && there && isUntouched({ ...there, ino: now.ino }, now))
         this.#learn(path, there.sha256);

@@ -7,11 +7,12 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { HeldResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
-import { type ResultFacts } from "../core/plan-types.js";
+import type { ResultFacts } from "../core/plan-types.js";
 import { systemCodeOf } from "../errors.js";
 import {
   checksum,
   describeResult,
+  isFileName,
   payloadFile,
   type WrittenResult,
 } from "../files/result-files.js";
@@ -20,7 +21,6 @@ import type { DoneEntry, FailedEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migration.js";
 import type { KnownRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
-import { isFileName } from "../records/run-trust.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";
 import { ResultListing } from "./result-listing.js";
 
@@ -238,7 +238,8 @@ export class RunState {
     // The names of its further files come from the file itself, and are moved and deleted.
     if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
     const { codeHash = this.#codeOf(revision) } = found;
-    const [written, endedMs] = [{ ...found, codeHash }, Math.ceil(stats.mtimeMs)];
+    const written = { ...found, codeHash };
+    const endedMs = Math.ceil(stats.mtimeMs);
     return { written, revision, codeHash, endedMs, place: "payload", folder, entry: undefined };
   }
 
@@ -252,7 +253,8 @@ export class RunState {
     if (done !== undefined) return this.#resultOf(done, "container", folder);
     const shapes = await held.shapesAt(at);
     if (shapes.length === 0) return undefined;
-    const [revision, apart] = [await this.#revisionOfUnknown(call), this.payload.partsOf(id)];
+    const revision = await this.#revisionOfUnknown(call);
+    const apart = this.payload.partsOf(id);
     const codeHash = this.#codeOf(revision);
     const file = payloadFile(this.known.paths.name, id);
     const written = { file, bytes: 0, crc32: 0, shapes, codeHash, ...(apart[0] && { apart }) };

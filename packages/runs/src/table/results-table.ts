@@ -1,7 +1,7 @@
 // The table of a run as text, and how `readTable` knows it again: which columns it always has, and how
 // its texts are kept from being taken for formulas or numbers. Reads and writes no files.
 import { isMissingText } from "@acme/config";
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { floatText, isWholeFloat } from "@acme/runtime/values";
 import { jsonText } from "../inputs/json-text.js";
 
 /** The first column, and the last ones. */

@@ -64,7 +64,8 @@ export class TableRows {
 
   static async survey(state: RunState, inputsAt: InputFields): Promise<TableRows> {
     const table = new TableRows(state, inputsAt);
-    const [inputs, results] = [new Survey(), new Survey()];
+    const inputs = new Survey();
+    const results = new Survey();
     for await (const batch of table.#batches()) {
       for (const { at, result } of batch) {
         for (const { path } of inputsAt(at as number)) inputs.note(path);

@@ -23,7 +23,7 @@ import { Journal } from "../records/journal.js";
 import { lacksFields } from "../records/migration.js";
 import { revisionAttributes, wantsLinks } from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
-import { type KnownRun } from "../records/run-file.js";
+import type { KnownRun } from "../records/run-file.js";
 import { isOwned, OwnerToken } from "../records/run-owner.js";
 import { namesIn } from "../records/run-paths.js";
 import { refuseLinks } from "../records/run-trust.js";

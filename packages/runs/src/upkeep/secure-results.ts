@@ -106,7 +106,8 @@ export async function onlyInContainer(state: RunState, calls: readonly CallState
   const lost = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
   const summary = lost.length === 0 ? undefined : await inspectFile(paths.container, []);
   if (summary?.attributes.get("run_id") !== run.runId) return [];
-  const [held, hasFields] = [await state.held(), fieldsIn(summary) !== undefined];
+  const held = await state.held();
+  const hasFields = fieldsIn(summary) !== undefined;
   const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
   const isInside = ({ at, entry }: CallState) =>
     entry?.shapes ? hasArrays : hasFields && (held?.shows(at as number) ?? true);

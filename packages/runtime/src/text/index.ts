@@ -1,5 +1,14 @@
 // Pure helpers for text, which cores and the dashboard may import too.
-export * from "./format.js";
+export {
+  barText,
+  counted,
+  formatBytes,
+  formatClock,
+  formatWalltime,
+  shellQuote,
+  shortenEnd,
+  shortenMiddle,
+} from "./format.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";
 export { threadVariables } from "./thread-variables.js";

@@ -1,6 +1,17 @@
 // Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
-export * from "./objects.js";
+export {
+  addTo,
+  definedOnly,
+  getOrInsert,
+  groupBy,
+  isList,
+  isPlainObject,
+  isReference,
+  orElse,
+  ownedBytes,
+  totalBytes,
+} from "./objects.js";
 export {
   asFloat,
   floatText,

@@ -3,8 +3,36 @@
 export { step } from "./engine/step.js";
 export { transitionTable } from "./engine/task-states.js";
 export { validate } from "./engine/validate.js";
-export type * from "./events.js";
+export type {
+  Annotations,
+  CoreRequest,
+  FeatureEvent,
+  Link,
+  PlanShuffle,
+  RequestId,
+  SchedulerEvent,
+  Unfolded,
+  UnfoldFailure,
+  UpdateGraph,
+  WatchWish,
+  WorkerRegistration,
+} from "./events.js";
 export { newState, type SchedulerState } from "./features/table.js";
 export { coreLimits, type PythonSettings, type SchedulerOptions } from "./limits.js";
-export * from "./outbox.js";
+export {
+  type Call,
+  type CallAnswer,
+  type CallFailure,
+  clearOutbox,
+  type LogEntry,
+  mayWaitMs,
+  newOutbox,
+  Outbox,
+  type OutMessage,
+  type QuestionOrder,
+  type QuestionTask,
+  type Reply,
+  send,
+  type Transfer,
+} from "./outbox.js";
 export * as view from "./view.js";

@@ -74,7 +74,13 @@ export async function hostScheduler(
   return {
     // The token is for who asks for it, not for logs.
     [Symbol.for("nodejs.util.inspect.custom")]: () => `Scheduler <${addresses.join(", ")}>`,
-    ...{ id, address, addresses, httpPort, httpHost, httpToken, place },
+    id,
+    address,
+    addresses,
+    httpPort,
+    httpHost,
+    httpToken,
+    place,
     ended: life.ended,
     close: (reason = "the scheduler was closed", { mayReturn = false } = {}) =>
       life.close({ type: "close", reason, mayReturn }),

@@ -2,7 +2,7 @@
 // worker itself would load.
 
 export { machineMemoryBytes } from "@acme/runtime";
-export * from "../shell/machine.js";
+export { claimWorkFolder, defaultWorkFolder, WorkFolderError } from "../shell/machine.js";
 
 export type { WorkerServerOptions } from "../shell/worker-options.js";
 export { type NannyServer, type NannyServerOptions, startNanny } from "./nanny-server.js";

@@ -138,7 +138,10 @@ async function compute(run: Request, signal: AbortSignal): Promise<RunEnd> {
   };
   for (; ; await sleep(detachLimits.lookMs, undefined, { signal })) {
     const map = new MapRun({
-      ...{ fn, cwd, inputs: takeInputs(fn, inputs), coordinator: { ...run, onBegin } },
+      fn,
+      cwd,
+      inputs: takeInputs(fn, inputs),
+      coordinator: { ...run, onBegin },
       options: { ...options, signal, handleSignals: false, progress: true },
       estimateMemory: async () => run.memoryEstimate,
     });

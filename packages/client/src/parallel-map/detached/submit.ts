@@ -162,9 +162,17 @@ async function checkedRequest(
   const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
   const { thenCommand, coordinatorOptions } = own;
   return {
-    ...{ ...run, inJob, module, memoryEstimate, thenCommand, coordinatorOptions, session, cwd },
+    ...run,
+    inJob,
+    module,
+    memoryEstimate,
+    thenCommand,
+    coordinatorOptions,
+    session,
+    cwd,
     options: { ...rest, interactive: false },
-    ...{ command: process.argv, env: { ...process.env } },
+    command: process.argv,
+    env: { ...process.env },
   };
 }
 

@@ -149,7 +149,8 @@ export class JobSender implements CallSender {
   #interrupted(event: WireMap, jobs: BatchJobs): void {
     const batch = this.#batchOf(event.get("key"));
     if (batch === undefined) return;
-    const [worker, death] = [String(event.get("worker")), event.get("death")];
+    const worker = String(event.get("worker"));
+    const death = event.get("death");
     if (death === "memory" || death === "killed") this.#killed(batch, jobs, worker);
     if (death !== undefined) return;
     const cut = {

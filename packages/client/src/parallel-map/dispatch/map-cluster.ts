@@ -237,7 +237,9 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const scripts = folder && submittedScripts(plan, folder.files);
   const isElsewhere = isHere || isOnDask || ranks !== undefined;
   const job: CallJob = {
-    ...{ ...called, ...limits, context },
+    ...called,
+    ...limits,
+    context,
     ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
     ...(folder && { watch: folder.files.rules }),

@@ -119,8 +119,14 @@ export function jobInProcess(
   };
   const { slots, memoryBytes } = taskNeeds(options);
   const spec: PythonSpec = {
-    ...{ id: randomUUID(), executable, cwd, served, keywords: facts.keywords },
-    ...{ callsPerProcess: options.callsPerProcess, slots, memoryBytes },
+    id: randomUUID(),
+    executable,
+    cwd,
+    served,
+    keywords: facts.keywords,
+    callsPerProcess: options.callsPerProcess,
+    slots,
+    memoryBytes,
   };
   return {
     fn: callPython.bind(null, spec),
@@ -148,7 +154,10 @@ export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
 export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
   const { name, logs, isShown } = context;
   const rules: PythonCallRules = {
-    ...{ name, logs, bytes: mapLimits.logBytes, tail: mapLimits.logTailChars },
+    name,
+    logs,
+    bytes: mapLimits.logBytes,
+    tail: mapLimits.logTailChars,
     shown: isShown ? mapLimits.logShownChars : 0,
     form: formOf(options),
   };

@@ -106,10 +106,8 @@ export class CallSizes {
       if (isMany && size.large.indexOf(value) === size.large.lastIndexOf(value)) add(size, value);
       else large.push(value);
     }
-    const [bytes, bufferBytes] = [
-      Math.round(size.bytes * stride),
-      Math.round(size.bufferBytes * stride),
-    ];
+    const bytes = Math.round(size.bytes * stride);
+    const bufferBytes = Math.round(size.bufferBytes * stride);
     return { bytes, bufferBytes, large };
   }
 }

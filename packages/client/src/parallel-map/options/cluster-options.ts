@@ -138,9 +138,21 @@ export function clusterWish(
   const { nWorkers: workers, partition, memPerWorker, setupTimeout, interactive } = options;
   const { batchSystem, walltime, maxWalltime, account, prologue, jobOptions } = options;
   return {
-    ...{ workers, calls, partition, memPerWorker, needs: callNeeds(options), estimateMemory },
-    ...{ batchSystem, walltime, maxWalltime, account, prologue, jobOptions },
-    ...{ setupTimeout, interactive, isQuiet: options.progress === false },
+    workers,
+    calls,
+    partition,
+    memPerWorker,
+    needs: callNeeds(options),
+    estimateMemory,
+    batchSystem,
+    walltime,
+    maxWalltime,
+    account,
+    prologue,
+    jobOptions,
+    setupTimeout,
+    interactive,
+    isQuiet: options.progress === false,
   };
 }
 

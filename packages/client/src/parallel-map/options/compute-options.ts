@@ -328,7 +328,8 @@ function refuseWrong(options: ComputeMapOptions): void {
     );
   }
   for (const name of names) {
-    const [value, rule] = [options[name], rules[name]];
+    const value = options[name];
+    const rule = rules[name];
     if (value === undefined || rule === true || rule[0](value)) continue;
     throw new ArgumentError(
       (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${rule[1]}`,

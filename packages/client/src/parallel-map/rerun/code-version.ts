@@ -43,7 +43,8 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const hash = hashOf(request);
   const edited = (paths: readonly string[]) =>
     paths.flatMap((path) => {
-      const [before, now] = [record.table.latest(path), survey.present.get(path)];
+      const before = record.table.latest(path);
+      const now = survey.present.get(path);
       return before && now && !hasSameContent(before, now) ? `${shownPath(path, cwd)} changed` : [];
     });
   const direct = files.scripts.filter((path) => !files.sourced.includes(path));

@@ -209,7 +209,8 @@ export class Dependencies {
         continue;
       }
       for (const path of files) {
-        const [before, now] = [table.latest(path), survey.present.get(path)];
+        const before = table.latest(path);
+        const now = survey.present.get(path);
         if (now === undefined || (now.ctimeMs ?? 0) > untilMs) continue;
         if (before === undefined && kind === "folder") appeared.push(path);
         else if (before !== undefined && !hasSameSizeAndTime(before, now)) changed.push(path);

@@ -47,7 +47,8 @@ export class ScriptFollower {
 
   /** @param commands - texts for a shell */
   follow(files: readonly string[], commands: readonly string[] = []): this {
-    const [folders, libraries] = [[this.#cwd], this.#libraries];
+    const folders = [this.#cwd];
+    const libraries = this.#libraries;
     const start = { path: undefined, language: "shell", folders, libraries } as const;
     // They come with their libraries: a module of a package is not imported from its own folder.
     for (const path of files) this.#add(path, { ...start, language: "python" }, undefined);

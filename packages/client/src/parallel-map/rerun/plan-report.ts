@@ -42,7 +42,8 @@ export function planReport(
   ignore: readonly string[] = [],
 ): PlanReport {
   const { kept, added, outdated, unfinished, removed, warnings } = compared.plan;
-  const [watched, notWatched] = [watchedBy(map, compared), notWatchedBy(map, compared, ignore)];
+  const watched = watchedBy(map, compared);
+  const notWatched = notWatchedBy(map, compared, ignore);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
   const needs = spellingFor(map.options.advice)("needs");
   return {

@@ -3,7 +3,12 @@
 
 import { delimiter, dirname, resolve } from "node:path";
 import type { PythonTarget } from "../../python/python-facts.js";
-import { modulesOf, pythonFacts, sourceFile, type UsersModule } from "../../python/python-function.js";
+import {
+  modulesOf,
+  pythonFacts,
+  sourceFile,
+  type UsersModule,
+} from "../../python/python-function.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { ScriptFollower } from "./follow-scripts.js";
 import { moduleFiles } from "./script-places.js";
@@ -19,7 +24,9 @@ export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modul
 /** Where this machine has no Python to ask, as with Dask's workers, the text is followed as a program's is. */
 function neighboursByText(target: PythonTarget): UsersModule[] {
   const own = sourceFile(target);
-  const searched = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) => resolve(one));
+  const searched = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
+    resolve(one),
+  );
   const folders = own === undefined ? searched : [dirname(own), ...searched];
   const files = target.type === "module" ? moduleFiles(target.module, folders) : [own ?? []].flat();
   const follower = new ScriptFollower(process.cwd(), folders, ({ does }) => does === "imports");

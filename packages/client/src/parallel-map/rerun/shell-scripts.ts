@@ -86,7 +86,8 @@ function withoutSubstitutions(script: string): string {
     inner.push(command);
     return command.trim() === "pwd" ? "." : computed;
   };
-  let [before, text] = ["", script];
+  let before = "";
+  let text = script;
   while (text !== before)
     [before, text] = [text, text.replace(/\$\(([^()]*)\)|`([^`\n]*)`/g, replace)];
   return [text, ...inner].join("\n");

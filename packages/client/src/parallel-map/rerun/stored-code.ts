@@ -1,16 +1,24 @@
 // The function of a run as its folder keeps it: packed for JavaScript, and as plain data for a command
 // or a Python function, so that these do not depend on the version that stored them.
+
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import type { Move } from "@acme/runs";
-import { codePath, FileRecord, type KnownRun, type RunPaths, readFrames, refOf } from "@acme/runs";
 import {
-  boundArgument,
+  codePath,
+  FileRecord,
+  type KnownRun,
+  olderCodeHash,
+  olderCommandFrames,
+  type RunPaths,
+  readFrames,
+  refOf,
+} from "@acme/runs";
+import {
   codeChanges,
   codeHash,
   decodeValue,
   encodeValue,
-  formerCodeHash,
   packFunction,
   relocate,
   type Snapshot,

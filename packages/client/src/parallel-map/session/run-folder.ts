@@ -164,8 +164,10 @@ export class RunFolder {
       const attributes = { ...said, ...provenanceAttributes(run.known.run, start), ...own };
       // Whoever waits for a cluster is not to learn afterwards that they cannot be written.
       encodeFile(file({ attributes }));
-      const [errorFiles, taken] = [await namesIn(paths.errors), await readTaken(paths)];
-      const [files, warnings] = [await SessionFiles.of(map, run), await warningsOfPlan(map, run)];
+      const errorFiles = await namesIn(paths.errors);
+      const taken = await readTaken(paths);
+      const files = await SessionFiles.of(map, run);
+      const warnings = await warningsOfPlan(map, run);
       folder = new RunFolder({ map, run, files, warnings, start, attributes, errorFiles, taken });
       folder.notes = notes;
       // A new run has nothing to lose, and can be looked at while it waits for its cluster.
@@ -481,13 +483,14 @@ export class RunFolder {
     const { session } = this;
     const { client, signal, attributes, inputWarnings, ...options } = this.#opened.map.options;
     await writeProvenance(this.#run.known, {
-      ...{ session, start: this.#opened.start, where: this.#where, options },
-      ...{
-        codeHash: this.origin.codeHash,
-        found: this.found,
-        calls: this.#journal.summary,
-        ...end,
-      },
+      session,
+      start: this.#opened.start,
+      where: this.#where,
+      options,
+      codeHash: this.origin.codeHash,
+      found: this.found,
+      calls: this.#journal.summary,
+      ...end,
     });
   }
 }

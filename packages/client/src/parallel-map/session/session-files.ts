@@ -95,7 +95,8 @@ export class SessionFiles {
       record.table.accept(path, survey.present.get(path) as FileVersion, known.run.revision ?? 0);
     for (const path of plan.newVersions) enter(path);
     for (const path of codeFiles.scripts) {
-      const [latest, now] = [record.table.latest(path), survey.present.get(path)];
+      const latest = record.table.latest(path);
+      const now = survey.present.get(path);
       if (now !== undefined && !(latest && hasSameContent(latest, now))) enter(path);
     }
     const modules = new Set([...codeFiles.modules, ...facts.observations.modulePaths()]);
@@ -226,7 +227,8 @@ export class SessionFiles {
     return commandFilesOf(fn).scripts.flatMap((path) => {
       if (waitedFor.has(path)) return [];
       survey.hashOf(path);
-      const [before, now] = [this.record.table.latest(path), survey.present.get(path)];
+      const before = this.record.table.latest(path);
+      const now = survey.present.get(path);
       if (!before || !now || hasSameContent(before, now)) return [];
       return `${shownPath(path, cwd)} changed while calls ran: results may come from either version`;
     });

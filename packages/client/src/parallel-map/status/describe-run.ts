@@ -168,7 +168,8 @@ export async function countEnded(
   try {
     const known = await findRun(folder, { name });
     const calls = await (await RunState.load(known)).calls();
-    const [done, failed] = [calls.filter((one) => one.result), calls.filter((one) => one.failure)];
+    const done = calls.filter((one) => one.result);
+    const failed = calls.filter((one) => one.failure);
     return { done: done.length, failed: failed.length, calls: known.run.count };
   } catch {
     return undefined;

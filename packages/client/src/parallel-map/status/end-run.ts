@@ -93,14 +93,19 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
   const { calls, done, failed, container, advice, warnings } = await describeRun(run.folder, run);
   const env = {
     ...run.env,
-    ...{ ACME_RUN_FOLDER: run.folder, ACME_RUN_STATE: state, ACME_CONTAINER: container ?? "" },
-    ...{ ACME_CALLS: `${calls}`, ACME_DONE: `${done}`, ACME_FAILED: `${failed}` },
+    ACME_RUN_FOLDER: run.folder,
+    ACME_RUN_STATE: state,
+    ACME_CONTAINER: container ?? "",
+    ACME_CALLS: `${calls}`,
+    ACME_DONE: `${done}`,
+    ACME_FAILED: `${failed}`,
   };
   const head = `${run.folder}: ${state}, ${done} of ${calls} calls done, ${failed} failed`;
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
   const log = await open(logOf(run), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW);
   const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
-    ...{ env, cwd: existsSync(run.cwd) ? run.cwd : run.folder },
+    env,
+    cwd: existsSync(run.cwd) ? run.cwd : run.folder,
     stdio: ["pipe", log.fd, log.fd],
   });
   const summary = [head, cause, ...warnings.map((text) => `warning: ${text}`), advice];

@@ -24,7 +24,10 @@ export function emrRender(
   const archive = resolve(flags.archive);
   const own = relative(folder, resolve(output ?? "/"));
   const scripts = emrScripts({
-    ...{ ...rest, folder, program: basename(program), archive },
+    ...rest,
+    folder,
+    program: basename(program),
+    archive,
     scripts: own.startsWith("..") ? null : own,
   });
   if (!existsSync(program)) tell(`There is no ${program} yet.\n`);

@@ -156,7 +156,11 @@ function runScript(plan: EmrPlan): string {
 /** All run on the first machine, without a shell. */
 function steps(plan: EmrPlan) {
   const step = (Name: string, ActionOnFailure: string, ...Args: readonly string[]) => ({
-    ...{ Type: "CUSTOM_JAR", Jar: "command-runner.jar", Name, ActionOnFailure, Args },
+    Type: "CUSTOM_JAR",
+    Jar: "command-runner.jar",
+    Name,
+    ActionOnFailure,
+    Args,
   });
   const variables = [
     `PATH=${place}/node/bin:/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin`,
