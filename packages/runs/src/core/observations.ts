@@ -118,6 +118,11 @@ export class Observations {
     for (const reads of this.#lasting.values()) yield* reads;
   }
 
+  /** Each version of a named file that a call started from, and that its plan may not have had. */
+  *namedReads(): Generator<FileRead> {
+    for (const { named } of this.calls.values()) yield* named;
+  }
+
   /** The modules that any call has imported. */
   modulePaths(): Set<string> {
     return new Set([...this.modules.values()].flatMap((modules) => [...modules.keys()]));

@@ -85,6 +85,7 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
     record.table.withHash(path, version);
     if (++count % rerunLimits.filesPerTurn === 0) await nextTurn();
   }
+  for (const [path, version] of observations.namedReads()) record.table.withHash(path, version);
   for (const path of observations.modulePaths()) survey.hashOf(path);
   const products = productsOfReturning(request, dependencies, survey);
   await survey.hashDoubtful(request.hashElsewhere);

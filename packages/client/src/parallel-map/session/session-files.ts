@@ -187,9 +187,11 @@ export class SessionFiles {
     const observations = await observationsOf(known, this.#map.cwd);
     const files = await this.#lookAgain(results, observations, undefined);
     const { survey, dependencies, facts, ofMap, unrecorded } = files;
-    const opened = new Set(Array.from(observations.reads(), ([path]) => path));
+    const read = new Set(
+      [...observations.reads(), ...observations.namedReads()].map(([path]) => path),
+    );
     // After Ctrl-C the next plan does it, for the files that are still the same.
-    if (waits) await survey.hashRest((path) => opened.has(path));
+    if (waits) await survey.hashRest((path) => read.has(path));
     const made = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
     for (const pattern of new Map(made.map((one) => [one.path, one])).values()) {
       const found = filesOf(pattern) ?? [];
