@@ -96,8 +96,11 @@ function runText(run: RunDescription, name: string | undefined): string {
   return linesText(rows) + failuresText(run) + warningsText(run) + adviceText(run, name);
 }
 
-const warningsText = ({ warnings }: RunDescription): string =>
-  warnings.map((text) => `warning: ${visible(text)}\n`).join("");
+const warningsText = ({ warnings, detached }: RunDescription): string =>
+  warnings
+    .filter((text) => text !== detached?.cause)
+    .map((text) => `warning: ${visible(text)}\n`)
+    .join("");
 
 const ownerRows = ({ owner }: RunDescription): [string, string][] =>
   owner === null ? [] : [["owner", owner]];

@@ -16,13 +16,13 @@ export {
 export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
+export { type FileFacts, type FileGroup, folderListing } from "./core/file-facts.js";
 export {
   type FileStamp,
   type FileVersion,
   hasSameContent,
   hasSameSizeAndTime,
 } from "./core/file-versions.js";
-export { type FileFacts, type FileGroup, folderListing } from "./core/fingerprints.js";
 export {
   type CallList,
   type MatchedCalls,
@@ -96,6 +96,7 @@ export {
 export { type CallFacts, entryIn, type FailedEntry, Journal } from "./records/journal.js";
 export {
   currentSchema,
+  isOlderRevision,
   isOlderRun,
   migratedRun,
   olderCodeHash,

@@ -2,43 +2,17 @@
 // versions that its call started from; what its worker has recorded corrects and extends them.
 // Reads no files.
 import { getOrInsert } from "@acme/runtime/values";
+import type { FileFacts, FileGroup, Fingerprint } from "./file-facts.js";
 import {
   type FileStamp,
-  type FileTable,
   type FileVersion,
   hasSameContent,
   hasSameSizeAndTime,
   wasAbsent,
 } from "./file-versions.js";
-import type { Observations } from "./observations.js";
-import { anyCall, type FileRead } from "./observed-lines.js";
-
-/** Files that a call is known to depend on before it runs. Many calls may share one group. */
-export interface FileGroup {
-  /**
-   * `named`: by an argument; `folder`: in a folder that an argument names; `needed`: declared; `code`: named
-   * by the fixed words of a command, or loaded with a function, and no script.
-   */
-  readonly kind: "named" | "folder" | "needed" | "code";
-  readonly files: readonly string[];
-  /** The key under which the names of these files are a version of their own, for a folder or glob. */
-  readonly listing?: string | undefined;
-}
-
-/** The key of the listing of a folder that an argument names. */
-export const folderListing = (folder: string): string => `${folder}/*`;
-
-/** What the files of a run were and are. */
-export interface FileFacts {
-  readonly table: FileTable;
-  readonly observations: Observations;
-  /** As they are now; undefined for one that has vanished. */
-  readonly present: ReadonlyMap<string, FileVersion | undefined>;
-  /** When a call of the run may last have been running. */
-  readonly activeUntilMs: number;
-  /** Whether the user has excluded an observed file, or one in a folder. */
-  readonly isIgnored: (path: string) => boolean;
-}
+import type { ObservedCall } from "./observations.js";
+import type { FileRead } from "./observed-lines.js";
+import { RunOutputs } from "./run-outputs.js";
 
 export interface FileChange {
   readonly path: string;
@@ -46,68 +20,25 @@ export interface FileChange {
   readonly isStrict: boolean;
 }
 
-/** A result, and the files that its call names. */
-export interface Fingerprint {
-  readonly id: number;
-  readonly revision: number;
-  readonly groups: readonly FileGroup[];
-}
-
 export class Fingerprints {
   /** Files that some result was made from, and that are gone. */
   readonly vanished = new Set<string>();
+  readonly outputs: RunOutputs;
   readonly #facts: FileFacts;
-  /** How many results depend on each file that has changed while calls ran. */
-  readonly #uses = new Map<string, number>();
   readonly #ofGroups = new Map<FileGroup, Map<number, readonly FileChange[]>>();
   readonly #ofProcesses = new Map<readonly FileRead[], readonly number[]>();
+  readonly #behindCaches = new Map<string, readonly string[]>();
   readonly #ofModules = new Map<number, string | undefined>();
 
   constructor(facts: FileFacts, results: readonly Fingerprint[]) {
     this.#facts = facts;
-    if (facts.observations.changed.size > 0) this.#countUses(results);
-  }
-
-  #countUses(results: readonly Fingerprint[]): void {
-    const { observations } = this.#facts;
-    const count = (path: string, uses: number) => {
-      if (observations.changed.has(path)) this.#uses.set(path, (this.#uses.get(path) ?? 0) + uses);
-    };
-    const users = new Map<FileGroup, number>();
-    for (const { id, revision, groups } of results) {
-      for (const group of groups) users.set(group, (users.get(group) ?? 0) + 1);
-      for (const [path] of observations.of(id, revision)?.reads ?? []) {
-        if (this.#facts.table.latest(path) === undefined) count(path, 1);
-      }
-    }
-    for (const [{ files }, uses] of users) for (const path of files) count(path, uses);
-  }
-
-  /** Whether the run itself writes a file that calls name. */
-  isOutput(path: string): boolean {
-    const { wrote, appeared } = this.#facts.observations;
-    return wrote.has(path) || appeared.has(path) || this.#isChangedByCalls(path);
-  }
-
-  /** A person's edit is seen by the few calls that run just then, a call's own writing by nearly all. */
-  #isChangedByCalls(path: string): boolean {
-    const changes = this.#facts.observations.changed.get(path);
-    if (changes === undefined) return false;
-    const { calls, isRepeated } = changes;
-    return isRepeated || calls.has(anyCall) || 2 * calls.size > (this.#uses.get(path) ?? 0);
-  }
-
-  /** Whether it is only a guess that a file of a group is the run's output. */
-  isDoubtfulOutput(path: string): boolean {
-    const { wrote, appeared, changed } = this.#facts.observations;
-    const isCertain = wrote.has(path) || appeared.has(path) || changed.get(path)?.isRepeated;
-    return !isCertain && this.#isChangedByCalls(path);
+    this.outputs = new RunOutputs(facts.observations, results);
   }
 
   /** Whether a file of a group is a dependency. */
   counts(path: string, { kind }: FileGroup): boolean {
     if (kind === "needed") return true;
-    return !this.isOutput(path) && (kind !== "folder" || !this.#facts.isIgnored(path));
+    return !this.outputs.has(path) && (kind !== "folder" || !this.#facts.isIgnored(path));
   }
 
   /** A data file that is not what it was for this result; a strict change before any other. */
@@ -117,8 +48,8 @@ export class Fingerprints {
     const observed = this.#facts.observations.of(print.id, print.revision);
     if (named !== undefined || observed === undefined) return named;
     const isNamed = (path: string) => groupNaming(path, groups) !== undefined;
-    const own = observed.reads.find((read) => this.#hasChanged(read, isNamed))?.[0];
-    const path = own ?? this.#lastingChange(observed.lasting, new Map(observed.reads));
+    const own = observed.reads.find((read) => this.#hasChanged(read, observed, isNamed))?.[0];
+    const path = own ?? this.#lastingChange(observed) ?? this.#changeBehindCache(observed);
     return path === undefined ? undefined : { path, isStrict: false };
   }
 
@@ -189,7 +120,8 @@ export class Fingerprints {
     const now = new Set(this.#facts.present.get(listing)?.names);
     const counts = (name: string) => this.counts(folder + name, group);
     // A folder that was made for the outputs is no input, whatever else is put there later.
-    if (![...then].some(counts) && group.files.some((one) => this.isOutput(one))) return undefined;
+    if (![...then].some(counts) && group.files.some((one) => this.outputs.has(one)))
+      return undefined;
     const name = [...then, ...now].find((one) => then.has(one) !== now.has(one) && counts(one));
     const path = name && folder + name;
     return path === undefined ? undefined : { path, isStrict: false };
@@ -203,29 +135,43 @@ export class Fingerprints {
   }
 
   /** @param isNamed - the user cannot exclude such a file */
-  #hasChanged([path, version]: FileRead, isNamed?: (path: string) => boolean): boolean {
-    const { observations, isIgnored } = this.#facts;
-    // A scratch file that a library or a child process writes in each call, and Python then reads.
-    const changes = observations.changed.get(path);
-    const isScratch = (changes?.calls.size ?? 0) > 1 && this.#isChangedByCalls(path);
-    if (observations.wrote.has(path) || isScratch || changes?.isRepeated) return false;
-    return (!isIgnored(path) || isNamed?.(path) === true) && this.#differs(path, version);
+  #hasChanged(
+    [path, version]: FileRead,
+    { revision }: ObservedCall,
+    isNamed?: (path: string) => boolean,
+  ): boolean {
+    const { observations, present, isIgnored } = this.#facts;
+    if (this.outputs.isScratch(path) || (isIgnored(path) && !isNamed?.(path))) return false;
+    if (!observations.wrote.has(path)) return this.#differs(path, version);
+    // Another call has written it, as a cache. Several may have done so at the same time, which is no change.
+    const isLater = Math.floor(present.get(path)?.mtimeMs ?? 0) > this.outputs.lastEndOf(revision);
+    return isLater && this.#differs(path, version);
   }
 
-  /** @param readAt - files that the call has opened itself, so that earlier versions do not matter */
-  #lastingChange(
-    lasting: readonly (readonly [readonly FileRead[], number])[],
-    readAt: ReadonlyMap<string, unknown>,
-  ): string | undefined {
-    for (const [ofProcess, count] of lasting) {
+  /** Of a file that the call has opened or written itself, earlier versions do not matter. */
+  #lastingChange(call: ObservedCall, own: readonly FileRead[] = call.reads): string | undefined {
+    for (const [ofProcess, count] of call.lasting) {
       const changed = getOrInsert(this.#ofProcesses, ofProcess, () =>
-        ofProcess.flatMap((read, at) => (this.#hasChanged(read) ? at : [])),
+        ofProcess.flatMap((read, at) => (this.#hasChanged(read, call) ? at : [])),
       );
       for (const at of changed) {
         if (at >= count) break;
         const [path] = ofProcess[at] as FileRead;
-        if (!readAt.has(path)) return path;
+        if (!own.some(([one]) => one === path) && !call.outputs.includes(path)) return path;
       }
+    }
+    return undefined;
+  }
+
+  /** A file that another call has written stands for the shared files that this other call had read. */
+  #changeBehindCache(call: ObservedCall): string | undefined {
+    const { observations, isIgnored } = this.#facts;
+    for (const [path] of observations.wrote.size === 0 ? [] : call.reads) {
+      if (!observations.wrote.has(path) || isIgnored(path)) continue;
+      const changed = getOrInsert(this.#behindCaches, path, () =>
+        this.outputs.writersOf(path).flatMap((writer) => this.#lastingChange(writer, []) ?? []),
+      );
+      if (changed.length > 0) return changed[0];
     }
     return undefined;
   }

@@ -1,6 +1,6 @@
 // What a plan is made from, and what it says.
 // Only types.
-import type { FileFacts, FileGroup } from "./fingerprints.js";
+import type { FileFacts, FileGroup } from "./file-facts.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
 
 /** The newest complete result of a call, whether or not it counts. */

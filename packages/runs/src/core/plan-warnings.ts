@@ -27,8 +27,9 @@ export function planWarnings(
   }
   if (guessedOutputs.length > 0) {
     warnings.push(
-      `${listed(guessedOutputs)} changed while calls ran, and so counts as output. If it is input, ` +
-        `declare it with ${spell("needs")}; otherwise ${spell("ignore")} ends this warning`,
+      `${listed(guessedOutputs)} changed while calls ran, so it counts as output and is not watched. ` +
+        `If it is input, results may be stale: give ${spell("update")} and declare it with ` +
+        `${spell("needs")}. If it is output, ${spell("ignore")} ends this warning`,
     );
   }
   const mixed = mixedVersions(environments);

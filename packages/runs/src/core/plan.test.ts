@@ -91,10 +91,45 @@ test("a module that one call imported counts for all", () => {
 });
 
 test("files that calls write are no dependencies, and vanished ones only warn", () => {
-  const run = finished((one) => ({ reads: one.readsOf("atlas"), wrote: ["atlas"] }));
+  const run = finished((one) => ({
+    process: "first",
+    lasting: one.readsOf("atlas"),
+    wrote: ["atlas"],
+  }));
   run.write("atlas", "2");
   run.present.set("a.dat", undefined);
   expect(run.plan(update)).toMatchObject({ kept: 3, warnings: [expect.stringMatching(/a\.dat$/)] });
+});
+
+test("a cache that one call wrote passes changes on to the calls that read it", () => {
+  const run = finished((one, input) => {
+    if (input !== "a") return { reads: one.readsOf("cache") };
+    const reads = one.readsOf("atlas");
+    one.write("cache", "from 1");
+    return { process: "first", reads, lasting: reads, wrote: ["cache"] };
+  });
+  expect(outdatedIn(run)).toEqual({});
+  run.write("a.dat", "2");
+  expect(outdatedIn(run)).toEqual({ "a.dat changed": [0] });
+  run.write("a.dat", "1");
+  run.write("atlas", "2");
+  expect(outdatedIn(run)).toEqual({ "atlas changed": [0, 1, 2] });
+  run.write("atlas", "1");
+  run.write("cache", "edited");
+  expect(outdatedIn(run)).toEqual({ "cache changed": [1, 2] });
+});
+
+test("a call's own file that changes while it runs is an edit, unless the others' do too", () => {
+  const changing = (changes: (input: string) => boolean) =>
+    finished((one, input) => {
+      const named = one.readsOf(`${input}.dat`);
+      if (!changes(input)) return {};
+      one.write(`${input}.dat`, "2");
+      return { named, changed: [`${input}.dat`] };
+    });
+  expect(outdatedIn(changing((input) => input === "b"))).toEqual({ "b.dat changed": [1] });
+  const warnings = [expect.stringContaining("counts as output")];
+  expect(changing(() => true).plan(update)).toMatchObject({ kept: 3, warnings });
 });
 
 test("a call that returns to the inputs runs again if another has written its output meanwhile", () => {

@@ -3,8 +3,9 @@
 // Reads and changes nothing.
 
 import { addTo } from "@acme/runtime/values";
+import type { FileGroup, Fingerprint } from "./file-facts.js";
 import { hasSameContent } from "./file-versions.js";
-import { type FileChange, type FileGroup, type Fingerprint, Fingerprints } from "./fingerprints.js";
+import { type FileChange, Fingerprints } from "./fingerprints.js";
 import { taskIdAt } from "./match-calls.js";
 import type { CallsByReason, Plan, PlanMap, PlanState, ResultFacts } from "./plan-types.js";
 import { planWarnings } from "./plan-warnings.js";
@@ -58,9 +59,9 @@ class Planner {
       const id = taskIdAt(map.calls, at);
       const result = state.results.get(id);
       // An earlier version knew of a removed call only the last revision that had it.
-      const revision = result && Math.min(result.revision, map.calls.returned.get(id) ?? Infinity);
+      const revision = Math.min(result?.revision ?? 0, map.calls.returned.get(id) ?? Infinity);
       this.#prints.push(
-        revision === undefined ? undefined : { id, revision, groups: map.groupsAt(at) },
+        result && { id, revision, endedMs: result.endedMs, groups: map.groupsAt(at) },
       );
     }
     const prints = this.#prints.filter((print) => print !== undefined);
@@ -241,7 +242,7 @@ class Planner {
       ...Array.from(observations.reads(), ([path]) => path),
     ]);
     return [...new Set(filesOf(false))].filter(
-      (path) => this.#files.isDoubtfulOutput(path) && !settled.has(path) && !isIgnored(path),
+      (path) => this.#files.outputs.isGuessed(path) && !settled.has(path) && !isIgnored(path),
     );
   }
 }

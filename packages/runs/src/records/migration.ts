@@ -28,6 +28,10 @@ export const migratedRun = (run: RunFile): RunFile =>
 export const revisionOfOlderLines = (run: RunFile): number =>
   run.migratedAt ?? (isOlderRun(run) ? (run.revision ?? 0) : 0);
 
+/** Whether the results of a revision were made by an earlier version, which did not observe their calls. */
+export const isOlderRevision = (run: RunFile, revision: number): boolean =>
+  isOlderRun(run) || revision <= (run.migratedAt ?? -1);
+
 /** Such a line: whatever file has the name of this call is no result, until a later line says so. */
 export interface OutdatedEntry {
   readonly state: "outdated";

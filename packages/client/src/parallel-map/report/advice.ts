@@ -53,7 +53,7 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: R
   const name = fn.name || "the function";
   const change =
     reader === "shell"
-      ? `--function FILE#${name} --accept-new-code`
+      ? `--update, or to keep all results --function FILE#${name} --accept-new-code`
       : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
   return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;
 }

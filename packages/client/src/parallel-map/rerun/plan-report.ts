@@ -1,7 +1,6 @@
 // A plan as users get it: as an object, and as lines that end with what is watched and what is not.
 // Decides nothing.
-
-import { type FileGroup, firstOf, planText } from "@acme/runs";
+import { type FileGroup, firstOf, isOlderRevision, planText, type RunFile } from "@acme/runs";
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pythonFacts } from "../../python/python-function.js";
@@ -35,15 +34,11 @@ export interface PlanReport {
   readonly lines: readonly string[];
 }
 
-/** @param ignore - the patterns of the run */
-export function planReport(
-  map: MapInFolder,
-  compared: Comparison,
-  ignore: readonly string[] = [],
-): PlanReport {
+/** @param run - with the patterns that are to be ignored */
+export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
   const { kept, added, outdated, unfinished, removed, warnings } = compared.plan;
   const watched = watchedBy(map, compared);
-  const notWatched = notWatchedBy(map, compared, ignore);
+  const notWatched = notWatchedBy(map, compared, run);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
   const needs = spellingFor(map.options.advice)("needs");
   return {
@@ -87,17 +82,16 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   ];
 }
 
-function notWatchedBy(
-  map: MapInFolder,
-  { files }: Comparison,
-  ignore: readonly string[],
-): string[] {
+function notWatchedBy(map: MapInFolder, { files, plan }: Comparison, run: RunFile): string[] {
+  const { ignore = [] } = run;
+  const hasOlder = [...plan.keptRevisions].some((revision) => isOlderRevision(run, revision));
   const reader = commandSpec(map.fn) === undefined ? "the function" : "the program";
   const large = [...files.dependencies.largeFolders].map((path) => shownPath(path, map.cwd));
   return [
     isObserved(map)
       ? "files that other programs or most compiled libraries open"
       : `other files that ${reader} opens`,
+    ...(hasOlder && isObserved(map) ? ["files opened for the results of an earlier version"] : []),
     ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
     "installed packages",

@@ -86,7 +86,7 @@ export async function planOnly(asked: MapPlan, hashElsewhere: HashFiles): Promis
   const { paths, isGuest } = await placeInFolder(map);
   const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
   const { compared } = await planRun(map, packed, await knownRun(run, folder, isGuest));
-  return planReport(map, compared, ignoredBy(map, run));
+  return planReport(map, compared, { ...run, ignore: ignoredBy(map, run) });
 }
 
 /** The records of this function: the main ones unless another function has them. @throws OutputExistsError */
@@ -173,12 +173,15 @@ const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | un
   options.ignore === undefined ? run.ignore : [options.ignore].flat();
 
 /** Whether the plan needs a revision of its own. */
-export function needsRevision({ state, compared }: PlannedRun): boolean {
+export function needsRevision({ state, calls, compared }: PlannedRun): boolean {
   const { run } = state.known;
   if (run.code.length === 0) return false;
   // In an older folder a file may have the name of a pending call.
-  const migrates = isOlderRun(run) && compared.plan.pending.length > 0;
-  return compared.calls.isRevised || compared.plan.isRevised || migrates;
+  const hasCalls = compared.plan.pending.length > 0;
+  const migrates = isOlderRun(run) && hasCalls;
+  // After a crash, the journal's line of a result that was lost would be taken for that of its successor.
+  const replacesLost = hasCalls && calls.some(({ entry, newest }) => entry && !newest);
+  return compared.calls.isRevised || compared.plan.isRevised || migrates || replacesLost;
 }
 
 /** The run as it is once the plan has been accepted. @param staysInside - its container is not replaced */

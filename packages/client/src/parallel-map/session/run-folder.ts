@@ -209,7 +209,7 @@ export class RunFolder {
     const { map, run } = this.#opened;
     const { update, redo } = map.options.resume ?? {};
     if (!run.planned || !(update || redo)) return [];
-    return planReport(map, run.planned.compared, run.known.run.ignore).lines;
+    return planReport(map, run.planned.compared, run.known.run).lines;
   }
 
   /** What makes the results doubtful, and what was wrong with their files; each only once. */

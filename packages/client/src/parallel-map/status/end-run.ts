@@ -108,7 +108,8 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
     cwd: existsSync(run.cwd) ? run.cwd : run.folder,
     stdio: ["pipe", log.fd, log.fd],
   });
-  const summary = [head, cause, ...warnings.map((text) => `warning: ${text}`), advice];
+  const others = warnings.filter((text) => text !== cause);
+  const summary = [head, cause, ...others.map((text) => `warning: ${text}`), advice];
   if (child.stdin) give(child.stdin, `${summary.filter(Boolean).join("\n")}\n`);
   const [code, signal] = await once(child, "exit");
   if (code !== 0) await log.write(`acme: ${run.thenCommand} failed with ${signal ?? code}\n`);

@@ -1,0 +1,113 @@
+// Tells the files that a run writes from those that somebody edited while it ran. Python reports what it
+// writes; of other calls it is known only which of the files that they name have changed meanwhile.
+// Reads no files.
+import { addTo, getOrInsert } from "@acme/runtime/values";
+import type { FileGroup, Fingerprint } from "./file-facts.js";
+import type { Observations, ObservedCall } from "./observations.js";
+import { anyCall } from "./observed-lines.js";
+
+/** The first, second, … file or folder that the calls of one revision name. */
+interface Argument {
+  calls: number;
+  /** Those of them for which it changed or appeared. */
+  touched: number;
+}
+
+export class RunOutputs {
+  readonly #observations: Observations;
+  readonly #results: readonly Fingerprint[];
+  /** How many results depend on each file that has changed while calls ran. */
+  readonly #uses = new Map<string, number>();
+  readonly #argumentsOf = new Map<string, Argument[]>();
+  #writers: Map<string, ObservedCall[]> | undefined;
+  #lastEnds: Map<number, number> | undefined;
+
+  constructor(observations: Observations, results: readonly Fingerprint[]) {
+    this.#observations = observations;
+    this.#results = results;
+    if (observations.changed.size > 0) this.#countUses();
+  }
+
+  #countUses(): void {
+    const { changed, appeared, wrote } = this.#observations;
+    const isTouched = (path: string) => changed.has(path) || appeared.has(path) || wrote.has(path);
+    const ofGroups = new Map<FileGroup, { isTouched: boolean; changed: readonly string[] }>();
+    const all = new Map<string, Argument>();
+    for (const { id, revision, groups } of this.#results) {
+      const used = new Set(this.#observations.of(id, revision)?.reads.map(([path]) => path));
+      for (const [at, group] of groups.entries()) {
+        const found = getOrInsert(ofGroups, group, () => ({
+          isTouched: group.files.some(isTouched),
+          changed: group.files.filter((path) => changed.has(path)),
+        }));
+        const argument = getOrInsert(all, `${revision} ${at}`, () => ({ calls: 0, touched: 0 }));
+        argument.calls += 1;
+        argument.touched += Number(found.isTouched);
+        for (const path of found.changed) {
+          used.add(path);
+          if (changed.get(path)?.calls.has(id)) addTo(this.#argumentsOf, path, argument);
+        }
+      }
+      for (const path of used) {
+        if (changed.has(path)) this.#uses.set(path, (this.#uses.get(path) ?? 0) + 1);
+      }
+    }
+  }
+
+  /** Whether the run itself writes a file that calls name. */
+  has(path: string): boolean {
+    const { wrote, appeared } = this.#observations;
+    return wrote.has(path) || appeared.has(path) || this.#isChangedByCalls(path);
+  }
+
+  /** Whether that is only a guess. */
+  isGuessed(path: string): boolean {
+    const { wrote, appeared, changed } = this.#observations;
+    const isCertain = wrote.has(path) || appeared.has(path) || changed.get(path)?.isRepeated;
+    return !isCertain && this.#isChangedByCalls(path);
+  }
+
+  /** A file that a library or a child process writes in each call, and Python then reads. */
+  isScratch(path: string): boolean {
+    const changes = this.#observations.changed.get(path);
+    if (changes === undefined) return false;
+    return changes.isRepeated || (changes.calls.size > 1 && this.#isChangedByCalls(path));
+  }
+
+  /**
+   * A person's edit is seen by the few calls that run just then, a call's own writing by nearly all that name
+   * the file. Where each call has a file of its own, the other calls show whether that argument is an output.
+   */
+  #isChangedByCalls(path: string): boolean {
+    const changes = this.#observations.changed.get(path);
+    if (changes === undefined) return false;
+    if (changes.isRepeated || changes.calls.has(anyCall)) return true;
+    const isOutput = ({ calls, touched }: Argument) => 2 * touched > calls;
+    const isSeenByMost = 2 * changes.calls.size > (this.#uses.get(path) ?? 0);
+    return isSeenByMost && (this.#argumentsOf.get(path)?.some(isOutput) ?? true);
+  }
+
+  /** The calls that have written a file and still have their results. */
+  writersOf(path: string): readonly ObservedCall[] {
+    if (this.#writers === undefined) {
+      this.#writers = new Map();
+      for (const { id, revision } of this.#results) {
+        const call = this.#observations.of(id, revision);
+        if (call === undefined || this.#observations.hasRestarted(id, revision)) continue;
+        for (const output of call.outputs) addTo(this.#writers, output, call);
+      }
+    }
+    return this.#writers.get(path) ?? [];
+  }
+
+  /** When the last call of a revision ended. */
+  lastEndOf(revision: number): number {
+    if (this.#lastEnds === undefined) {
+      this.#lastEnds = new Map();
+      for (const { revision: one, endedMs } of this.#results) {
+        this.#lastEnds.set(one, Math.max(endedMs, this.#lastEnds.get(one) ?? 0));
+      }
+    }
+    return this.#lastEnds.get(revision) ?? 0;
+  }
+}
