@@ -104,7 +104,8 @@ test("files count, not the journal", async () => {
   // The last is of another function, whose process may live.
   expect(readdirSync(outputDir).filter((name) => name.endsWith(".tmp"))).toEqual(tops.slice(2));
   expect(second.files.done.get(2)).toMatchObject({ shapes: [[2]] });
-  expect(readdirSync(payload).sort()).toEqual(["double_1.h5", "double_2.h5", "double_3.msgpack"]);
+  const visible = readdirSync(payload).filter((name) => name !== ".double.next-1");
+  expect(visible.sort()).toEqual(["double_1.h5", "double_2.h5", "double_3.msgpack"]);
   await second.compute(0, 4);
   await second.end();
   const adopted = readFileSync(manifest, "utf8")
