@@ -72,14 +72,16 @@ export class FileTable {
     this.isChanged = true;
   }
 
-  /** The same stamp, with its hash if that is known. */
+  /** The same stamp, or the known version that has it, with its hash. */
   withHash(path: string, stamp: FileStamp): FileStamp {
     if (stamp.sha256 !== undefined) return stamp;
     const known = this.#versions.get(path)?.find((one) => one.sha256 && isUntouched(one, stamp));
     if (known === undefined) return stamp;
     this.#inUse.add(known);
-    if (known.ino === undefined) this.learn(path, { ...stamp, sha256: known.sha256 });
-    return { ...stamp, sha256: known.sha256 };
+    if (known.ino !== undefined) return known;
+    const hashed = { ...stamp, sha256: known.sha256 };
+    this.learn(path, hashed);
+    return hashed;
   }
 
   /** Whether only its hash can tell that a file differs from all versions that are known. */

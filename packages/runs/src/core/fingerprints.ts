@@ -41,6 +41,16 @@ export class Fingerprints {
     return !this.outputs.has(path) && (kind !== "folder" || !this.#facts.isIgnored(path));
   }
 
+  /** Nearly every result: nothing was recorded of its call, and each file that it names is untouched. */
+  hasSameFiles({ id, revision, groups }: Fingerprint): boolean {
+    const { observations, table, present } = this.#facts;
+    const isSame = ({ files, listing }: FileGroup) => {
+      const path = files.length === 1 && listing === undefined ? files[0] : undefined;
+      return path !== undefined && table.at(path, revision) === present.get(path);
+    };
+    return observations.of(id, revision) === undefined && groups.every(isSame);
+  }
+
   /** A data file that is not what it was for this result; a strict change before any other. */
   fileChange(print: Fingerprint): FileChange | undefined {
     const groups = print.groups.filter(({ kind }) => kind !== "code");

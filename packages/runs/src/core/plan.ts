@@ -159,7 +159,7 @@ class Planner {
     const { id, revision } = print;
     const causes: Staleness[] = [];
     const force = (reason: string) => causes.push({ of: "forced", unheeded: "warns", reason });
-    const file = this.#files.fileChange(print);
+    const file = this.#files.hasSameFiles(print) ? undefined : this.#files.fileChange(print);
     // Its line has a later revision than it is of, so no later plan could find this change.
     if (file && revision < result.revision) force(`${shown(file.path)} changed`);
     else if (file) causes.push(this.#changeOf("file", file));
@@ -210,11 +210,12 @@ class Planner {
     const newVersions = new Set<string>();
     let hasOtherFiles = false;
     for (const [group, isPending] of this.#groups) {
-      const paths = group.files.filter((path) => this.#files.counts(path, group));
-      for (const path of group.listing === undefined ? paths : [...paths, group.listing]) {
+      const { listing } = group;
+      for (const path of listing === undefined ? group.files : [...group.files, listing]) {
         const latest = files.table.latest(path);
         const now = files.present.get(path);
         if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
+        if (path !== listing && !this.#files.counts(path, group)) continue;
         // A named file that came after its calls had ended was probably written by them.
         const isFirst =
           latest === undefined &&

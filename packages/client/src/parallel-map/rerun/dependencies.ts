@@ -126,7 +126,9 @@ export class Dependencies {
     if (found?.isDirectory()) return this.#ofPath.set(path, this.#folderGroup(path)).get(path);
     const stamp = found?.isFile() ? stampFrom(found) : undefined;
     if (!this.#looking.survey.lookAtNamed(path, stamp)) return undefined;
-    return this.#ofPath.set(path, { kind: "named", files: [path] }).get(path);
+    const group = { kind: "named", files: [path] } as const;
+    this.#ofPath.set(path, group);
+    return group;
   }
 
   #folderGroup(folder: string): FileGroup | undefined {
