@@ -2,15 +2,12 @@
 
 export { type AdaptRules, adaptDefaults, type ReconcileLimits, reconcileLimits } from "./limits.js";
 export {
-  type ErrorCode,
   type Forecast,
   type JobReport,
   type Notification,
   newOutbox,
-  type Phase,
   type ReconcileEvent,
   ReconcileOutbox,
-  type RequestId,
   type SubmitFailure,
   type Untaken,
   type WorkerSight,
