@@ -1,14 +1,12 @@
 // What JavaScript reads of the results of a run: the rows of its table, the same as text, and the value of
 // each call on demand. Changes nothing in the folder.
 
-import { join } from "node:path";
 import { asArray, type NDArray } from "@acme/hdf5";
 import { ArgumentError, checkOptions } from "@acme/protocol";
 import { withPlainNumbers } from "@acme/runtime/values";
 import { onlyElement } from "../container/fields.js";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
-import { checksum } from "../files/result-files.js";
 import { resultLimits } from "../limits.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { warningsOf } from "../records/run-description.js";
@@ -125,12 +123,10 @@ async function* textOf(table: TableRows, format: TableFormat): AsyncGenerator<st
 
 async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
   const call = await callNumbered(state, id);
-  const { written, folder, place } = call.result as StoredResult;
+  const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
   const outputs = new Map<string, unknown>();
   try {
-    const sum = place === "container" ? written.crc32 : await checksum(join(folder, written.file));
-    if (sum !== written.crc32) throw new Error(`${written.file} has changed since it was written`);
     // A single value that is all of a result is stored as a list of one, as ACME does.
     const isWrapped = state.known.rules.layout === null && names.length === 1;
     for (const [name, array] of names.length > 0 ? await arraysOf(state, call, names) : []) {
@@ -148,8 +144,8 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
 
 async function callNumbered(state: RunState, id: number): Promise<CallState> {
   const at = state.known.calls.ids?.indexOf(id) ?? id;
-  const [call] =
-    Number.isInteger(at) && at >= 0 && at < state.count ? await state.callsAt([at]) : [];
+  const isCall = Number.isInteger(at) && at >= 0 && at < state.count;
+  const [call] = isCall ? await state.callsAt([at], { checksSinceMs: -1 }) : [];
   if (call === undefined) throw new NoResultError(id, "give the field call of one of the rows");
   if (call.result !== undefined) return call;
   const { failure, broken } = call;

@@ -168,6 +168,11 @@ export class TableRows {
       );
       return ended("done");
     } catch (error) {
+      // A file that is not what its line says may have a good copy in the container.
+      const [checked] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
+      if (checked?.result?.place === "container" && result.place !== "container") {
+        return this.#rowOf(checked);
+      }
       const { code, path } = error as NodeJS.ErrnoException;
       const isGone = code === "ENOENT" && path?.endsWith(result.written.file);
       if (!isGone && !(result.place === "container" && systemCodeOf(error) !== "ENOENT")) {

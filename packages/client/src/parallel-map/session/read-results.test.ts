@@ -157,12 +157,13 @@ test("a damaged result is no number, and one without a line in the journal count
   const damaged = { status: "missing", error: expect.stringContaining("has changed") };
   expect(await results.rows()).toMatchObject([
     { loss: null, ...damaged },
-    { result_0: null, ...damaged },
-    // Its file is gone, but the container has it.
+    // One file is damaged and one is gone, but the container has both.
+    { result_0: 2.5, status: "done", error: null },
     { result_0: 3.5, status: "done", error: null },
     { loss: 4.5, status: "done", seconds: null },
   ]);
-  for (const call of [0, 1]) await expect(results.value(call)).rejects.toThrow("no result");
+  await expect(results.value(0)).rejects.toThrow("no result");
+  expect(await results.value(1)).toBe(2.5);
 });
 
 test("a tidied run is read without its journal", async () => {
