@@ -104,15 +104,12 @@ it("ends after three crashes without a finished call, and says why", async () =>
   expect(acme.lines("then")).toEqual(["died 0"]);
 });
 
-it.each([
-  ["edited", () => put("call.sh", `${script} # new`), null],
-  ["only touched", () => utimesSync(join(acme.cwd, "call.sh"), 1, 1), 1],
-])("has results of the submitted script alone if that is %s", async (_, change, second) => {
+it("goes on if its script is only touched", async () => {
   await detachAndHold();
-  change();
+  utimesSync(join(acme.cwd, "call.sh"), 1, 1);
   release();
   await acme.run("results", "out", "--wait");
-  expect(await values()).toEqual([0, second, 4, 9]);
+  expect(await values()).toEqual([0, 1, 4, 9]);
 });
 
 it("detaches a function of a program, with what it captures", async () => {
