@@ -109,7 +109,11 @@ export async function onlyInContainer(state: RunState, calls: readonly CallState
   const held = await state.held();
   const hasFields = fieldsIn(summary) !== undefined;
   const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
-  const isInside = ({ at, entry }: CallState) =>
-    entry?.shapes ? hasArrays : hasFields && (held?.shows(at as number) ?? true);
+  const pending = new Set(state.known.calls.pending);
+  // A call that had no result when the plan was accepted has none in the container of an earlier plan.
+  const isInside = ({ id, at, entry }: CallState) =>
+    entry?.shapes
+      ? hasArrays && !pending.has(id)
+      : hasFields && (held?.shows(at as number) ?? true);
   return lost.filter(isInside).map(({ id }) => id);
 }
