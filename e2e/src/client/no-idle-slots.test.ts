@@ -123,6 +123,11 @@ test("a restart with a time limit ends although the scheduler is stopped", async
   await using client = await Client.connect({ schedulerFile: contact }, { onLog: () => {} });
   await client.whoHas([]);
   scheduler.kill("SIGSTOP");
+  // The signal takes effect only when each thread runs again, and one of them could still answer.
+  const words = ["-L", "-o", "state=", "-p", String(scheduler.pid)];
+  await expect
+    .poll(() => spawnSync("ps", words, { encoding: "utf8" }).stdout)
+    .toMatch(/^(?:T\n)+$/);
   await expect(client.restart({ timeoutMs: 100 })).rejects.toMatchObject({ code: "RPC_TIMEOUT" });
 }, 60_000);
 

@@ -37,7 +37,10 @@ it("scales up and down, one change after the other, and refuses nonsense", async
 
 it("can be closed before its last worker has started", async () => {
   const nWorkers = availableParallelism() + 1;
-  // The last one is sometimes faster than whoever closes.
+  // The last one waits for the first, which must not be faster than whoever closes.
+  const delay = "if(process.send)await(new(Promise)(end=>setTimeout(end,2000)))";
+  vi.stubEnv("NODE_OPTIONS", `--import=data:text/javascript,${delay}`);
+  onTestFinished(() => void vi.unstubAllEnvs());
   let wasEarly = false;
   for (let attempt = 0; attempt < 10 && !wasEarly; attempt++) {
     const cluster = await LocalCluster.start({ ...small, nWorkers });
