@@ -276,6 +276,7 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
     memPerCall,
     gpusPerCall,
     batchSystem,
+    allocation: flags.allocation,
     walltime,
     account,
     prologue,

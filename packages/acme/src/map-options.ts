@@ -14,6 +14,7 @@ export interface ClusterFlags {
   memPerCall?: string;
   gpusPerCall?: number;
   batchSystem?: string;
+  allocation?: boolean;
   walltime?: string;
   maxMem?: string;
   maxWalltime?: string;
@@ -285,6 +286,7 @@ function addCluster(command: Command): void {
     .option("--account <name>", "account to charge the jobs to")
     .option("--prologue <line>", "job setup line, as 'module load fsl'; repeatable", more)
     .option("--job-option <option>", "extra job directive, as --qos=long; repeatable", more)
+    .option("--allocation", "run on the nodes of the enclosing SLURM allocation; submit no job")
     .option("--local", "run on this machine even if a batch system is available")
     .option("--python <interpreter>", "Python interpreter (default: the active environment's)")
     .option("--calls-per-process <n>", "start a new Python process after this many calls", count)

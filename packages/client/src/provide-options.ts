@@ -19,6 +19,8 @@ export interface JobWish {
    * provider. Default: SLURM if available, else the local machine.
    */
   readonly batchSystem?: string | undefined;
+  /** Whether to run on the nodes of the SLURM allocation that this process is in, and submit no job. */
+  readonly allocation?: boolean | undefined;
   /** Time limit of each job, such as `"2:00:00"` or `"90 min"`, or seconds; default: the queue's own. */
   readonly walltime?: string | number | undefined;
   /** Upper limit for retrying calls that hit the walltime in jobs with double the time. */
@@ -60,6 +62,8 @@ export interface ProvideOptions extends JobWish {
   readonly interactive?: boolean | undefined;
   /** Estimates a worker's memory need by running a few calls locally, if that is possible. */
   readonly estimateMemory?: (() => Promise<number | undefined>) | undefined;
+  /** Name for the jobs, unless the user or the configuration has given one: that of the mapped function. */
+  readonly jobName?: string | undefined;
   /** @internal */
   readonly kept?: KeptCluster | undefined;
   /** Whether the cluster will be closed immediately, so that its jobs need not be waited for. */
@@ -73,6 +77,8 @@ export interface ProvideOptions extends JobWish {
 export const provideNames = Object.keys({
   needs: true,
   batchSystem: true,
+  allocation: true,
+  jobName: true,
   walltime: true,
   maxWalltime: true,
   kept: true,

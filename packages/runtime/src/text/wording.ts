@@ -21,6 +21,7 @@ export type Wording = string | ((spell: Spelling) => string);
 const flags: Readonly<Record<string, string>> = {
   account: "--account",
   batchSystem: "--batch-system",
+  allocation: "--allocation",
   callsPerProcess: "--calls-per-process",
   cleanupPayload: "--cleanup-payload",
   container: "--container",

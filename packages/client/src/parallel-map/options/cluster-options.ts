@@ -80,6 +80,7 @@ export const clusterRules: Readonly<Record<keyof MapClusterOptions, Rule | true>
   memPerWorker: true,
   setupTimeout: [(value) => Number.isFinite(value) && Number(value) >= 0, "seconds, 0 or more"],
   batchSystem: [isText, 'a name such as "slurm" or "sge"'],
+  allocation: [(value) => typeof value === "boolean", "true or false"],
   walltime: time,
   maxWalltime: time,
   account: [isText, "a name"],
@@ -92,6 +93,7 @@ export function refuseContradictions(options: MapClusterOptions): void {
   const pairs = [
     ["memPerCall", "memPerWorker"],
     ["batchSystem", "local"],
+    ["allocation", "local"],
   ] as const;
   for (const [one, other] of pairs) {
     if (!options[one] || !options[other]) continue;
@@ -136,7 +138,7 @@ export function clusterWish(
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
   const { nWorkers: workers, partition, memPerWorker, setupTimeout, interactive } = options;
-  const { batchSystem, walltime, maxWalltime, account, prologue, jobOptions } = options;
+  const { batchSystem, allocation, walltime, maxWalltime, account, prologue, jobOptions } = options;
   return {
     workers,
     calls,
@@ -145,6 +147,7 @@ export function clusterWish(
     needs: callNeeds(options),
     estimateMemory,
     batchSystem,
+    allocation,
     walltime,
     maxWalltime,
     account,
@@ -158,7 +161,7 @@ export function clusterWish(
 
 const ofJobs = [
   ...["batchSystem", "walltime", "account", "prologue", "jobOptions"],
-  ...["maxMem", "maxWalltime"],
+  ...["maxMem", "maxWalltime", "allocation"],
 ] as const;
 
 /** They describe a cluster that the map starts by itself. */

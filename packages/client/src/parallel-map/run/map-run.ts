@@ -373,7 +373,12 @@ export class MapRun<R, O extends Output = "files">
     );
     const { kept, batchSystem } = coordinator ?? wish;
     const local = coordinator ? batchSystem === undefined : options.local;
-    const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
+    const cluster = {
+      ...options,
+      local,
+      wish: { ...wish, kept, batchSystem, jobName: this.#name },
+      signal: stop,
+    };
     await withClient(cluster, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
