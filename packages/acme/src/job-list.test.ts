@@ -1,6 +1,6 @@
 // The list of jobs as people see it.
 import { expect, it } from "vitest";
-import { jobsText, type ListedJobs } from "./jobs.js";
+import { jobsText, type ListedJobs, withOwners } from "./jobs.js";
 
 const nowMs = new Date(2026, 0, 2, 12, 0, 0).getTime();
 const base = {
@@ -44,4 +44,23 @@ it("says of each job where it is, why it waits, and whose it is", () => {
     ["9", "PENDING", "-", "2026-01-03 12:00:00 (in 24 h)", "one", "unknown"],
   ]);
   expect(new Set(lines.map((line) => line.indexOf("one"))).size).toBe(1);
+});
+
+it("takes no job of a detached run for an orphan, although the run has no scheduler", () => {
+  const waiting = { ...base, name: "7", state: "PENDING", startMs: null };
+  const jobs = [
+    { ...waiting, cluster: "run-1" },
+    { ...waiting, cluster: "run-1-8GB" },
+    { ...waiting, cluster: "run-2", isCoordinator: true },
+    { ...waiting, cluster: "run-2" },
+    { ...waiting, cluster: "run-3" },
+  ];
+  const listed = withOwners(jobs, { clusters: [], detached: [{ cluster: "run-1", folder: "/a" }] });
+  expect(listed.map(({ owner, note }) => [owner, note])).toEqual([
+    ["alive", "workers of a detached run"],
+    ["alive", "workers of a detached run"],
+    ["alive", "coordinator of a detached run"],
+    ["alive", "workers of a detached run"],
+    ["gone", ""],
+  ]);
 });

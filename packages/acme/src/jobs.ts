@@ -1,6 +1,7 @@
 // The jobs of this user's clusters in the queue, and whether somebody is still there to whom they
 // belong. Changes nothing.
 
+import { type UnendedRun, unendedRuns } from "@acme/client";
 import { listClusters } from "@acme/credentials";
 import { type QueuedJobs, queuedJobs } from "@acme/jobqueue";
 import { type ListedCluster, lookAtCluster } from "./cluster-list.js";
@@ -24,14 +25,27 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   if (jobs === null) throw new NoQueueError();
   const known = new Set(listClusters());
   const names = [...new Set(jobs.map(({ cluster }) => cluster))];
-  const looks = names.filter((name) => known.has(name)).map(lookAtCluster);
-  const owners = new Map((await Promise.all(looks)).map((each) => [each.name, each]));
-  // Such a run has no scheduler while its coordinator waits in the queue.
-  const detached = new Set(jobs.filter((job) => job.isCoordinator).map((job) => job.cluster));
+  const clusters = await Promise.all(names.filter((name) => known.has(name)).map(lookAtCluster));
+  return withOwners(jobs, { clusters, detached: unendedRuns() });
+}
+
+/** What is known of those to whom jobs may belong. */
+export interface Owners {
+  readonly clusters: readonly ListedCluster[];
+  readonly detached: readonly UnendedRun[];
+}
+
+export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJobs[] {
+  // A coordinator's job also tells of a run that was detached with another ACME_HOME.
+  const coordinated = jobs.filter((job) => job.isCoordinator);
+  const detached = [...owners.detached, ...coordinated];
   return jobs.map((job): ListedJobs => {
-    if (!detached.has(job.cluster)) return { ...job, ...ownerOf(owners.get(job.cluster)) };
-    const role = job.isCoordinator ? "coordinator" : "workers";
-    return { ...job, owner: "alive", note: `${role} of a detached run` };
+    // Such a run has no scheduler while all its jobs wait in the queue.
+    if (detached.some(({ cluster }) => job.cluster.startsWith(cluster))) {
+      const role = job.isCoordinator ? "coordinator" : "workers";
+      return { ...job, owner: "alive", note: `${role} of a detached run` };
+    }
+    return { ...job, ...ownerOf(owners.clusters.find(({ name }) => name === job.cluster)) };
   });
 }
 

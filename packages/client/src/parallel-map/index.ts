@@ -72,4 +72,5 @@ export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-cal
 export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { cancelRun, waitForRun } from "./status/end-run.js";
 export type { DetachedStatus } from "./status/status.js";
+export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
 export { consolidate, tidy, updateContainer } from "./status/upkeep.js";
