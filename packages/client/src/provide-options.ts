@@ -66,6 +66,8 @@ export interface ProvideOptions extends JobWish {
   readonly jobName?: string | undefined;
   /** @internal */
   readonly kept?: KeptCluster | undefined;
+  /** @internal Memory to add to each job's request, which its workers may not use. */
+  readonly coordinatorBytes?: number | undefined;
   /** Whether the cluster will be closed immediately, so that its jobs need not be waited for. */
   readonly isTrial?: boolean | undefined;
   /** Whether to suppress startup messages. */
@@ -82,6 +84,7 @@ export const provideNames = Object.keys({
   walltime: true,
   maxWalltime: true,
   kept: true,
+  coordinatorBytes: true,
   isTrial: true,
   account: true,
   prologue: true,

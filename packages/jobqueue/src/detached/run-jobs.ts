@@ -40,7 +40,8 @@ export class BatchRunJobs implements RunJobs {
     const own = { in: "job", jobName: "acme-coordinator", logDirectory: false } as const;
     const options = schedulerJobOptions(definedOnly({ queue, walltime, account }), own);
     const { job } = jobOf(this.#system, options, this.#run.name);
-    const waits = after === undefined ? [] : [driver.after?.(after.replace(/_\d+$/, "")) ?? ""];
+    const first = after && { jobId: after.replace(/_\d+$/, ""), index: null };
+    const waits = first ? [driver.after?.(first) ?? ""] : [];
     const directives = [...job.directives, ...[jobOptions ?? []].flat(), ...waits];
     const small = { ...job, jobMemory: null, directives, epilogue: [] };
     const words = [job.nodePath, ...argv].map(shellQuote).join(" ");

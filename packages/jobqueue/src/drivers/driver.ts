@@ -156,8 +156,11 @@ export interface BatchDriver extends Poll {
   script(job: ResolvedJob, context: ScriptContext): string;
   /** Submits `count` equal jobs by one command. */
   submit(script: string, count: number, job: ResolvedJob): SubmitCommand;
-  /** The directive with which a job waits until another has ended, however; undefined: there is none. */
-  after?(jobId: string): string;
+  /**
+   * The directive with which a job waits until another has ended, in whatever way; undefined: there is none.
+   * PBS and Grid Engine wait for the whole array that the job belongs to.
+   */
+  after?(ref: JobRef): string;
   /** How many jobs one submission may have; default: as many as `core/limits.ts` says. */
   readonly arraySize?: number;
   /** Between two questions while something is about to happen; default: as `core/limits.ts` says. */

@@ -4,7 +4,7 @@
 
 import { threadVariables } from "@acme/runtime/text";
 import { BatchOutputError, JobOptionError } from "../errors.js";
-import type { ResolvedJob } from "../options/job-options.js";
+import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type {
   BatchDriver,
   BatchOutcome,
@@ -114,7 +114,8 @@ function descriptionOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
 const nameIn = (line: string): string => line.split("=", 1)[0]?.trim() ?? line;
 
 function requestOf(job: ResolvedJob): string[] {
-  const { memoryBytes, diskBytes, walltimeMs } = job;
+  const { diskBytes, walltimeMs } = job;
+  const memoryBytes = requestedBytes(job);
   const memory = job.jobMemory ?? "floor(MY.DaskWorkerMemory / 1048576)";
   return [
     `batch_name = ${job.jobName}`,

@@ -2,7 +2,7 @@
 // is each site's own: its configuration tells.
 
 import { BatchOutputError, JobOptionError } from "../errors.js";
-import type { ResolvedJob } from "../options/job-options.js";
+import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type {
   BatchDriver,
   BatchOutcome,
@@ -21,7 +21,7 @@ const units = "KMGTPEZ";
 function lsfDriver(unit: string): BatchDriver {
   return {
     system: "lsf",
-    after: (jobId) => `-w "ended(${jobId})"`,
+    after: ({ jobId, index }) => `-w "ended(${jobId}${index === null ? "" : `[${index}]`})"`,
     timeForm: { accepts: /^\d+(:\d+)?(\/\S+)?$/, numberMs: 60_000, firstOfTwoMs: 3_600_000 },
     // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
     slotExpression: "${LSB_JOBID}_${LSB_JOBINDEX}",
@@ -98,9 +98,10 @@ function directivesOf(job: ResolvedJob, unit: string): string[] {
 }
 
 /** A number alone is bytes, as in dask-jobqueue's `mem`; with a unit LSF reads it. */
-function memoryOf({ jobMemory, memoryBytes }: ResolvedJob, unit: string): string | null {
+function memoryOf(job: ResolvedJob, unit: string): string | null {
+  const { jobMemory } = job;
   if (jobMemory !== null && !/^\d+$/.test(jobMemory)) return jobMemory;
-  const bytes = jobMemory === null ? memoryBytes : Number(jobMemory);
+  const bytes = jobMemory === null ? requestedBytes(job) : Number(jobMemory);
   if (bytes === null) return null;
   const letter = /^(\w)b?$/i.exec(unit)?.[1]?.toUpperCase() ?? "?";
   const power = units.indexOf(letter) + 1;

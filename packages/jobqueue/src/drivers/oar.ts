@@ -3,7 +3,7 @@
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
-import type { ResolvedJob } from "../options/job-options.js";
+import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type {
   BatchDriver,
   BatchOutcome,
@@ -94,7 +94,8 @@ function directivesOf(job: ResolvedJob): string[] {
 
 /** A condition on nodes, in MiB for each core. Of several conditions OAR heeds the last one alone. */
 function memoryOf(job: ResolvedJob): string[] {
-  const { memoryPerCorePropertyName: property, memoryBytes } = job;
+  const { memoryPerCorePropertyName: property } = job;
+  const memoryBytes = requestedBytes(job);
   if (property === null || property === "not_applicable" || memoryBytes === null) return [];
   const memory = `${property}>=${Math.ceil(memoryBytes / (job.cores * 1024 ** 2))}`;
   const [, given] = job.directives.map(wordsOf).findLast(([option]) => option === "-p") ?? [];

@@ -3,7 +3,7 @@
 
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
-import type { ResolvedJob } from "../options/job-options.js";
+import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type {
   BatchDriver,
   BatchOutcome,
@@ -50,7 +50,7 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
 
     script: (job, context) => pbsScript(job, context, dialect),
 
-    after: (jobId) => `-W depend=afterany:${jobId}`,
+    after: (ref) => `-W depend=afterany:${jobNames([ref]).join()}`,
 
     // An array of one is refused.
     submit: (script, count, job) => ({
@@ -101,7 +101,8 @@ const jobNames = (refs: readonly JobRef[]): string[] =>
   groupRefs(refs).map(({ jobId, indices }) => (indices === null ? jobId : `${jobId}[]`));
 
 function directivesOf(job: ResolvedJob, { selects }: PbsDialect): string[] {
-  const { walltimeMs, memoryBytes } = job;
+  const { walltimeMs } = job;
+  const memoryBytes = requestedBytes(job);
   const memory = job.jobMemory ?? (memoryBytes === null ? null : pbsMemory(memoryBytes));
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
   const log = job.logDirectory === null ? "/dev/null" : directiveWord(`${job.logDirectory}/`);

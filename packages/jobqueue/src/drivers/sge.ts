@@ -22,7 +22,7 @@ export const sge: BatchDriver = {
   script: (job, context) =>
     scriptText({ prefix: "#$", directives: directivesOf(job), job, context }),
 
-  after: (jobId) => `-hold_jid ${jobId}`,
+  after: ({ jobId }) => `-hold_jid ${jobId}`,
 
   submit: (script, count) => ({
     submitsTo: "queue",

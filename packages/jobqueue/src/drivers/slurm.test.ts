@@ -23,3 +23,8 @@ it("finds and ends jobs on the cluster that took them", () => {
 it("does not wait for the end of what it submits", () => {
   expect(slurm.submit("", 1, {} as never).unset).toContain("SBATCH_WAIT");
 });
+
+it("waits for one element of an array, or for a plain job", () => {
+  expect(slurm.after?.({ jobId: "12", index: 3 })).toBe("--dependency=afterany:12_3");
+  expect(slurm.after?.({ jobId: "12", index: null })).toBe("--dependency=afterany:12");
+});

@@ -1,7 +1,7 @@
 // SLURM: one job array per submission, script on standard input, states from `squeue`, which prints JSON
 // or, where it cannot, columns of text.
 
-import type { ResolvedJob } from "../options/job-options.js";
+import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type { BatchDriver, Command, JobRef, ScriptContext } from "./driver.js";
 import { arrayRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
@@ -29,7 +29,7 @@ export const slurm: BatchDriver = {
   script: (job, context) =>
     scriptText({ prefix: "#SBATCH", directives: directivesOf(job, context), job, context }),
 
-  after: (jobId) => `--dependency=afterany:${jobId}`,
+  after: ({ jobId, index }) => `--dependency=afterany:${jobId}${index === null ? "" : `_${index}`}`,
 
   submit: (script, count) => ({
     submitsTo: "queue",
@@ -102,7 +102,8 @@ const overriding = (script: string): string[] =>
     .map(([, variable]) => variable);
 
 function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
-  const { walltimeMs, jobMemory, memoryBytes, gpus } = job;
+  const { walltimeMs, jobMemory, gpus } = job;
+  const memoryBytes = requestedBytes(job);
   const memory = jobMemory ?? (memoryBytes === null ? null : slurmMemory(memoryBytes));
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
   return [

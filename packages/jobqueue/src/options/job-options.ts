@@ -24,6 +24,8 @@ export interface JobOptions {
   jobCpu?: number | undefined;
   /** Memory to request, in the batch system's format, if not `memory`. For LSF, a plain number means bytes. */
   jobMemory?: string | undefined;
+  /** @internal Bytes to request on top of `memory`, which the workers may not use. */
+  coordinatorBytes?: number | undefined;
   /** Resource request that replaces cores and memory (PBS, Moab, SGE and OAR). */
   resourceSpec?: string | undefined;
   /**
@@ -102,6 +104,8 @@ export interface ResolvedJob {
   readonly walltime: string | null;
   readonly jobCpu: number | null;
   readonly jobMemory: string | null;
+  /** Requested on top of `memoryBytes`, unless `jobMemory` says what to request. */
+  readonly coordinatorBytes?: number | undefined;
   readonly resourceSpec: string | null;
   readonly gpus: number;
   readonly directives: readonly string[];
@@ -135,6 +139,10 @@ interface PythonJob {
   readonly executable: string;
   readonly threadsPerWorker: number;
 }
+
+/** The memory that the batch system is asked for; null: none. */
+export const requestedBytes = ({ memoryBytes, coordinatorBytes = 0 }: ResolvedJob) =>
+  memoryBytes === null ? null : memoryBytes + coordinatorBytes;
 
 /** Cores of each worker process of a job. */
 export const threadsPerWorker = (job: ResolvedJob): number =>

@@ -47,6 +47,7 @@ export const jobSettings: { readonly [K in keyof JobOptions]-?: readonly string[
   walltime: ["walltime"],
   jobCpu: ["job-cpu", "ncpus"],
   jobMemory: ["job-mem", "mem"],
+  coordinatorBytes: [],
   resourceSpec: ["resource-spec"],
   gpus: ["gpus"],
   jobName: ["name"],
@@ -112,6 +113,7 @@ export function resolveJob(options: JobOptions, context: ResolveContext): Resolv
     cores,
     processes,
     memoryBytes: readBytes(find("memory")),
+    coordinatorBytes: options.coordinatorBytes,
     ...requested(find),
     ...accounting(find, context),
     ...readWalltime(inItsUnits(find("walltime")), drivers[context.system].timeForm),
@@ -214,12 +216,17 @@ function pythonOf({ name, value }: Found): ResolvedJob["python"] {
   };
 }
 
-/** The lists in the configuration that a map's `--prologue` and `--job-option` add to. */
-export function configuredLists(system: BatchSystem, config: Config) {
+/** The settings in the configuration that a map adds to, or that decide what it may add. */
+export function configuredJob(system: BatchSystem, config: Config) {
   const find = (name: keyof JobOptions): Found => lookUp(name, {}, { system, config });
   return {
     prologue: readLines(find("jobScriptPrologue")),
     directives: readDirectives(find("jobExtraDirectives")),
+    skip: readLines(find("jobDirectivesSkip")),
+    jobName: optionalText(find("jobName")),
+    memoryBytes: readBytes(find("memory")),
+    /** The request is written out, so that nothing can be added to it. */
+    isMemoryFixed: (find("jobMemory").value ?? find("resourceSpec").value) !== null,
   };
 }
 

@@ -7,8 +7,8 @@ import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import { awaitFirstWorker, jobOptionsFor, workersFor } from "./map-jobs.js";
-import { parseMemory } from "./memory-request.js";
+import { awaitFirstWorker, coordinatorMibOf, jobOptionsFor, workersFor } from "./map-jobs.js";
+import { coordinatorText, mib, parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
 
 const systems = [
@@ -32,9 +32,9 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
       title,
     );
     const options = batchOptionsFor(name, wish);
-    line.say(
-      `asking ${title} for ${counted(options.nWorkers, "worker")}: ${sizeText(options)} each`,
-    );
+    const added = coordinatorText(coordinatorMibOf(wish), (options.coordinatorBytes ?? 0) / mib);
+    const each = `${sizeText(options)} each${added}`;
+    line.say(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
     return awaitFirstWorker(await kind.start(options), line, wish);
   },
 }));
@@ -44,13 +44,21 @@ export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { cpus = 1, memoryBytes = wish.memPerWorker } = wish.needs ?? {};
   const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
   const job = jobOptionsFor(system, wish);
-  const given = [job.directives, wish.jobOptions ?? []].flat();
-  const directives = system === "sge" ? forGridEngine(given, cpus, memoryMib) : given;
+  const { configured } = job;
+  const given = [configured.directives, wish.jobOptions ?? []].flat();
+  const canAdd =
+    system === "sge"
+      ? memoryMib !== null && !given.some((line) => sgeMemory.test(line))
+      : (memoryMib ?? configured.memoryBytes) !== null && !configured.isMemoryFixed;
+  const addedMib = canAdd ? coordinatorMibOf(wish) : 0;
+  const requestMib = memoryMib === null ? null : memoryMib + addedMib;
+  const directives = system === "sge" ? forGridEngine(given, cpus, requestMib) : given;
   return {
     ...job.options,
     ...definedOnly({
       queue: wish.partition,
-      memory: memoryMib === null ? undefined : memoryMib * 1024 ** 2,
+      memory: memoryMib === null ? undefined : memoryMib * mib,
+      coordinatorBytes: addedMib === 0 ? undefined : addedMib * mib,
       jobExtraDirectives: directives.length === 0 ? undefined : directives,
     }),
     cores: cpus,
@@ -59,12 +67,14 @@ export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   } satisfies JobQueueOptions;
 }
 
+const sgeMemory = /mem\w*=/;
+
 /** Each site names these itself: the usual names count unless the user has given the site's. */
 function forGridEngine(given: readonly string[], cpus: number, memoryMib: number | null): string[] {
   const lacks = (pattern: RegExp) => !given.some((line) => pattern.test(line));
   return [
     ...(cpus > 1 && lacks(/(^|\s)-pe\s/) ? [`-pe smp ${cpus}`] : []),
-    ...(memoryMib !== null && lacks(/mem\w*=/) ? [`-l mem_free=${memoryMib}M`] : []),
+    ...(memoryMib !== null && lacks(sgeMemory) ? [`-l mem_free=${memoryMib}M`] : []),
     ...given,
   ];
 }

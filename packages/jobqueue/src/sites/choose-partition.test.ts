@@ -8,6 +8,7 @@ const partition = (name: string, nodeMemoryMib: number, isDefault = false): Part
   isDefault,
   isUp: true,
   defMemPerCpuMib: null,
+  defMemPerNodeMib: null,
   maxMemPerCpuMib: null,
   maxMemPerNodeMib: null,
   qos: null,

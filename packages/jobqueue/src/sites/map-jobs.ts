@@ -5,8 +5,9 @@ import { loadConfig } from "@acme/config";
 import { definedOnly } from "@acme/runtime/values";
 import type { BatchSystem } from "../drivers/driver.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
-import { configuredLists } from "../options/resolve-job.js";
+import { configuredJob } from "../options/resolve-job.js";
 import { awaitWorkers } from "./await-workers.js";
+import { mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
 
 /** More workers than that are not asked for unless somebody says so. */
@@ -18,18 +19,21 @@ const waitMs = 60_000;
 export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
   workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
 
+export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
+  Math.ceil(coordinatorBytes / mib);
+
 /**
  * Only the options that are given, so that the site's own apply otherwise. The prologue follows the
- * configured one, and `directives` are the configured ones, which come before the map's.
+ * configured one, and the configured directives come before the map's.
  */
 export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const { walltime, account, prologue, needs, kept } = wish;
-  const configured = configuredLists(system, loadConfig());
+  const configured = configuredJob(system, loadConfig());
   const jobScriptPrologue =
     prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
   const options = { walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  return { options: definedOnly(options), directives: configured.directives };
+  return { options: definedOnly(options), configured };
 }
 
 /** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */

@@ -1,6 +1,6 @@
 // Requests within the limits of partitions: with and without accounting, defaults and maxima.
 import { describe, expect, it } from "vitest";
-import { type RequestWish, resolveRequest } from "./memory-request.js";
+import { type RequestWish, resolveRequest, withCoordinator } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
 
 const bare: Partition = {
@@ -8,6 +8,7 @@ const bare: Partition = {
   isDefault: true,
   isUp: true,
   defMemPerCpuMib: null,
+  defMemPerNodeMib: null,
   maxMemPerCpuMib: null,
   maxMemPerNodeMib: null,
   qos: null,
@@ -109,4 +110,17 @@ describe("a job for one call", () => {
   it("is refused instead of getting less memory", () => {
     expect(() => call("70000 MiB", 1)).toThrow(/need 70000 MiB.* 63900 MiB/);
   });
+});
+
+it.each([
+  [1000, node, null, { jobMib: 1300, addedMib: 300 }],
+  [1900, { maxMemPerCpuMib: 2000 }, null, { jobMib: 2000, addedMib: 100 }],
+  [1900, { maxMemPerCpuMib: 2000 }, 8000, { jobMib: 2000, addedMib: 100 }],
+  [1900, { maxMemPerNodeMib: 2100 }, null, { jobMib: 2100, addedMib: 200 }],
+  [1900, node, 1900, { jobMib: 1900, addedMib: 0 }],
+  [null, { defMemPerNodeMib: 700 }, null, { jobMib: 1000, addedMib: 300 }],
+  [null, {}, null, { jobMib: null, addedMib: 0 }],
+])("adds a coordinator to %j MiB in %j with a QOS of %j", (memoryMib, limits, qos, expected) => {
+  const within = { partition: { ...bare, ...limits }, qosMemoryMib: qos };
+  expect(withCoordinator({ memoryMib, cores: 1 }, 300, within)).toEqual(expected);
 });

@@ -60,6 +60,33 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
   return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
 }
 
+/**
+ * The request with room for the coordinator of a detached run, as far as the partition allows it without
+ * more cores.
+ *
+ * @returns `jobMib` null: no memory is asked for
+ */
+export function withCoordinator(
+  { memoryMib, cores }: Pick<JobRequest, "memoryMib" | "cores">,
+  coordinatorMib: number,
+  limits: PartitionLimits,
+): { readonly jobMib: number | null; readonly addedMib: number } {
+  const { defMemPerNodeMib, maxMemPerCpuMib } = limits.partition;
+  const baseMib = memoryMib ?? defMemPerNodeMib;
+  if (baseMib === null) return { jobMib: null, addedMib: 0 };
+  const most = Math.min(limitFor(cores, limits) ?? Infinity, (maxMemPerCpuMib ?? Infinity) * cores);
+  const addedMib = Math.max(0, Math.min(coordinatorMib, most - baseMib));
+  return { jobMib: addedMib === 0 ? memoryMib : baseMib + addedMib, addedMib };
+}
+
+/** The end of the line that says what is asked for. */
+export function coordinatorText(wantedMib: number, addedMib: number): string {
+  if (wantedMib === 0) return "";
+  if (addedMib === 0) return `; the coordinator's ${wantedMib} MiB could not be added`;
+  const less = addedMib < wantedMib ? ` (it needs ${wantedMib} MiB, but no more is allowed)` : "";
+  return `, plus ${addedMib} MiB for the coordinator${less}`;
+}
+
 /** Memory in MiB, rounded up; null for `"auto"`. @throws JobOptionError */
 export function parseMemory(value: string | number): number | null {
   if (value === "auto") return null;

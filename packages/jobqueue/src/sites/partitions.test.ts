@@ -15,6 +15,7 @@ describe("partitions", () => {
       isDefault: true,
       isUp: true,
       defMemPerCpuMib: 500,
+      defMemPerNodeMib: null,
       maxMemPerCpuMib: 2000,
       maxMemPerNodeMib: null,
       qos: null,

@@ -9,6 +9,8 @@ export interface Partition {
   readonly isUp: boolean;
   /** What a job gets per core if it does not ask; null: SLURM is not told. */
   readonly defMemPerCpuMib: number | null;
+  /** The same per job, where the site has set that instead. */
+  readonly defMemPerNodeMib: number | null;
   /** Asking for more per core makes SLURM allot more cores. */
   readonly maxMemPerCpuMib: number | null;
   readonly maxMemPerNodeMib: number | null;
@@ -48,6 +50,7 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
       isDefault: fields.get("Default") === "YES",
       isUp: fields.get("State") === "UP" && largest?.isUp !== false,
       defMemPerCpuMib: limitOf(fields.get("DefMemPerCPU")),
+      defMemPerNodeMib: limitOf(fields.get("DefMemPerNode")),
       maxMemPerCpuMib: limitOf(fields.get("MaxMemPerCPU")),
       maxMemPerNodeMib: limitOf(fields.get("MaxMemPerNode")),
       qos: qosOf(fields.get("QoS")),

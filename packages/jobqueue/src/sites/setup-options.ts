@@ -50,6 +50,8 @@ export interface Setup {
   readonly coresPerWorker: number | null;
   /** Cores and memory are what one call needs. */
   readonly isForOneCall?: boolean;
+  /** Memory to request besides the workers', for the coordinator of a detached run. */
+  readonly coordinatorMib?: number;
   readonly processes: number;
   readonly atLeast: number;
   readonly timeoutMs: number;
@@ -137,9 +139,9 @@ function logFolder(folder: OutputChoice["folder"]): JobQueueOptions {
 }
 
 /** Bytes of so many MiB, and as sbatch is told: whole gigabytes would be more than asked for. */
-export function memoryOptions(memoryMib: number | null): JobQueueOptions {
-  if (memoryMib === null) return { memory: false };
-  return { memory: memoryMib * mib, jobMemory: `${memoryMib}M` };
+export function memoryOptions(memoryMib: number | null, jobMib = memoryMib): JobQueueOptions {
+  const memory = memoryMib === null ? false : memoryMib * mib;
+  return jobMib === null ? { memory } : { memory, jobMemory: `${jobMib}M` };
 }
 
 // Refuses options that a setup function has not, and says what was probably meant: ACME's name, or

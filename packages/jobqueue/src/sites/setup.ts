@@ -20,7 +20,7 @@ import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
 import { choosePartition } from "./choose-partition.js";
 import { limitsOf, listPartitions } from "./list-partitions.js";
-import { parseMemory, resolveRequest } from "./memory-request.js";
+import { coordinatorText, parseMemory, resolveRequest, withCoordinator } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
 import { memoryOptions, readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { optionsOfPlace, plainSite, type Site } from "./site.js";
@@ -134,12 +134,16 @@ async function startOn(
     cushionMib: setup.cushionMib,
   });
   const wish = { ...setup, memFromQos: site.memFromQos };
-  const request = resolveRequest(wish, await limitsOf(partition, commands));
+  const limits = await limitsOf(partition, commands);
+  const request = resolveRequest(wish, limits);
   for (const warning of request.warnings) line.say(`warning: ${warning}`);
   const cores = Math.max(request.cores, setup.processes);
   const memory = request.memoryMib === null ? "" : `, ${request.memoryMib} MiB`;
   const gpus = setup.cluster.gpus ? `, ${counted(setup.cluster.gpus, "GPU")}` : "";
-  const each = `${counted(cores, "core")}${memory}${gpus} each`;
+  const { coordinatorMib = 0 } = setup;
+  const { jobMib, addedMib } = withCoordinator({ ...request, cores }, coordinatorMib, limits);
+  const added = coordinatorText(coordinatorMib, addedMib);
+  const each = `${counted(cores, "core")}${memory}${gpus} each${added}`;
   // Cores that only come with the memory are no room for a second call.
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
@@ -148,7 +152,7 @@ async function startOn(
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
-    ...memoryOptions(request.memoryMib),
+    ...memoryOptions(request.memoryMib, jobMib),
     ...slots,
     processes: setup.processes,
     queue: partition.name,

@@ -10,7 +10,7 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { jobOptionsFor, workersFor } from "./map-jobs.js";
+import { coordinatorMibOf, jobOptionsFor, workersFor } from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
@@ -64,6 +64,7 @@ export const slurmProvider: ClusterProvider = {
     const setup = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: wish.needs !== undefined,
+      coordinatorMib: coordinatorMibOf(wish),
     };
     const line = lineFor(isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.
@@ -77,7 +78,8 @@ export const slurmProvider: ClusterProvider = {
 /** As if the map had called the site's own setup function. */
 export function setupFor(wish: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
-  const { options, directives } = jobOptionsFor("slurm", wish);
+  const { options, configured } = jobOptionsFor("slurm", wish);
+  const { directives } = configured;
   return {
     nWorkers: workersFor(wish),
     partition,
