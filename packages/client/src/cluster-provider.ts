@@ -158,7 +158,8 @@ async function firstOf(
     if (!(await provider.isAvailable(options))) continue;
     const { name, title = name } = provider;
     try {
-      return { cluster: await provider.start(options), title, name };
+      const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
+      return { cluster: await provider.start(wish), title, name };
     } catch (cause) {
       options.signal?.throwIfAborted();
       const why = cause instanceof Error ? cause.message : String(cause);
@@ -172,7 +173,8 @@ async function firstOf(
   return undefined;
 }
 
-export async function startLocalCluster(options: ProvideOptions = {}): Promise<ClusterHandle> {
+export async function startLocalCluster(wish: ProvideOptions = {}): Promise<ClusterHandle> {
+  const options = wish.withoutJobs ?? wish;
   if (options.needs !== undefined) return LocalCluster.start(localSize(options, thisMachine()));
   return LocalCluster.start({ nWorkers: options.workers, memoryLimit: options.memPerWorker });
 }

@@ -70,6 +70,12 @@ export interface ProvideOptions extends JobWish {
   readonly coordinatorBytes?: number | undefined;
   /** Whether the cluster will be closed immediately, so that its jobs need not be waited for. */
   readonly isTrial?: boolean | undefined;
+  /** @internal The map has other clusters too: no worker is waited for, and with `workers: 0` none is asked for. */
+  readonly isOneOfSeveral?: boolean | undefined;
+  /** @internal `needs` are those of the largest call, and several smaller ones may run in its place. */
+  readonly callsDiffer?: boolean | undefined;
+  /** @internal The request for a provider without batch jobs, whose one cluster has to run calls of all sizes. */
+  readonly withoutJobs?: ProvideOptions | undefined;
   /** Whether to suppress startup messages. */
   readonly isQuiet?: boolean | undefined;
   /** Aborts the start of the cluster. */
@@ -98,6 +104,9 @@ export const provideNames = Object.keys({
   setupTimeout: true,
   interactive: true,
   estimateMemory: true,
+  isOneOfSeveral: true,
+  callsDiffer: true,
+  withoutJobs: true,
   isQuiet: true,
   signal: true,
 } satisfies All<ProvideOptions>);

@@ -19,6 +19,10 @@ const waitMs = 60_000;
 export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
   workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
 
+/** Such a cluster begins with the jobs that it adopts, if any, and the map asks for more when it needs them. */
+export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
+  workers === 0 && isOneOfSeveral === true;
+
 export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
   Math.ceil(coordinatorBytes / mib);
 
@@ -40,8 +44,9 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
 export async function awaitFirstWorker<C extends JobQueueCluster>(
   cluster: C,
   line: StatusLine,
-  { setupTimeout, signal, calls = 2, isTrial }: ProvideOptions,
+  { setupTimeout, signal, calls = 2, isTrial, isOneOfSeveral }: ProvideOptions,
 ): Promise<C> {
+  if (isOneOfSeveral) return cluster;
   try {
     // Neither the program nor spark-submit has said how many.
     if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);

@@ -52,6 +52,8 @@ export interface Setup {
   readonly isForOneCall?: boolean;
   /** Memory to request besides the workers', for the coordinator of a detached run. */
   readonly coordinatorMib?: number;
+  /** The jobs are described, but none is submitted yet. */
+  readonly asksForNone?: boolean;
   readonly processes: number;
   readonly atLeast: number;
   readonly timeoutMs: number;

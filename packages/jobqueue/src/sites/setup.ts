@@ -148,7 +148,8 @@ async function startOn(
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
-  line.say(`asking for ${counted(setup.nWorkers, "worker")} in ${partition.name}: ${each}`);
+  const nWorkers = setup.asksForNone ? undefined : setup.nWorkers;
+  if (nWorkers) line.say(`asking for ${counted(nWorkers, "worker")} in ${partition.name}: ${each}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
@@ -156,7 +157,7 @@ async function startOn(
     ...slots,
     processes: setup.processes,
     queue: partition.name,
-    nWorkers: setup.nWorkers,
+    nWorkers,
     // It is said by this line instead.
     logLevel: "silent",
   });

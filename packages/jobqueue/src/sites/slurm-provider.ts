@@ -10,7 +10,7 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { coordinatorMibOf, jobOptionsFor, workersFor } from "./map-jobs.js";
+import { asksForNone, coordinatorMibOf, jobOptionsFor, workersFor } from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
@@ -65,6 +65,7 @@ export const slurmProvider: ClusterProvider = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: wish.needs !== undefined,
       coordinatorMib: coordinatorMibOf(wish),
+      asksForNone: asksForNone(wish),
     };
     const line = lineFor(isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.
@@ -81,13 +82,13 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
   const { options, configured } = jobOptionsFor("slurm", wish);
   const { directives } = configured;
   return {
-    nWorkers: workersFor(wish),
+    nWorkers: workersFor(asksForNone(wish) ? { calls: wish.calls } : wish),
     partition,
     timeout,
     interactive,
     ...options,
     ...(directives.length > 0 && { jobExtraDirectives: directives }),
-    ...(wish.isTrial && { nWorkersStartup: 0 }),
+    ...((wish.isTrial || wish.isOneOfSeveral) && { nWorkersStartup: 0 }),
     memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,
     ...(needs && { coresPerWorker: needs.cpus ?? 1 }),
     ...(jobOptions !== undefined && { jobExtra: [jobOptions].flat() }),
