@@ -144,6 +144,8 @@ export const mapLimits = Object.freeze({
   memoryMargin: 1.2,
   /** A local map that asked for no resources gets advice only if a call took this long. */
   advisedMs: 1_000,
+  /** Sizes of jobs into which calls with different needs are sorted. */
+  jobSizes: 5,
   /** Jobs of one larger size for calls that were killed, unless the map says how many workers it has. */
   largerJobs: 100,
   /** A call has had all the time of its job if it began within this time plus this share of the limit. */

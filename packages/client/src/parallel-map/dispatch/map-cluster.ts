@@ -123,7 +123,8 @@ export async function startOwn(
   try {
     const client = await Client.connect(cluster, { signal, closesCluster: true });
     try {
-      if (setupTimeout !== undefined) {
+      const isAwaited = !wish.isOneOfSeveral || cluster.batchJobs === undefined;
+      if (setupTimeout !== undefined && isAwaited) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
       return { client, origin: `a new cluster, ${title}`, isOwn: true };

@@ -13,6 +13,7 @@ import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { mapLimits } from "../../limits.js";
 import { pythonFacts } from "../../python/python-function.js";
+import type { CallRequests } from "./call-requests.js";
 import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
@@ -275,6 +276,8 @@ export interface Inputs {
   readonly columns: readonly Column[];
   /** What functions among the values, and the mapped one, had captured. */
   readonly snapshot?: Snapshot | undefined;
+  /** The resources and time limit of each call, where the calls differ in them. */
+  readonly requests?: CallRequests | undefined;
 }
 
 /** What inputs are made of. */

@@ -14,6 +14,7 @@ import { packerOf } from "../../graph/packers.js";
 import { mapLimits } from "../../limits.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
+import { jobGroups } from "../dispatch/job-groups.js";
 import { localRules, withClient } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
 import { RunCalls } from "../dispatch/run-calls.js";
@@ -366,19 +367,11 @@ export class MapRun<R, O extends Output = "files">
     if (note !== undefined) this.#printer.say(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const known = this.#folder?.found ?? 0;
-    const wish = clusterWish(
-      options,
-      inputs.count - known,
-      estimate && this.#printer.estimated(estimate),
-    );
+    const estimated = estimate && this.#printer.estimated(estimate);
+    const [{ wish }] = jobGroups(this.#plan, this.#folder?.done, estimated);
     const { kept, batchSystem } = coordinator ?? wish;
     const local = coordinator ? batchSystem === undefined : options.local;
-    const cluster = {
-      ...options,
-      local,
-      wish: { ...wish, kept, batchSystem, jobName: this.#name },
-      signal: stop,
-    };
+    const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
     await withClient(cluster, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;

@@ -1,0 +1,78 @@
+// Which clusters a map starts for calls of different sizes, and how they share its workers.
+import { expect, it } from "vitest";
+import { mapLimits } from "../../limits.js";
+import type { CallRequests } from "../inputs/call-requests.js";
+import { repeatInputs } from "../inputs/inputs.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { jobGroups } from "./job-groups.js";
+import { shareWorkers, sizeClasses } from "./size-classes.js";
+
+function fit() {}
+
+function planOf(gigabytes: readonly number[], options: MapPlan["options"] = {}): MapPlan {
+  const requests = { memPerCall: { values: gigabytes.map((count) => count * 1e9) } };
+  return { fn: fit, inputs: { ...repeatInputs(gigabytes.length, fit, []), requests }, options };
+}
+
+const summary = (groups: ReturnType<typeof jobGroups>) =>
+  groups.map(({ suffix, wish: { needs, workers, calls } }) => {
+    return [suffix, ((needs?.memoryBytes ?? 0) - mapLimits.workerBytes) / 1e9, workers, calls];
+  });
+
+it("has one group, named after the function, for calls of one size", () => {
+  const plan = { fn: fit, inputs: repeatInputs(5, fit, []), options: { nWorkers: 2 } };
+  expect(jobGroups(plan, new Set([3]))).toMatchObject([
+    { suffix: "", wish: { jobName: "fit", workers: 2, calls: 4 } },
+  ]);
+});
+
+it("keeps the names and sizes of groups, whichever calls are left", () => {
+  const plan = planOf([30, 1, 1, 7, 1, 1, 8], { nWorkers: 4 });
+  expect(summary(jobGroups(plan))).toEqual([
+    ["", 1, 2, 4],
+    ["-size2", 8, 1, 2],
+    ["-size3", 30, 1, 1],
+  ]);
+  expect(summary(jobGroups(plan, new Set([1, 2, 4, 5, 6])))).toEqual([
+    ["", 1, 0, 0],
+    ["-size2", 8, 1, 1],
+    ["-size3", 30, 1, 1],
+  ]);
+});
+
+it.each([{ local: true }, { allocation: true }, { stopClient: false }])(
+  "sizes one cluster for the largest call that is left with %j",
+  (options) => {
+    const groups = jobGroups(planOf([30, 1, 8], options), new Set([0]));
+    expect(summary(groups)).toEqual([["", 8, undefined, 2]]);
+  },
+);
+
+it("sorts many sizes into a few that cover their calls, and gives GPUs only to calls that need some", () => {
+  const column = (of: (index: number) => number) => ({
+    values: Array.from({ length: 500 }, (_, index) => of(index)),
+  });
+  const requests = {
+    memPerCall: column((index) => 1e8 * (index + 1)),
+    cpusPerCall: column((index) => 1 + (index % 17)),
+    gpusPerCall: column((index) => index % 3),
+  } satisfies CallRequests;
+  const classes = sizeClasses(requests, 500);
+  expect(classes).toHaveLength(mapLimits.jobSizes);
+  expect(new Set(classes.flatMap(({ indexes }) => indexes)).size).toBe(500);
+  for (const { request, indexes } of classes) {
+    for (const name of ["memPerCall", "cpusPerCall", "gpusPerCall"] as const) {
+      expect(request[name]).toBe(Math.max(...indexes.map((at) => requests[name].values[at] ?? 0)));
+    }
+    expect(indexes.every((at) => (at % 3 === 0) === (request.gpusPerCall === 0))).toBe(true);
+  }
+});
+
+it.each([
+  [10, [1000, 1, 1], [8, 1, 1]],
+  [6, [200, 100], [4, 2]],
+  [2, [5, 0, 5, 5], [1, 0, 1, 0]],
+  [100, [2, 3], [2, 3]],
+])("shares %i workers among %j calls as %j", (total, calls, shares) => {
+  expect(shareWorkers(total, calls)).toEqual(shares);
+});
