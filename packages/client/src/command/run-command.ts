@@ -68,7 +68,7 @@ async function runProgram(
     output.whenUseless(() => void group.stop());
     const { timeLimitMs } = spec;
     const rules = { timeLimitMs, graceMs, signal };
-    const meter = new UsageMeter(program.pid).start();
+    const meter = new UsageMeter(program.pid, program.lacksUsage).start();
     const { isTimeUp, stopped, usage, ...end } = await overseeEnd(program, group, rules);
     context.usage = together(await meter.stop(usage), context.usage);
     signal.throwIfAborted();

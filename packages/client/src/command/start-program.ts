@@ -33,6 +33,8 @@ export interface RunningProgram {
   /** Also that of its group. */
   readonly pid: number;
   readonly ended: Promise<ProgramEnd>;
+  /** Its end will not tell what it has used. */
+  readonly lacksUsage?: true;
   /** Resolves when nobody has its streams any more, as others may that it has started. */
   readonly closed: Promise<unknown>;
   /** Closes them here. */
@@ -60,7 +62,8 @@ export async function startByNode(start: ProgramStart): Promise<RunningProgram> 
   const { stdout, stderr } = child;
   stdout?.on("data", onOutput);
   stderr?.on("data", onError);
-  return { pid, ended, ...handleOf([stdout, stderr].filter((stream) => stream !== null)) };
+  const streams = [stdout, stderr].filter((stream) => stream !== null);
+  return { pid, ended, lacksUsage: true, ...handleOf(streams) };
 }
 
 export const handleOf = (

@@ -2,7 +2,7 @@
 // one call. Memory is sampled, so the process's own figures cover what happens between two samples.
 
 import type { CallUsage } from "@acme/runs";
-import { ProcessTree } from "@acme/runtime";
+import { ProcessTree, processStat } from "@acme/runtime";
 import { programLimits } from "./command-errors.js";
 
 export class UsageMeter {
@@ -12,8 +12,12 @@ export class UsageMeter {
   /** CPU time until the last `stop`, and the part of it that living descendants had. */
   #cpuMs = 0;
   #descendantsMs = 0;
+  readonly #sampledPid: number | undefined;
+  #sampledMs: number | undefined;
 
-  constructor(pid: number) {
+  /** @param samplesCpu - the system will not tell the CPU time when the process ends */
+  constructor(pid: number, samplesCpu = false) {
+    this.#sampledPid = samplesCpu ? pid : undefined;
     this.#tree = new ProcessTree(pid);
   }
 
@@ -26,11 +30,19 @@ export class UsageMeter {
   #sampleIn(waitMs: number): void {
     const timer = setTimeout(async () => {
       const { treeBytes } = await this.#tree.measure(this.#peakBytes);
+      const cpuMs = await this.#cpuSoFarMs();
       if (this.#timer !== timer) return;
+      if (cpuMs !== undefined) this.#sampledMs = Math.max(this.#sampledMs ?? 0, cpuMs);
       this.#peakBytes = Math.max(this.#peakBytes, treeBytes);
       this.#sampleIn(Math.min(2 * waitMs, programLimits.sampleMs));
     }, waitMs).unref();
     this.#timer = timer;
+  }
+
+  /** The parent is read first, so that a child that ends in between is not counted twice. */
+  async #cpuSoFarMs(): Promise<number | undefined> {
+    const own = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
+    return own && own.cpuMs + (await this.#tree.descendantsCpuMs());
   }
 
   /** @param own - of the process itself: its CPU time since it started, with the children that have ended */
@@ -38,7 +50,7 @@ export class UsageMeter {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     const peakBytes = Math.max(this.#peakBytes, own.peakBytes ?? 0) || undefined;
-    if (own.cpuMs === undefined) return { peakBytes };
+    if (own.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
     // A pool of processes may outlive the call. Calls too short for a sample are not slowed by a search.
     if (this.#peakBytes > 0 || this.#descendantsMs > 0) {
       this.#descendantsMs = await this.#tree.descendantsCpuMs();

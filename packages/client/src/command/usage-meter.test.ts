@@ -1,0 +1,22 @@
+// The CPU time of a program that Node has started, and whose end therefore tells none.
+import { expect, it } from "vitest";
+import { startByNode } from "./start-program.js";
+import { UsageMeter } from "./usage-meter.js";
+
+it("samples the CPU time of a program and its children", async () => {
+  const work = "while (process.cpuUsage().user < 300_000); setTimeout(() => {}, 700)";
+  const program = await startByNode({
+    program: "sh",
+    args: ["-c", '"$0" -e "$1"; true', process.execPath, work],
+    folder: ".",
+    env: process.env,
+    stdin: undefined,
+    onOutput: () => {},
+    onError: () => {},
+  });
+  const meter = new UsageMeter(program.pid, program.lacksUsage).start();
+  const { cpuMs } = await meter.stop((await program.ended).usage);
+  // Only Linux has /proc to sample.
+  if (process.platform === "linux") expect(cpuMs).toBeGreaterThanOrEqual(280);
+  else expect(cpuMs).toBeUndefined();
+});
