@@ -159,6 +159,7 @@ export {
 } from "./records/stored-inputs.js";
 export { readSource, type Source, storedSource } from "./records/stored-sources.js";
 export { type CallUsage, type MeasuredCall, UsageColumns } from "./records/usage-columns.js";
+export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";

@@ -1,5 +1,6 @@
 // What the journal of a run says of each call. It keeps the lines themselves, or for a reader of a million
 // calls only where they are. Which results count is not decided here.
+
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { storageLimits } from "../limits.js";
@@ -10,6 +11,7 @@ import {
   type JournalEntry,
   type LargerEntry,
 } from "../records/journal.js";
+import { CallKills } from "./call-kills.js";
 
 const newline = 0x0a;
 /** Enough for most lines; doubled until a line fits. */
@@ -64,6 +66,7 @@ export class JournalIndex {
   lastEndMs = 0;
   /** What last happened to calls that are not done, and in which session; only if entries are kept. */
   readonly setbacks = new Map<number, (FailedEntry | LargerEntry) & { readonly session: number }>();
+  readonly kills = new CallKills();
   readonly #path: string;
   readonly #numbers: number;
   readonly #keepsEntries: boolean;
@@ -128,9 +131,12 @@ export class JournalIndex {
       this.#failed.delete(i);
       this.#void.delete(i);
       this.setbacks.delete(i);
+      this.kills.done(i);
       return;
     }
     if (entry.state === "failed") this.#failed.set(i, entry, start);
+    if (entry.state === "failed") this.kills.failed(i, entry.error);
+    else this.kills.grown(i, entry.size);
     if (this.#keepsEntries) this.setbacks.set(i, { ...entry, session: this.sessions });
   }
 

@@ -225,6 +225,7 @@ export class RunCalls {
     this.#report.retried += 1;
     if (larger === undefined) return;
     this.#folder?.grown(index, attempt, larger);
+    this.usages.kills.grown(this.#folder ? taskIdAt(this.#folder.calls, index) : index, larger);
     const { memoryBytes, walltimeS } = larger;
     const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
     const job = `a job with ${sizes.filter(Boolean).join(" and ")}`;
@@ -320,6 +321,8 @@ export class RunCalls {
     const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
     this.#tellOfKill(failure);
+    const { name, message } = failure.error;
+    this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
     this.#report.fail(failure);
     this.#folder?.failed(failure);
     return { status: "failed", ...failure };

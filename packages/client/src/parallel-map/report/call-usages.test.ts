@@ -28,3 +28,39 @@ test("says nothing of short calls that asked for nothing, or of calls that were 
   expect(usagesOf({ 0: 1 }, 5).advice({})).toBeUndefined();
   expect(usagesOf({ 0: Number.NaN }).advice({ memPerCall: "1GB" })).toBeUndefined();
 });
+
+const options = { memPerCall: "2GB", cpusPerCall: 8, advice: "shell" } as const;
+
+test.each([
+  "CallKilledError: the call was killed for using more memory than 2 GB: raise --mem-per-call",
+  "CommandFailedError: fit on node1 was killed by SIGKILL, probably for lack of memory",
+  "CommandFailedError: fit on node1 ended with exit code 137, where 0 means success",
+  "ExecutorDiedError: task fit-3 (fit) died: the thread that ran it in slot 0 ran out of heap memory",
+  "PythonCrashError: python3 was killed by SIGKILL: it has probably run out of memory",
+])("advises more memory, and never less, after %s", (error) => {
+  const run = usagesOf({ 0: 0.1 });
+  run.kills.failed(1, error);
+  expect(run.advice(options)).toMatch(/1 call killed for memory; next time --mem-per-call 4GB$/);
+  expect(run.advice({ advice: "shell" })).toMatch(/next time raise --mem-per-call$/);
+  // A resume with more memory has made the call.
+  run.set(1, { ms: 60_000, peakBytes: 0.5e9 });
+  expect(run.advice(options)).toMatch(/requested 2 GB$/);
+});
+
+test("advises the size that killed calls were given, even if their samples show less", () => {
+  const run = usagesOf({ 0: 0.1 });
+  run.kills.grown(1, { memoryBytes: 4e9 });
+  expect(run.advice(options)).toMatch(/next time --mem-per-call 8GB$/);
+  run.set(1, { ms: 60_000, peakBytes: 0.5e9 });
+  expect(run.advice(options)).toMatch(/2 GB; next time --mem-per-call 4GB$/);
+});
+
+test.each([
+  ["CallKilledError: the call was killed at the time limit of its job", /requested 2 GB$/],
+  ["CommandTimeoutError: fit took longer than 5 ms and was killed", /requested 2 GB$/],
+  ["TypeError: memory is not a function", /--mem-per-call 200MB; .* --cpus-per-call 2$/],
+])("after %s the advice matches %s", (error, advice) => {
+  const run = usagesOf({ 0: 0.1 });
+  run.kills.failed(1, error);
+  expect(run.advice(options)).toMatch(advice);
+});

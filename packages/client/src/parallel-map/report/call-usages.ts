@@ -1,17 +1,20 @@
 // The time, CPU time and peak memory of the calls of a run, and what to ask for next time. Reads and
 // writes no files.
-import { type MeasuredCall, UsageColumns } from "@acme/runs";
-import { spellingFor } from "@acme/runtime/text";
+import { CallKills, type MeasuredCall, UsageColumns } from "@acme/runs";
+import { counted, spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
 import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
 import { RepeatedDraws } from "./repeated-draws.js";
 
 export class CallUsages extends UsageColumns {
   readonly draws = new RepeatedDraws();
+  /** Those of the run's journal, if it has one. */
+  kills = new CallKills();
   #inJobs = false;
 
   override set(id: number, call: MeasuredCall = {}): void {
     super.set(id, call);
+    this.kills.done(id);
     this.draws.set(id, call.randomStates);
     this.#inJobs ||= Boolean(call.job);
   }
@@ -24,9 +27,9 @@ export class CallUsages extends UsageColumns {
     const isAsked = this.#inJobs || requested !== undefined || cpus > 1;
     if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= mapLimits.advisedMs))) return;
     const spell = spellingFor(options.advice);
-    const next = roundUp(most * mapLimits.memoryMargin);
-    const fits = requested !== undefined && requested >= next && requested < 1.5 * next;
-    const size = sizeText(next).replace(" ", "");
+    const next = this.#nextBytes(most, requested);
+    const size = next && sizeText(next).replace(" ", "");
+    const killed = this.kills.lackMemory.size;
     const busy = this.#busyCpus();
     const fewer = Math.max(1, Math.ceil(busy - 0.1));
     return [
@@ -34,14 +37,33 @@ export class CallUsages extends UsageColumns {
       `median ${sizeText(peaks[(peaks.length - 1) >> 1] as number)}, `,
       `max ${sizeText(most)} (call ${this.peakBytes.indexOf(most)})`,
       requested === undefined ? "" : `, requested ${sizeText(requested)}`,
-      fits ? "" : `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}`,
-      !(fewer <= cpus / 2)
+      killed === 0 ? "" : `; not counting ${counted(killed, "call")} killed for memory`,
+      size ? `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}` : "",
+      killed > 0 && !size ? `; next time raise ${spell("memPerCall")}` : "",
+      // With fewer CPUs a call takes longer, and at many sites its job gets less memory.
+      this.kills.any || !(fewer <= cpus / 2)
         ? ""
         : `; calls kept ${busy.toFixed(1)} of ${cpus} CPUs busy` +
           (this.inThread
             ? " (counting their own thread only)"
             : `, the others sat idle: ${spell(`cpusPerCall: ${fewer}`, `--cpus-per-call ${fewer}`)}`),
     ].join("");
+  }
+
+  /** The memory to request next time; undefined if the request fits, or no figure can be given. */
+  #nextBytes(peakBytes: number, requested: number | undefined): number | undefined {
+    const { any, grownBytes, lackMemory } = this.kills;
+    const measured = roundUp(peakBytes * mapLimits.memoryMargin);
+    if (!any) {
+      const fits = requested !== undefined && requested >= measured && requested < 1.5 * measured;
+      return fits ? undefined : measured;
+    }
+    // After a kill, any figure has to be above what the calls had.
+    const had = Math.max(requested ?? 0, grownBytes);
+    if (had === 0) return undefined;
+    if (lackMemory.size > 0) return Math.max(measured, roundUp(2 * had));
+    const enough = Math.max(measured, roundUp(grownBytes));
+    return enough > (requested ?? 0) ? enough : undefined;
   }
 
   /** On average; NaN if no CPU time is known. */

@@ -124,6 +124,7 @@ export class RunFolder {
     this.#shown = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
     this.#errors = new ErrorFiles(paths, opened.errorFiles);
+    this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
       this.done.set(at, written);
       this.usages.set(taskIdAt(calls, at), entry);

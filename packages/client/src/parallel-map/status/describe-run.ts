@@ -110,6 +110,7 @@ export async function describeRun(
     failure ? { index, ...otherTaskId(known.calls, index), error: failure.error } : [],
   );
   const usages = new CallUsages();
+  usages.kills = state.journal.kills;
   for (const { id, result } of all) if (result) usages.set(id, result.entry);
   const ended = results.length + failures.length;
   const submitted = submissionIn(paths);

@@ -1,0 +1,38 @@
+// Whether calls of a run were ever killed for memory or time. Killed calls leave no measurements, so the
+// figures of the others understate what the run needs. Reads and writes no files.
+import type { LargerEntry } from "../records/journal.js";
+
+// By the words of errors, since that is all that journals of every release have.
+const forMemory = [
+  /^(?:CallKilledError|ExecutorDiedError|KilledWorker|PythonCrashError): .*memory/s,
+  /^CommandFailedError: .*(?:killed by SIGKILL|exit code 137,)/s,
+  /^(?:\w+: )?\w*MemoryError\b/,
+];
+const forTime = /^C(?:all|ommand)TimeoutError: |^CallKilledError: .*time limit/;
+
+export class CallKills {
+  /** A call was killed for memory or time, even if it has succeeded since. */
+  any = false;
+  /** The most memory that a killed call was given for another attempt. */
+  grownBytes = 0;
+  /** The calls that were killed for memory and have not succeeded since. */
+  readonly lackMemory = new Set<number>();
+
+  /** @param error - its name and message */
+  failed(id: number, error: string): void {
+    const isTime = forTime.test(error);
+    const isMemory = !isTime && forMemory.some((words) => words.test(error));
+    if (isMemory) this.lackMemory.add(id);
+    this.any ||= isMemory || isTime;
+  }
+
+  grown(id: number, { memoryBytes = 0 }: LargerEntry["size"] = {}): void {
+    this.any = true;
+    this.grownBytes = Math.max(this.grownBytes, memoryBytes);
+    if (memoryBytes > 0) this.lackMemory.add(id);
+  }
+
+  done(id: number): void {
+    this.lackMemory.delete(id);
+  }
+}
