@@ -46,6 +46,8 @@ export interface ProvideOptions extends JobWish {
   readonly needs?: CallNeeds | undefined;
   /** Number of workers; undefined leaves it to the provider. */
   readonly workers?: number | undefined;
+  /** @internal The most workers that a cluster may grow to which starts without a number of them. */
+  readonly mostWorkers?: number | undefined;
   /** Number of calls to run, and so the most workers that are useful. */
   readonly calls?: number | undefined;
   /** Partition (queue) to use; ignored by systems that have none. */
@@ -96,6 +98,7 @@ export const provideNames = Object.keys({
   prologue: true,
   jobOptions: true,
   workers: true,
+  mostWorkers: true,
   calls: true,
   partition: true,
   memPerWorker: true,

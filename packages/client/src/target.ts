@@ -42,10 +42,12 @@ export type JobEnd = { readonly limit: "memory" } | ({ readonly limit: "time" } 
 
 /** @internal What a map needs of the batch jobs that it has started. */
 export interface BatchJobs {
-  /** Of each job; undefined if none is asked for. */
+  /** Of each worker; undefined if none is asked for. */
   readonly memoryBytes: number | undefined;
   /** From now on keeps a job for each task that is left; by default at least one, at most as many as at first. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
+  /** A call on this worker was killed for memory, which the batch system may report only when the job ends. */
+  noteKill(worker: string): void;
   /** Whether the job of a lost worker was killed at one of its limits. */
   endOf(worker: string): Promise<JobEnd | undefined>;
   /** Of a connected worker's job; undefined if the queue has not reported it. */

@@ -12,7 +12,25 @@ import { readTail } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
 
 /** SLURM calls a job that `OverMemoryKill` has ended FAILED; like LSF and PBS, it names the cause in the output. */
-const outOfMemory = /exceeded (?:job )?memory limit|oom.kill|TERM_MEMLIMIT|job killed: v?mem/i;
+const endedForMemory = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
+const endedFromOutside: readonly JobReport["outcome"][] = ["preempted", "node-failed", "cancelled"];
+
+/**
+ * With cgroups the kernel kills one process and the job goes on. SLURM reports that when the job ends, however
+ * much later and for whatever reason, so the report counts only if nothing else explains the end.
+ *
+ * @param hasLostCall - a call in this job was killed earlier, which accounts for such a report
+ */
+export function limitReached(
+  { outcome, isExpired }: Pick<JobReport, "outcome" | "isExpired">,
+  output: string,
+  hasLostCall: boolean,
+): JobEnd["limit"] | undefined {
+  if (endedForMemory.test(output)) return "memory";
+  if (isExpired || /CANCELLED AT \S+ DUE TO TIME LIMIT/.test(output)) return "time";
+  if (hasLostCall || endedFromOutside.includes(outcome) || /CANCELLED AT/.test(output)) return;
+  return outcome === "out-of-memory" || /oom.kill/i.test(output) ? "memory" : undefined;
+}
 
 /**
  * However short the tasks seem, each may have a job. Jobs that nothing is left for soon leave the queue, and
@@ -35,20 +53,26 @@ export class JobsOfMap implements BatchJobs {
   #defaultMs = 0;
   readonly #parts: Pick<ClusterParts, "driver" | "job">;
   readonly #jobOfWorker = new Map<string, string>();
+  /** Jobs that have lost a call to SIGKILL. */
+  readonly #afterKill = new Set<string>();
   readonly #ends = new Map<string, Deferred<JobReport | undefined>>();
 
   constructor(cluster: MapsCluster, parts: Pick<ClusterParts, "driver" | "job">) {
     this.#cluster = cluster;
     this.#parts = parts;
-    this.memoryBytes = parts.job.memoryBytes ?? undefined;
+    const { memoryBytes, processes } = parts.job;
+    this.memoryBytes = memoryBytes === null ? undefined : Math.floor(memoryBytes / processes);
     cluster.on("event", (event) => this.#hear(event));
   }
 
   releaseIdle(bounds: AdaptOptions = {}): void {
-    const maximum = Math.max(this.#cluster.nWorkers, this.#parts.job.processes);
-    this.#bounds = { maximum, ...this.#bounds, ...bounds };
+    const { processes } = this.#parts.job;
+    this.#bounds = { maximum: Math.max(this.#cluster.nWorkers, 1), ...this.#bounds, ...bounds };
+    const { maximum: workers = 0 } = this.#bounds;
+    // A job that fills a node is the least that there can be.
+    const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     try {
-      this.#cluster.adapt({ ...whileTasksAreLeft, ...this.#bounds });
+      this.#cluster.adapt({ ...whileTasksAreLeft, ...this.#bounds, maximum });
     } catch (error) {
       if (!(error instanceof ClusterClosedError)) throw error;
     }
@@ -68,6 +92,11 @@ export class JobsOfMap implements BatchJobs {
     return { startMs, walltimeMs: this.#parts.job.walltimeMs ?? this.#defaultMs };
   }
 
+  noteKill(worker: string): void {
+    const job = this.#jobOfWorker.get(worker);
+    if (job !== undefined) this.#afterKill.add(job);
+  }
+
   #hear(event: ClusterEvent): void {
     if (event.type === "worker" && event.change === "added") {
       this.#jobOfWorker.set(event.address, event.job);
@@ -76,7 +105,7 @@ export class JobsOfMap implements BatchJobs {
     if (event.type === "job" && event.job.phase === "over") {
       this.#ends.get(event.job.name ?? "")?.resolve(event.job);
     }
-    for (const known of [this.#jobOfWorker, this.#ends]) {
+    for (const known of [this.#jobOfWorker, this.#ends, this.#afterKill]) {
       if (known.size > shellLimits.workersKept) known.delete(known.keys().next().value as string);
     }
   }
@@ -90,10 +119,12 @@ export class JobsOfMap implements BatchJobs {
     const report = ended && (await Promise.race([ended, late]));
     if (!report?.ref) return undefined;
     const { driver, job } = this.#parts;
-    const { outcome, startMs, endMs, isExpired } = report;
+    const { startMs, endMs } = report;
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
-    if (outcome === "out-of-memory" || outOfMemory.test(output)) return { limit: "memory" };
-    if (!isExpired || startMs === null) return undefined;
+    const limit = limitReached(report, output, this.#afterKill.has(report.name ?? ""));
+    // Of several workers nobody knows which took too much; each has a limit of its own that tells.
+    if (limit === "memory" && job.processes === 1) return { limit };
+    if (limit !== "time" || startMs === null) return undefined;
     // Of a job that had the queue's own limit, and was warned shortly before it.
     const ranMs = Math.round(((endMs ?? report.sinceMs) - startMs) / 60_000) * 60_000;
     return { limit: "time", startMs, walltimeMs: job.walltimeMs ?? ranMs };

@@ -107,7 +107,10 @@ export class JobSender implements CallSender {
     const wish = { ...clusterWish(sized, calls, estimateMemory), kept, interactive: false };
     // Only these calls may be left, for hours.
     this.#first.jobs.releaseIdle({ minimum: 0 });
-    const { client } = await startOwn({ wish, signal: this.#over.signal });
+    const { client } = await startOwn({
+      wish: { ...wish, mostWorkers: options.nWorkers },
+      signal: this.#over.signal,
+    });
     const pool = this.#poolOf(client, false);
     pool.jobs.releaseIdle({ minimum: 0, maximum: options.nWorkers ?? mapLimits.largerJobs });
     return pool;
@@ -126,7 +129,9 @@ export class JobSender implements CallSender {
     if (batch === undefined || !("taskId" in event)) return event;
     this.#batches.delete(batch.taskId);
     const judge = (fault: Fault): Fault => {
-      if (!isOutOfMemory((fault.payload as FailedCall).error)) return fault;
+      const { error, worker } = fault.payload as FailedCall;
+      if (!isOutOfMemory(error)) return fault;
+      if (worker) jobs.noteKill(worker);
       return { ...fault, larger: this.#moreMemory(batch, jobs) };
     };
     if (event.type === "task-ended") {
@@ -151,7 +156,10 @@ export class JobSender implements CallSender {
     if (batch === undefined) return;
     const worker = String(event.get("worker"));
     const death = event.get("death");
-    if (death === "memory" || death === "killed") this.#killed(batch, jobs, worker);
+    if (death === "memory" || death === "killed") {
+      jobs.noteKill(worker);
+      this.#killed(batch, jobs, worker);
+    }
     if (death !== undefined) return;
     const cut = {
       worker,
