@@ -181,7 +181,8 @@ export function jobOf(system: BatchSystem, options: JobQueueOptions, name: strin
   });
   // The batch system does not make it, and would let the jobs fail.
   const logs = job.logDirectory;
-  if (logs !== null && !logs.includes("$")) parseOption("logDirectory", () => makeFolder(logs));
+  const isKnown = logs === defaultLogs || (logs !== null && !logs.includes("$"));
+  if (isKnown) parseOption("logDirectory", () => makeFolder(logs));
   return { job, ownLogs: job.logDirectory === defaultLogs ? defaultLogs : null };
 }
 

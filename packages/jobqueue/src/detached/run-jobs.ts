@@ -11,7 +11,7 @@ import { JobClusterError, SubmitError } from "../errors.js";
 import { schedulerJobOptions } from "../scheduler/scheduler-command.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { localDriver } from "../shell/local-driver.js";
+import { localDriver, siteDriver } from "../shell/local-driver.js";
 import { QueuePoll } from "../shell/queue-poll.js";
 import { recordedJobs, recordingWatch } from "./job-records.js";
 
@@ -33,13 +33,14 @@ export class BatchRunJobs implements RunJobs {
   }
 
   async submit({ argv, log, wish, after }: Parameters<RunJobs["submit"]>[0]): Promise<string> {
-    const driver = await localDriver(drivers[this.#system], this.#commands);
+    const found = await localDriver(drivers[this.#system], this.#commands);
     const { jobOf } = await import("../start-parts.js");
     const { partition, walltime, account, jobOptions } = wish;
     const queue = partition === "auto" ? undefined : partition;
     const own = { in: "job", jobName: "acme-coordinator", logDirectory: false } as const;
     const options = schedulerJobOptions(definedOnly({ queue, walltime, account }), own);
     const { job } = jobOf(this.#system, options, this.#run.name);
+    const driver = siteDriver(found, job);
     const first = after && { jobId: after.replace(/_\d+$/, ""), index: null };
     const waits = first ? [driver.after?.(first) ?? ""] : [];
     const directives = [...job.directives, ...[jobOptions ?? []].flat(), ...waits];

@@ -37,6 +37,16 @@ export interface Command {
   readonly forgives?: RegExp | undefined;
   /** Where the jobs go that inherit its environment; undefined: it starts none. */
   readonly submitsTo?: "queue" | "this-machine" | undefined;
+  /** What follows from a failure that will not pass by itself, given all that the command printed. */
+  readonly onRefusal?: ((complaint: string) => AfterRefusal) | undefined;
+}
+
+/** A command that asks for the same in another form, or else what the user could do. */
+export interface AfterRefusal {
+  readonly instead?: Command | undefined;
+  /** What the user should know of that other form. */
+  readonly warning?: string | undefined;
+  readonly advice?: string | undefined;
 }
 
 /** A command that starts jobs. */
@@ -129,6 +139,8 @@ export interface Prospects {
 export interface SiteArguments {
   readonly submitCommandExtra?: readonly string[];
   readonly cancelCommandExtra?: readonly string[];
+  readonly skip?: readonly string[];
+  readonly logDirectory?: string | null;
 }
 
 /** A question for the states of jobs. */
@@ -154,7 +166,7 @@ export interface BatchDriver extends Poll {
   readonly shebang?: string;
   /** The script, as it is submitted. */
   script(job: ResolvedJob, context: ScriptContext): string;
-  /** Submits `count` equal jobs by one command. */
+  /** Submits `count` equal jobs by one command. @throws CommandError if it is known that they are too many */
   submit(script: string, count: number, job: ResolvedJob): SubmitCommand;
   /**
    * The directive with which a job waits until another has ended, in whatever way; undefined: there is none.
@@ -181,6 +193,8 @@ export interface BatchDriver extends Poll {
    * the batch system knows.
    */
   logFile(job: ResolvedJob, ref: JobRef): string | null;
+  /** Characters that it cannot be told to take literally in the path of a log; default: most. */
+  readonly misreadInPaths?: RegExp;
   /** In the script: what the array index of this job is in, as shell text. */
   readonly slotExpression: string;
   /** In the script: how often the system has started this job again, as shell text. */

@@ -36,6 +36,8 @@ export const local: BatchDriver = {
   timeForm: { accepts: /^$/, numberMs: 1_000, firstOfTwoMs: 60_000 },
   slotExpression: "$$_0",
   restartsExpression: "0",
+  // Its own shell opens the log.
+  misreadInPaths: /(?!)/,
 
   script(job, context) {
     const { logDirectory, prologue } = job;

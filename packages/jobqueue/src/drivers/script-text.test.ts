@@ -1,20 +1,26 @@
 // What options become in a script: directives as each batch system reads them, and thread limits as a
 // shell on the node makes them, with what the user has set.
 import { execFileSync } from "node:child_process";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { loadConfig } from "@acme/config";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import type { JobOptions } from "../options/job-options.js";
 import { resolveJob } from "../options/resolve-job.js";
+import { siteDriver } from "../shell/local-driver.js";
 import type { BatchSystem } from "./driver.js";
 import { drivers } from "./drivers.js";
 
-function scriptOf(options: JobOptions, workerCommand = "worker", system: BatchSystem = "slurm") {
+function jobOf(options: JobOptions, system: BatchSystem) {
   const config = loadConfig({ env: {}, homeDir: "/nowhere" });
   const paths = { nodePath: "/node", logDirectory: "/logs", homeDir: "/home/ada" };
   const context = { system, config, ...paths };
-  const job = resolveJob({ cores: 4, memory: "8 GiB", ...options }, context);
-  return drivers[system].script(job, { tag: "acme:x", workerCommand });
+  return resolveJob({ cores: 4, memory: "8 GiB", ...options }, context);
 }
+
+const scriptOf = (options: JobOptions, workerCommand = "worker", system: BatchSystem = "slurm") =>
+  drivers[system].script(jobOf(options, system), { tag: "acme:x", workerCommand });
 
 describe("threads of numeric libraries", () => {
   const seen = (options: JobOptions, env: Record<string, string> = {}): string => {
@@ -77,4 +83,33 @@ it("lets no variable of the shell undo what a script for sbatch says", () => {
   const { unset } = drivers.slurm.submit(script, 1, {} as never);
   expect(unset).toContain("SBATCH_PARTITION");
   expect(unset).not.toContain("SBATCH_ACCOUNT");
+});
+
+it("never has two memory options in a script for sbatch", () => {
+  const jobExtraDirectives = ["--mem 3G --nice", "--mem-per-cpu=2G", "--mem-bind=local"];
+  expect(scriptOf({ jobExtraDirectives }).match(/--(mem|nice).*/g)).toEqual([
+    "--nice",
+    "--mem-per-cpu=2G",
+    "--mem-bind=local",
+  ]);
+});
+
+it("keeps SLURM from filling in a pattern in the name of the log folder", () => {
+  expect(scriptOf({ logDirectory: "/a%jb" })).toContain("\n#SBATCH -o /a%%jb/%A_%a.out\n");
+});
+
+it.each([
+  ["slurm", "a\\b %j", { SLURM_ARRAY_JOB_ID: "7", SLURM_ARRAY_TASK_ID: "1" }],
+  ["lsf", "%J", { LSB_JOBID: "7", LSB_JOBINDEX: "1" }],
+  ["sge", "a:b,'c\"", { JOB_ID: "7", SGE_TASK_ID: "1" }],
+  ["pbs", "^array_index^", { PBS_JOBID: "7[1].server", PBS_ARRAY_INDEX: "1" }],
+] as const)("opens the log itself where %s would misread %s", (system, name, variables) => {
+  const folder = mkdtempSync(join(tmpdir(), name));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const job = jobOf({ logDirectory: folder }, system);
+  const driver = siteDriver(drivers[system], job);
+  const input = driver.script(job, { tag: "acme:x", workerCommand: "echo here" });
+  execFileSync("bash", { input, env: { PATH: process.env.PATH, ...variables } });
+  expect(input).toContain("-o /dev/null\n");
+  expect(readFileSync(driver.logFile(job, { jobId: "7", index: 1 }) ?? "", "utf8")).toBe("here\n");
 });

@@ -1,11 +1,27 @@
-// SLURM: one job array per submission, script on standard input, states from `squeue`, which prints JSON
-// or, where it cannot, columns of text.
+// SLURM: one job array per submission where the site takes arrays, script on standard input, states from
+// `squeue`, which prints JSON or, where it cannot, columns of text.
 
+import { CommandError } from "../errors.js";
 import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
-import type { BatchDriver, Command, JobRef, ScriptContext } from "./driver.js";
+import type {
+  AfterRefusal,
+  BatchDriver,
+  Command,
+  JobRef,
+  ScriptContext,
+  SubmitCommand,
+} from "./driver.js";
 import { arrayRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
-import { clockText, directiveWord, scriptText } from "./script-text.js";
+import { lastMemoryOption, withOneMemoryOption } from "./sbatch-options.js";
+import {
+  adviceOn,
+  noRules,
+  type SiteRules,
+  stricterRules,
+  withMemoryAs,
+} from "./sbatch-refusals.js";
+import { clockText, directiveWord, isSkipped, scriptText } from "./script-text.js";
 import { parseSqueueJson, parseSqueueText, squeueTextFormat } from "./squeue.js";
 
 /** Seconds before its time is up at which a job is told; SLURM may be a minute early. */
@@ -26,24 +42,16 @@ export const slurm: BatchDriver = {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
   restartsExpression: "${SLURM_RESTART_COUNT:-0}",
 
-  script: (job, context) =>
-    scriptText({ prefix: "#SBATCH", directives: directivesOf(job, context), job, context }),
+  script(given, context) {
+    const job = { ...given, directives: withOneMemoryOption(given.directives) };
+    return scriptText({ prefix: "#SBATCH", directives: directivesOf(job, context), job, context });
+  },
 
   after: ({ jobId, index }) => `--dependency=afterany:${jobId}${index === null ? "" : `_${index}`}`,
 
-  submit: (script, count) => ({
-    submitsTo: "queue",
-    argv: ["sbatch", "--parsable", `--array=0-${count - 1}`],
-    stdin: script,
-    // With the first one it would not answer before the jobs have ended.
-    unset: ["SBATCH_WAIT", ...overriding(script)],
-  }),
-
-  parseSubmit(stdout, count): JobRef[] {
-    const [, jobId = "", cluster] = lastJobId("sbatch", stdout, /^(\d+)(?:;(\S+))?$/);
-    const refs = arrayRefs(jobId, count);
-    return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
-  },
+  forSite: ({ skip = [] }) => slurmAt({ ...noRules, takesArrays: !isSkipped("--array", skip) }),
+  submit: (script, count) => sbatch(script, [`--array=0-${count - 1}`]),
+  parseSubmit: (stdout, count) => submittedRefs(stdout, (jobId) => arrayRefs(jobId, count)),
 
   cancel: (refs) =>
     [...new Set(refs.map(({ cluster }) => cluster))].map((cluster) => {
@@ -62,7 +70,69 @@ export const slurm: BatchDriver = {
   nodeAddresses: { argv: ["sinfo", "--noheader", "--format=%o"], unset: ["SINFO_*"] },
   logFile: ({ logDirectory }, { jobId, index }) =>
     logDirectory === null ? null : `${logDirectory}/${jobId}_${index ?? 0}.out`,
+  // With a backslash in it, SLURM fills in nothing of a pattern.
+  misreadInPaths: /[\\\n\r]/,
 };
+
+/** Keeps to the rules of a site, and learns further ones from its refusals. Each process learns them anew. */
+function slurmAt(known: SiteRules): BatchDriver {
+  let rules = known;
+  const submit = (script: string, count: number, job: ResolvedJob): SubmitCommand => {
+    const used = rules;
+    if (!used.takesArrays && count > 1) throw oneAtATime();
+    const lines = withMemoryAs(used.memory, script.split("\n"), job.allocatedCpus);
+    const { unset, ...command } = slurm.submit(script, count, job);
+    const text = lines.join("\n");
+    const onRefusal = (complaint: string): AfterRefusal => {
+      // Another submission has been refused meanwhile.
+      if (rules !== used) return { instead: submit(script, count, job) };
+      const stricter = stricterRules(used, complaint, { lines, count });
+      if (stricter === undefined) return { advice: adviceOn(complaint) };
+      rules = stricter;
+      const isDropped = stricter.memory === "never" && used.memory !== "never";
+      return { instead: submit(script, count, job), warning: isDropped ? noMemory : undefined };
+    };
+    const form = used.takesArrays ? { ...command, stdin: text } : sbatch(asPlainJob(text), []);
+    return { ...form, unset, onRefusal };
+  };
+  const parseSubmit = (stdout: string, count: number): JobRef[] =>
+    rules.takesArrays || count > 1
+      ? slurm.parseSubmit(stdout, count)
+      : submittedRefs(stdout, (jobId) => [{ jobId, index: null }]);
+  return { ...slurm, submit, parseSubmit };
+}
+
+const noMemory =
+  "this site refuses memory options, so jobs get its default memory for their cores; " +
+  "if calls need more, ask for more cores";
+
+/** In the words that make the caller submit fewer at once, without troubling the controller. */
+function oneAtATime(): CommandError {
+  const why = "job arrays are not allowed";
+  const failure = { exitCode: null, transient: false, isMissing: false };
+  return new CommandError({ argv: ["sbatch"], ...failure, stderr: why, why });
+}
+
+/** A plain job and its log are named like the first element of an array. */
+const asPlainJob = (script: string): string =>
+  script
+    // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
+    .replaceAll(slurm.slotExpression, "${SLURM_JOB_ID}_0")
+    .replace(/^(#SBATCH -o .*)\/%A_%a\.out/m, "$1/%j_0.out");
+
+const sbatch = (script: string, options: readonly string[]): SubmitCommand => ({
+  submitsTo: "queue",
+  argv: ["sbatch", "--parsable", ...options],
+  stdin: script,
+  // With the first one it would not answer before the jobs have ended.
+  unset: ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overriding(script)],
+});
+
+function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): JobRef[] {
+  const [, jobId = "", cluster] = lastJobId("sbatch", stdout, /^(\d+)(?:;(\S+))?$/);
+  const refs = refsOf(jobId);
+  return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
+}
 
 // Jobs that have ended, or whose partition is hidden, are left out unless they are asked for, and
 // variables of the user's would leave out others. With `--jobs` it fails when it has forgotten them all,
@@ -84,9 +154,9 @@ const overrides: readonly (readonly [directive: string, variable: string])[] = [
   ["-t ", "SBATCH_TIMELIMIT"],
   ["-J ", "SBATCH_JOB_NAME"],
   ["-o ", "SBATCH_OUTPUT"],
-  ["--mem=", "SBATCH_MEM_PER_NODE"],
-  ["--mem=", "SBATCH_MEM_PER_CPU"],
-  ["--mem=", "SBATCH_MEM_PER_GPU"],
+  ["--mem", "SBATCH_MEM_PER_NODE"],
+  ["--mem", "SBATCH_MEM_PER_CPU"],
+  ["--mem", "SBATCH_MEM_PER_GPU"],
   ["--gres=", "SBATCH_GRES"],
   ["--qos=", "SBATCH_QOS"],
   ["--signal=", "SBATCH_SIGNAL"],
@@ -106,16 +176,17 @@ function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
   const memoryBytes = requestedBytes(job);
   const memory = jobMemory ?? (memoryBytes === null ? null : slurmMemory(memoryBytes));
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
+  const logs = job.logDirectory?.replaceAll("%", "%%");
   return [
     `-J ${directiveWord(job.jobName)}`,
     `--comment=${tag}`,
-    `-o ${job.logDirectory === null ? "/dev/null" : directiveWord(`${job.logDirectory}/%A_%a.out`)}`,
+    `-o ${logs === undefined ? "/dev/null" : directiveWord(`${logs}/%A_%a.out`)}`,
     ...(job.queue === null ? [] : [`-p ${job.queue}`]),
     ...(job.account === null ? [] : [`-A ${job.account}`]),
     "-n 1",
     "-N 1",
     `--cpus-per-task=${job.jobCpu ?? job.cores}`,
-    ...(memory === null ? [] : [`--mem=${memory}`]),
+    ...(memory === null || lastMemoryOption(job.directives) ? [] : [`--mem=${memory}`]),
     ...(walltime === null ? [] : [`-t ${walltime}`]),
     ...(gpus === 0 ? [] : [`--gres=gpu:${gpus}`]),
     job.requeue ? "--requeue" : "--no-requeue",

@@ -26,6 +26,8 @@ export interface JobOptions {
   jobMemory?: string | undefined;
   /** @internal Bytes to request on top of `memory`, which the workers may not use. */
   coordinatorBytes?: number | undefined;
+  /** @internal The CPUs that each job gets whatever it requests, where nodes are not shared. */
+  allocatedCpus?: number | undefined;
   /** Resource request that replaces cores and memory (PBS, Moab, SGE and OAR). */
   resourceSpec?: string | undefined;
   /**
@@ -106,6 +108,7 @@ export interface ResolvedJob {
   readonly jobMemory: string | null;
   /** Requested on top of `memoryBytes`, unless `jobMemory` says what to request. */
   readonly coordinatorBytes?: number | undefined;
+  readonly allocatedCpus?: number | undefined;
   readonly resourceSpec: string | null;
   readonly gpus: number;
   readonly directives: readonly string[];

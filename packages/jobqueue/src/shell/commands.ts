@@ -5,6 +5,7 @@ import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { standardError } from "@acme/runtime";
 import type { Command } from "../drivers/driver.js";
 import { CommandError } from "../errors.js";
 import { environmentOf } from "./command-environment.js";
@@ -98,14 +99,21 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   let why = said === "" ? how : `${how}: ${said}`;
   if (code === "ENOENT") why = "there is no such command on this machine";
   if (timedOut) why = `no answer within ${timeout / 1000} s`;
+  // Under nohup this process outlives its terminal, and the command that it has just started does not.
+  const transient = timedOut || result.signal === "SIGHUP" || isTransient(stderr);
+  const isRefused = !transient && exitCode !== null;
+  const { instead, warning, advice } =
+    (isRefused && command.onRefusal?.(`${stdout}\n${stderr}`)) || {};
+  if (warning !== undefined) standardError.write(`acme: warning: ${warning}\n`);
+  if (instead !== undefined) return execute({ ...command, ...instead }, timeout);
+  if (advice !== undefined) why += `\n${advice}`;
   // Without execa's own error as the cause: it says the same again in a page full of fields, below
   // which nobody finds what the batch system said.
   throw new CommandError({
     argv,
     exitCode,
     stderr,
-    // Under nohup this process outlives its terminal, and the command that it has just started does not.
-    transient: timedOut || result.signal === "SIGHUP" || isTransient(stderr),
+    transient,
     isMissing: code === "ENOENT",
     timedOut: timedOut || /timed out/i.test(said),
     why,

@@ -1,6 +1,7 @@
 // Which of several systems with the same commands this machine has, and what its site adds to them.
 // Must not know what tells them apart.
 import type { BatchDriver, SiteArguments } from "../drivers/driver.js";
+import { withOwnLogs } from "../drivers/own-logs.js";
 import { CommandError } from "../errors.js";
 import type { Commands } from "./commands.js";
 
@@ -17,4 +18,4 @@ export async function localDriver(driver: BatchDriver, commands: Commands): Prom
 }
 
 export const siteDriver = (driver: BatchDriver, site: SiteArguments): BatchDriver =>
-  driver.forSite?.(site) ?? driver;
+  withOwnLogs(driver.forSite?.(site) ?? driver, site.logDirectory ?? null);

@@ -58,3 +58,31 @@ it("keeps the directives of a site", () => {
   const { cluster } = readSetup({ jobExtra: ["--nice"] }, site);
   expect(cluster.jobExtraDirectives).toEqual(["--qos=site", "--nice"]);
 });
+
+it("requests memory for a coordinator where the request is ours to write", () => {
+  const wish = { needs, coordinatorBytes: 300 * 1024 ** 2 };
+  const { coordinatorBytes } = wish;
+  expect(batchOptionsFor("pbs", wish)).toMatchObject({
+    memory: needs.memoryBytes,
+    coordinatorBytes,
+  });
+  expect(batchOptionsFor("sge", wish).jobExtraDirectives).toContain("-l mem_free=2348M");
+  expect(batchOptionsFor("lsf", { coordinatorBytes }).coordinatorBytes).toBeUndefined();
+});
+
+it.each([
+  ["lsf", "fit größe[1]", "fit_gro_e_1"],
+  ["sge", "3dSkullStrip", "acme_3dSkullStrip"],
+  ["sge", "all", "acme_all"],
+  ["pbs", "estimate_connectome", "estimate_connec"],
+  ["oar", "recon-all.sh", "recon_all_sh"],
+  ["htcondor", "$", undefined],
+] as const)("on %s names the jobs of %s %s", (system, jobName, name) => {
+  expect(batchOptionsFor(system, { jobName }).jobName).toBe(name);
+});
+
+it("leaves jobs their configured name", () => {
+  expect(setupFor({ jobName: "fit" }).jobName).toBe("fit");
+  vi.stubEnv("DASK_JOBQUEUE__SLURM__NAME", "mine");
+  expect(setupFor({ jobName: "fit" }).jobName).toBeUndefined();
+});

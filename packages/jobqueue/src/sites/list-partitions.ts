@@ -1,9 +1,11 @@
 // Asks SLURM for its partitions and their limits. What is answered is read in partitions.ts.
 // Must not know what is wanted of them.
 
+import { asksForWholeNodes } from "../drivers/sbatch-options.js";
 import { CommandError } from "../errors.js";
 import type { Commands } from "../shell/commands.js";
 import type { PartitionLimits } from "./memory-request.js";
+import { parseNodes, type SlurmNode } from "./nodes.js";
 import { type Partition, parsePartitions, parseQosMemory, sinfoFormat } from "./partitions.js";
 
 /**
@@ -41,4 +43,27 @@ export async function limitsOf(partition: Partition, commands: Commands): Promis
     if (!(error instanceof CommandError)) throw error;
     return { partition, qosMemoryMib: null };
   }
+}
+
+/** The nodes of a partition if jobs with these directives get whole ones, else none. */
+export async function wholeNodesOf(
+  partition: Partition,
+  directives: readonly string[],
+  commands: Commands,
+): Promise<SlurmNode[]> {
+  // Some sites hide these from users.
+  const show = (...what: string[]) =>
+    commands.run({ argv: ["scontrol", ...what] }).catch((error: unknown) => {
+      if (error instanceof CommandError && !error.transient) return "";
+      throw error;
+    });
+  const isWhole =
+    partition.isExclusive ||
+    asksForWholeNodes(directives) ||
+    /^SelectType\s*=\s*select\/linear/m.test(await show("show", "config"));
+  if (!isWhole) return [];
+  const nodes = parseNodes(await show("--oneliner", "--all", "show", "node"), partition.name);
+  const { nodeCpus: cpus, nodeMemoryMib: memoryMib } = partition;
+  if (nodes.length > 0 || cpus === null || memoryMib === null) return nodes;
+  return [{ cpus, cores: cpus, memoryMib, gpus: 0, features: [] }];
 }

@@ -7,17 +7,16 @@ import type { BatchSystem } from "../drivers/driver.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { awaitWorkers } from "./await-workers.js";
+import { siteLimits } from "./limits.js";
 import { mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
-
-/** More workers than that are not asked for unless somebody says so. */
-const mostUnasked = 100;
 
 /** Until it is said that it goes on with those that are there. */
 const waitMs = 60_000;
 
 export const workersFor = ({ workers, calls }: ProvideOptions): number | undefined =>
-  workers ?? (calls === undefined ? undefined : Math.max(1, Math.min(calls, mostUnasked)));
+  workers ??
+  (calls === undefined ? undefined : Math.max(1, Math.min(calls, siteLimits.workersUnasked)));
 
 /** Such a cluster begins with the jobs that it adopts, if any, and the map asks for more when it needs them. */
 export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
@@ -25,6 +24,22 @@ export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolea
 
 export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
   Math.ceil(coordinatorBytes / mib);
+
+/** A name that the batch system takes, and that is safe in the names of log files; undefined if none is left. */
+function jobNameFor(system: BatchSystem, name = ""): string | undefined {
+  const words = name
+    .normalize("NFKD")
+    .replace(/\p{M}/gu, "")
+    .match(/[A-Za-z0-9][\w.-]*/g);
+  if (words === null) return undefined;
+  // OAR takes only letters, digits and underscores.
+  const joined = system === "oar" ? words.join("_").replace(/\W/g, "_") : words.join("_");
+  // Grid Engine and PBS want a letter first, and Grid Engine keeps three words for itself.
+  const isRefused = system !== "slurm" && /^\d|^(?:all|none|template)$/i.test(joined);
+  const isPbs = system === "pbs" || system === "moab";
+  const length = isPbs ? siteLimits.pbsNameLength : siteLimits.nameLength;
+  return `${isRefused ? "acme_" : ""}${joined}`.slice(0, length);
+}
 
 /**
  * Only the options that are given, so that the site's own apply otherwise. The prologue follows the
@@ -36,7 +51,8 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const jobScriptPrologue =
     prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
-  const options = { walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
+  const jobName = configured.jobName === null ? jobNameFor(system, wish.jobName) : undefined;
+  const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
   return { options: definedOnly(options), configured };
 }
 

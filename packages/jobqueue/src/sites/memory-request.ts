@@ -22,7 +22,7 @@ export interface RequestWish {
   readonly memFromQos?: boolean | undefined;
 }
 
-interface JobRequest {
+export interface JobRequest {
   /** Null: nothing is known, so nothing is asked for. */
   readonly memoryMib: number | null;
   readonly cores: number;
@@ -96,7 +96,7 @@ export function parseMemory(value: string | number): number | null {
 }
 
 /** The most that a job with so many cores may have, in MiB; null: unknown. */
-function limitFor(cores: number, limits: PartitionLimits): number | null {
+export function limitFor(cores: number, limits: PartitionLimits): number | null {
   const { partition, qosMemoryMib } = limits;
   const perCore = partition.maxMemPerCpuMib;
   const known = [
@@ -130,7 +130,10 @@ function coresFor(memoryMib: number | null, limits: PartitionLimits): number {
 }
 
 /** The fewest that a job with so much memory may have. */
-function forcedCores(memoryMib: number, { partition, qosMemoryMib }: PartitionLimits): number {
+export function forcedCores(
+  memoryMib: number,
+  { partition, qosMemoryMib }: PartitionLimits,
+): number {
   const { maxMemPerCpuMib, nodeCpus } = partition;
   if (maxMemPerCpuMib === null || qosMemoryMib !== null) return 1;
   return Math.min(Math.ceil(memoryMib / maxMemPerCpuMib), nodeCpus ?? Infinity);

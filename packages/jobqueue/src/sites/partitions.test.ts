@@ -14,6 +14,7 @@ describe("partitions", () => {
       name: "8GBXS",
       isDefault: true,
       isUp: true,
+      isExclusive: false,
       defMemPerCpuMib: 500,
       defMemPerNodeMib: null,
       maxMemPerCpuMib: 2000,

@@ -7,6 +7,8 @@ export interface Partition {
   readonly name: string;
   readonly isDefault: boolean;
   readonly isUp: boolean;
+  /** Each job gets whole nodes, however little it asks for. */
+  readonly isExclusive?: boolean;
   /** What a job gets per core if it does not ask; null: SLURM is not told. */
   readonly defMemPerCpuMib: number | null;
   /** The same per job, where the site has set that instead. */
@@ -49,6 +51,9 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
       name,
       isDefault: fields.get("Default") === "YES",
       isUp: fields.get("State") === "UP" && largest?.isUp !== false,
+      isExclusive:
+        fields.get("OverSubscribe") === "EXCLUSIVE" ||
+        /^(NODE|TOPO)$/.test(fields.get("Exclusive") ?? ""),
       defMemPerCpuMib: limitOf(fields.get("DefMemPerCPU")),
       defMemPerNodeMib: limitOf(fields.get("DefMemPerNode")),
       maxMemPerCpuMib: limitOf(fields.get("MaxMemPerCPU")),
@@ -92,7 +97,7 @@ function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
   return kinds;
 }
 
-const fieldsOf = (line: string): Map<string, string> =>
+export const fieldsOf = (line: string): Map<string, string> =>
   new Map([...line.matchAll(/(\S+?)=(\S*)/g)].map(([, name = "", value = ""]) => [name, value]));
 
 /** `UNLIMITED` and 0 mean that there is none. */

@@ -11,6 +11,7 @@ import { jobSettings, namesInSetups } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
 import { mib, parseMemory } from "./memory-request.js";
 import { plainSite, type Site } from "./site.js";
+import type { Demand } from "./whole-nodes.js";
 
 /** Options of the setup functions, in addition to those of a job-queue cluster. */
 export interface SetupOptions
@@ -54,6 +55,8 @@ export interface Setup {
   readonly coordinatorMib?: number;
   /** The jobs are described, but none is submitted yet. */
   readonly asksForNone?: boolean;
+  /** Of a map, whose jobs fill whole nodes; a setup function gets the jobs that it describes. */
+  readonly demand?: Demand;
   readonly processes: number;
   readonly atLeast: number;
   readonly timeoutMs: number;

@@ -11,18 +11,22 @@ import {
   LocalCluster,
   setCurrentClient,
 } from "@acme/client";
+import { loadConfig } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
 import { counted } from "@acme/runtime/text";
 import { SLURMCluster } from "../batch-clusters.js";
+import { isSkipped } from "../drivers/script-text.js";
 import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";
+import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
 import { choosePartition } from "./choose-partition.js";
-import { limitsOf, listPartitions } from "./list-partitions.js";
-import { coordinatorText, parseMemory, resolveRequest, withCoordinator } from "./memory-request.js";
+import { sizeJobs } from "./job-size.js";
+import { limitsOf, listPartitions, wholeNodesOf } from "./list-partitions.js";
+import { parseMemory } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
-import { memoryOptions, readSetup, type Setup, type SetupOptions } from "./setup-options.js";
+import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
 import { optionsOfPlace, plainSite, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
 
@@ -133,31 +137,21 @@ async function startOn(
     sizeInName: site.sizeInName ?? null,
     cushionMib: setup.cushionMib,
   });
-  const wish = { ...setup, memFromQos: site.memFromQos };
-  const limits = await limitsOf(partition, commands);
-  const request = resolveRequest(wish, limits);
-  for (const warning of request.warnings) line.say(`warning: ${warning}`);
-  const cores = Math.max(request.cores, setup.processes);
-  const memory = request.memoryMib === null ? "" : `, ${request.memoryMib} MiB`;
-  const gpus = setup.cluster.gpus ? `, ${counted(setup.cluster.gpus, "GPU")}` : "";
-  const { coordinatorMib = 0 } = setup;
-  const { jobMib, addedMib } = withCoordinator({ ...request, cores }, coordinatorMib, limits);
-  const added = coordinatorText(coordinatorMib, addedMib);
-  const each = `${counted(cores, "core")}${memory}${gpus} each${added}`;
-  // Cores that only come with the memory are no room for a second call.
-  const slots = setup.isForOneCall
-    ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
-    : { cores };
-  const nWorkers = setup.asksForNone ? undefined : setup.nWorkers;
-  if (nWorkers) line.say(`asking for ${counted(nWorkers, "worker")} in ${partition.name}: ${each}`);
+  const { jobExtraDirectives = [], jobDirectivesSkip } = setup.cluster;
+  const { options, text, warnings } = sizeJobs(setup, {
+    ...(await limitsOf(partition, commands)),
+    wholeNodes: setup.demand ? await wholeNodesOf(partition, jobExtraDirectives, commands) : [],
+    memFromQos: site.memFromQos,
+    skipsMemory: isSkipped("--mem", jobDirectivesSkip ?? configuredJob("slurm", loadConfig()).skip),
+  });
+  for (const warning of warnings) line.say(`warning: ${warning}`);
+  if (!setup.asksForNone) line.say(`asking for ${text}`);
   return SLURMCluster.start({
     ...(await optionsOfPlace(site, new Date())),
     ...setup.cluster,
-    ...memoryOptions(request.memoryMib, jobMib),
-    ...slots,
-    processes: setup.processes,
+    ...options,
     queue: partition.name,
-    nWorkers,
+    nWorkers: setup.asksForNone ? undefined : options.nWorkers,
     // It is said by this line instead.
     logLevel: "silent",
   });

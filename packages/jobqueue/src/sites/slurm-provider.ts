@@ -58,7 +58,8 @@ export const slurmProvider: ClusterProvider = {
 
   async start({ isQuiet = false, signal, ...wish }: ProvideOptions) {
     const site = siteOf(hostname());
-    const options = setupFor(wish);
+    // A name in the site's own options counts as the user's.
+    const options = setupFor(site.options?.jobName ? { ...wish, jobName: undefined } : wish);
     const isOpen = wish.partition === "auto" && options.memPerWorker === undefined;
     const memoryEstimate = isOpen ? await wish.estimateMemory?.() : undefined;
     const setup = {
@@ -66,6 +67,7 @@ export const slurmProvider: ClusterProvider = {
       isForOneCall: wish.needs !== undefined,
       coordinatorMib: coordinatorMibOf(wish),
       asksForNone: asksForNone(wish),
+      demand: { workers: wish.workers || wish.mostWorkers, calls: wish.calls },
     };
     const line = lineFor(isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.

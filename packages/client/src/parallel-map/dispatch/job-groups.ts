@@ -64,7 +64,7 @@ export function jobWish(
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
   const wish = clusterWish({ ...options, ...own }, calls, estimateMemory);
-  return { ...wish, jobName: fn.name || "anonymous" };
+  return { ...wish, mostWorkers: options.nWorkers, jobName: fn.name || "anonymous" };
 }
 
 /** A cluster that stays after the map is the current client's, and there is only one of those. */

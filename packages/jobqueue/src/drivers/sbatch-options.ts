@@ -1,0 +1,50 @@
+// Reads and removes single options in directives for sbatch, which may have several on a line and write
+// their values after `=` or a blank. Knows nothing of jobs.
+
+/** sbatch refuses a script with two of these. */
+const memoryOptionNames = ["--mem", "--mem-per-cpu", "--mem-per-gpu"] as const;
+
+const optionPattern = (names: readonly string[]): RegExp =>
+  new RegExp(`(?<=^|\\s)(${names.join("|")})(?:=|\\s+)["']?([^\\s"']+)["']?`, "g");
+
+function lastOption(directives: readonly string[], names: readonly string[]) {
+  const [, name, value] = [...directives.join("\n").matchAll(optionPattern(names))].at(-1) ?? [];
+  return name === undefined || value === undefined ? undefined : { name, value };
+}
+
+/** The value that counts: the last one. */
+export const lastValue = (directives: readonly string[], names: readonly string[]) =>
+  lastOption(directives, names)?.value;
+
+export const lastMemoryOption = (directives: readonly string[]) =>
+  lastOption(directives, memoryOptionNames);
+
+/** Without memory options, and without the lines that had nothing else. */
+export function withoutMemory(directives: readonly string[]): string[] {
+  const rest = directives.map((line) => line.replace(optionPattern(memoryOptionNames), "").trim());
+  return rest.filter((line) => line !== "" && line !== "#SBATCH");
+}
+
+/** Of several memory options, such as one in the configuration and one of the map, only the last stays. */
+export function withOneMemoryOption(directives: readonly string[]): string[] {
+  const last = directives.findLastIndex((line) => lastMemoryOption([line]) !== undefined);
+  return directives.flatMap((line, at) => (at < last ? withoutMemory([line]) : line));
+}
+
+/**
+ * The memory that directives request for a job with so many CPUs.
+ *
+ * @returns undefined if they request none; 0 if it is all of a node's, or cannot be told
+ */
+export function directedMib(directives: readonly string[], cpus: number): number | undefined {
+  const option = lastMemoryOption(directives);
+  if (option === undefined) return undefined;
+  const [, amount = 0, unit = ""] = /^(\d+)([KMGT]?)B?$/i.exec(option.value) ?? [];
+  const mib = Number(amount) * 1024 ** ("KMGT".indexOf(unit.toUpperCase() || "M") - 1);
+  const times = { "--mem": 1, "--mem-per-cpu": cpus }[option.name] ?? 0;
+  return Math.ceil(mib * times);
+}
+
+/** With `=user` or `=mcs`, a node is still shared among the user's own jobs. */
+export const asksForWholeNodes = (directives: readonly string[]): boolean =>
+  directives.some((line) => /(?:^|\s)--exclusive(?:=topo)?(?:\s|$)/.test(line));

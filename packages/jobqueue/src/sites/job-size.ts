@@ -1,0 +1,100 @@
+// The size and number of the SLURM jobs of a setup, and the sentence that tells the user of them.
+// Must not know how the partition's limits and nodes are found out.
+import { counted } from "@acme/runtime/text";
+import type { JobQueueOptions } from "../cluster-options.js";
+import { directedMib, lastValue } from "../drivers/sbatch-options.js";
+import { siteLimits } from "./limits.js";
+import {
+  coordinatorText,
+  forcedCores,
+  type JobRequest,
+  limitFor,
+  type PartitionLimits,
+  resolveRequest,
+  withCoordinator,
+} from "./memory-request.js";
+import { meeting, type SlurmNode } from "./nodes.js";
+import { memoryOptions, type Setup } from "./setup-options.js";
+import { fillNodes } from "./whole-nodes.js";
+
+interface JobSize {
+  readonly options: JobQueueOptions & { readonly nWorkers: number };
+  /** What is asked for, as in "asking for …". */
+  readonly text: string;
+  readonly warnings: readonly string[];
+}
+
+export interface SizeFacts extends PartitionLimits {
+  /** Those of the partition if each job gets a whole one, else none. */
+  readonly wholeNodes: readonly SlurmNode[];
+  readonly memFromQos?: boolean | undefined;
+  /** The site's configuration leaves `--mem` out of scripts. */
+  readonly skipsMemory: boolean;
+}
+
+/** @throws JobOptionError */
+export function sizeJobs(setup: Setup, facts: SizeFacts): JobSize {
+  const request = resolveRequest({ ...setup, memFromQos: facts.memFromQos }, facts);
+  const size = onWholeNodes(setup, request, facts) ?? onSharedNodes(setup, request, facts);
+  return { ...size, warnings: request.warnings };
+}
+
+function onSharedNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
+  const { nWorkers, processes, coordinatorMib = 0 } = setup;
+  const cores = Math.max(request.cores, processes);
+  const directed = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
+  const isOwn = directed === undefined && !facts.skipsMemory;
+  // A worker is held to what its job has, unless the user has given it a limit of its own.
+  const memoryMib = (setup.memPerWorker === "auto" && directed) || request.memoryMib;
+  const wanted = isOwn ? coordinatorMib : 0;
+  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, wanted, facts);
+  // Cores that only come with the memory are no room for a second call.
+  const slots = setup.isForOneCall
+    ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
+    : { cores };
+  const each = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
+  return {
+    options: { ...memoryOptions(memoryMib, jobMib), ...slots, processes, nWorkers },
+    text: `${counted(nWorkers, "worker")} in ${facts.partition.name}: ${each}`,
+  };
+}
+
+/** Each worker is as large as on a shared node. Undefined if nodes are shared, or none holds a worker. */
+function onWholeNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
+  const { demand, coordinatorMib = 0, cushionMib } = setup;
+  const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
+  const cores = setup.isForOneCall ? (setup.coresPerWorker ?? 1) : request.cores;
+  const wishedMib = setup.memPerWorker === "auto" ? null : request.memoryMib;
+  const worker = { cores, gpus, memoryMib: wishedMib ?? siteLimits.leastWorkerMib };
+  const allowed = meeting(facts.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
+  const nodes = allowed.map((node) => {
+    const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, facts) ?? Infinity);
+    return { ...node, memoryMib: Math.min(node.memoryMib, limit) - cushionMib - coordinatorMib };
+  });
+  const filling = demand && fillNodes(nodes, worker, demand);
+  if (filling === undefined) return undefined;
+  const { workers, smallest } = filling;
+  // The default is per CPU, and a core comes with all its threads.
+  const usualMib = ((request.memoryMib ?? Infinity) * smallest.cpus) / smallest.cores;
+  const eachMib = wishedMib ?? Math.floor(Math.min(usualMib, smallest.memoryMib / workers));
+  const jobMib = workers * eachMib + coordinatorMib;
+  const options = {
+    ...memoryOptions(workers * eachMib, jobMib),
+    cores: workers * cores,
+    jobCpu: Math.max(workers * cores, forcedCores(jobMib, facts)),
+    allocatedCpus: smallest.cpus,
+    ...(gpus > 0 && { gpus: workers * gpus }),
+    processes: workers,
+    nWorkers: filling.nodes * workers,
+  };
+  const where = `${counted(filling.nodes, "whole node")} in ${facts.partition.name}`;
+  const each = `${workerText(cores, eachMib, setup)} each`;
+  const kept = coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
+  return { options, text: `${where}, with ${counted(workers, "worker")} per node: ${each}${kept}` };
+}
+
+function workerText(cores: number, memoryMib: number | null, { cluster }: Setup): string {
+  const memory = memoryMib === null ? "" : `, ${memoryMib} MiB`;
+  const gpus = cluster.gpus ? `, ${counted(cluster.gpus, "GPU")}` : "";
+  return `${counted(cores, "core")}${memory}${gpus}`;
+}
