@@ -244,6 +244,7 @@ export {
 export {
   type Adaptive,
   type AdaptOptions,
+  AllocationError,
   attachCluster,
   BatchOutputError,
   bicClusterSetup,

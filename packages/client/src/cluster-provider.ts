@@ -128,7 +128,7 @@ async function ofNamed(options: ProvideOptions): Promise<ProvidedCluster> {
   const named = registry().filter(({ name }) => name === batchSystem);
   const provided = await firstOf(named, options);
   if (provided !== undefined) return provided;
-  const known = registry().map(({ name }) => name);
+  const known = registry().flatMap(({ name }) => (name === "allocation" ? [] : name));
   throw new NoClusterError(
     named.length === 0
       ? `there is no batch system "${batchSystem}": give one of ${known.sort().join(", ")}`

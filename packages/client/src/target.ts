@@ -24,6 +24,8 @@ export interface ClusterHandle {
   readonly startsPython?: boolean | undefined;
   /** Why the Python workers failed permanently, if they did. */
   readonly pythonFailure?: string | undefined;
+  /** @internal Why the cluster has no workers and will get none; a map then ends instead of waiting. */
+  readonly failure?: string | undefined;
   /** Number of tasks that each worker runs at once. */
   readonly threadsPerWorker?: number | undefined;
   /** @internal Undefined unless its workers are batch jobs. */

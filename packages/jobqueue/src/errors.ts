@@ -133,6 +133,11 @@ export class JobClusterError extends AcmeError {
   readonly code = "JOB_CLUSTER";
 }
 
+/** Why a map could not run in the enclosing SLURM allocation; the `cause` of its `NoClusterError`. */
+export class AllocationError extends AcmeError {
+  readonly code = "ALLOCATION";
+}
+
 /** Thrown when {@link SLURMRunner} is used in a program that was not started by `srun`. */
 export class NotUnderSrunError extends AcmeError {
   readonly code = "NOT_UNDER_SRUN";

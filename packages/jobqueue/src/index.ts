@@ -1,6 +1,7 @@
 // Public API of this package: clusters whose workers are jobs of a batch system. Nothing else is
 // reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
 import { registerClusterProvider } from "@acme/client";
+import { allocationProvider } from "./allocation/allocation-provider.js";
 import { BatchRunJobs } from "./detached/run-jobs.js";
 import type { BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
@@ -24,6 +25,7 @@ export type { Adaptive, AdaptOptions, JobQueueOptions, ScaleTarget } from "./clu
 
 export type { JobReport } from "./core/index.js";
 export {
+  AllocationError,
   BatchOutputError,
   ClusterClosedError,
   CommandError,
@@ -80,5 +82,7 @@ for (const provider of [...batchProviders, slurmProvider]) {
     detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },
   });
 }
+// Asked before SLURM, which would submit jobs.
+registerClusterProvider(allocationProvider);
 // Asked first: who hands a program to Spark wants it to compute there.
 registerClusterProvider(sparkProvider);

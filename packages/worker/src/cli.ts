@@ -26,6 +26,8 @@ async function main(): Promise<number> {
   if (first === "doctor") return (await import("./doctor/doctor.js")).doctor(rest);
   const program = command().parse();
   const flags = program.opts<Flags>();
+  // Tells maps that tasks start in other processes that this job is in use.
+  if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
   const leave = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
   for (const [signal, exitCode] of Object.entries(signalExit)) {

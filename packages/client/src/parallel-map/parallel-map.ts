@@ -26,7 +26,7 @@ import {
   type Output,
   optionsOf,
 } from "./options/compute-options.js";
-import { resumedOptions } from "./options/earlier-options.js";
+import { type ResumePlace, resumedOptions } from "./options/earlier-options.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
@@ -322,7 +322,14 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   async detach(given: DetachOptions = {}): Promise<DetachedRun> {
     const { thenCommand, coordinator, coordinatorOptions, ...options } = optionsOf(given);
-    const plan = this.#plan(options);
+    if (options.allocation) {
+      throw new ArgumentError(
+        (spell) =>
+          `a detached run submits its own jobs, so it cannot have ${spell("allocation")}: to log out ` +
+          "while a map runs in an allocation, start it in an sbatch script",
+      );
+    }
+    const plan = this.#plan(options, { inAllocation: false });
     // Making one checks the options and the calls of a program.
     new MapRun(plan);
     const run = await detachRun(plan, { thenCommand, coordinator, coordinatorOptions });
@@ -366,10 +373,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /** Takes the values of this moment. */
-  #plan(options: ComputeMapOptions) {
+  #plan(options: ComputeMapOptions, place?: ResumePlace) {
     const fn = this.#fn;
     const inputs = takeInputs(fn, this.#inputs);
-    const resumed = this.#earlier && resumedOptions(this.#earlier.options, options);
+    const resumed = this.#earlier && resumedOptions(this.#earlier.options, options, place);
     const { client, signal, onProgress, ...data } = resumed?.options ?? options;
     return {
       fn,

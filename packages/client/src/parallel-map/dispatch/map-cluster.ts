@@ -13,6 +13,7 @@ import {
   type StorePlace,
   taskIdAt,
 } from "@acme/runs";
+import { standardError } from "@acme/runtime";
 import {
   decodeError,
   decodeValue,
@@ -56,6 +57,7 @@ import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
+import { idleAllocationText } from "../report/idle-allocation.js";
 import { callFacts } from "../rerun/call-files.js";
 import { storedModulesOf } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
@@ -63,7 +65,10 @@ import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
 
 interface MapClientOptions
-  extends Pick<ComputeMapOptions, "client" | "signal" | "stopClient" | "setupTimeout" | "local"> {
+  extends Pick<
+    ComputeMapOptions,
+    "client" | "signal" | "stopClient" | "setupTimeout" | "local" | "advice"
+  > {
   /** What a cluster is to be like that is started for the map. */
   readonly wish: ProvideOptions;
 }
@@ -117,6 +122,7 @@ export async function startOwn(
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
   }
+  warnOfIdleAllocation(options);
   const { cluster, title } = local
     ? { cluster: await startLocalCluster(wish), title: thisMachineTitle }
     : await provideCluster({ ...wish, signal });
@@ -136,6 +142,18 @@ export async function startOwn(
     await cluster.close();
     throw error;
   }
+}
+
+let hasWarnedOfAllocation = false;
+
+/** Before the cluster starts, since its jobs may wait for the very nodes that the allocation holds. */
+function warnOfIdleAllocation(options: MapClientOptions): void {
+  const { allocation, kept, isQuiet } = options.wish;
+  if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;
+  const text = idleAllocationText(options, process.env);
+  if (text === undefined) return;
+  hasWarnedOfAllocation = true;
+  standardError.write(`acme: WARNING: ${text}\n`);
 }
 
 /** Has calls made that the core of a map orders. */

@@ -372,7 +372,8 @@ async function watchSlots(
   while (!signal.aborted) {
     const threads = await threadsOf(client, isPython ? "py" : "js");
     const isEmpty = threads?.length === 0;
-    const failure = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
+    const ofPython = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
+    const failure = session.cluster?.failure ?? ofPython;
     if (failure !== undefined) onFatal(new NoClusterError(failure));
     if (missing === undefined && performance.now() - startMs > noWorkersMs) {
       missing = await whoIsMissing(client, isPython, isEmpty);

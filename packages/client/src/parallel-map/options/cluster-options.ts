@@ -94,6 +94,7 @@ export function refuseContradictions(options: MapClusterOptions): void {
     ["memPerCall", "memPerWorker"],
     ["batchSystem", "local"],
     ["allocation", "local"],
+    ["allocation", "batchSystem"],
   ] as const;
   for (const [one, other] of pairs) {
     if (!options[one] || !options[other]) continue;
@@ -164,6 +165,12 @@ const ofJobs = [
   ...["maxMem", "maxWalltime", "allocation"],
 ] as const;
 
+/** They describe the jobs that a map submits, and mean nothing inside an allocation. */
+export const ofSubmission = [
+  ...["partition", "batchSystem", "walltime", "account", "jobOptions"],
+  ...["maxMem", "maxWalltime"],
+] as const;
+
 /** They describe a cluster that the map starts by itself. */
 export const ofOwnCluster = ["nWorkers", "partition", "memPerWorker", ...ofJobs] as const;
 
@@ -184,6 +191,7 @@ export function clusterNotes(
   };
   if (found !== undefined) return ignored(ofOwnCluster, `${found} has its workers already`);
   const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];
+  if (options.allocation) notes.push(...ignored(ofSubmission, "the map submits no jobs"));
   const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
   if (lacking.length > 0) {
     notes.push(

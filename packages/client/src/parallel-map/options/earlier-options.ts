@@ -7,7 +7,7 @@ import { sessionsIn } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
-import { ofOwnCluster } from "./cluster-options.js";
+import { ofOwnCluster, ofSubmission } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 
 const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
@@ -53,15 +53,16 @@ export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeM
       // JSON has made null of Infinity.
       return value !== null && kept.some((one) => one === name);
     });
-    options = override(options, Object.fromEntries(given));
+    // Each start records whether it ran in an allocation, also if it took that from an earlier one.
+    options = override(without(options, ["allocation"]), Object.fromEntries(given));
   }
   return options;
 }
 
 function override(earlier: ComputeMapOptions, given: ComputeMapOptions): ComputeMapOptions {
   // The size of batch jobs does not suit this machine, nor the other way round.
-  const isLocal =
-    given.local ?? ((given.partition ?? given.batchSystem) === undefined && earlier.local === true);
+  const isElsewhere = (given.partition ?? given.batchSystem) !== undefined || given.allocation;
+  const isLocal = given.local ?? (!isElsewhere && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
   const replaced = replacing.flatMap(([name, ...others]) => (given[name] ? others : []));
   return { ...without(base, replaced), ...definedOnly(given) };
@@ -69,6 +70,19 @@ function override(earlier: ComputeMapOptions, given: ComputeMapOptions): Compute
 
 const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>
   Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name)));
+
+/** Where a run is resumed. */
+export interface ResumePlace {
+  /** Whether it could run in a SLURM allocation. */
+  readonly inAllocation: boolean;
+}
+
+/** The earlier options that suit this start: either those of an allocation, or those of submitted jobs. */
+function suitable(earlier: ComputeMapOptions, given: ComputeMapOptions, place: ResumePlace) {
+  const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
+  const staysInside = earlier.allocation === true && place.inAllocation && !describesJobs;
+  return without(earlier, (given.allocation ?? staysInside) ? ofSubmission : ["allocation"]);
+}
 
 /**
  * The options of a resumed run: the earlier ones, unless others are given.
@@ -78,14 +92,17 @@ const without = (options: ComputeMapOptions, names: readonly string[]): ComputeM
 export function resumedOptions(
   earlier: ComputeMapOptions,
   given: ComputeMapOptions,
+  place: ResumePlace = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
 ): { readonly options: ComputeMapOptions; readonly note: string | undefined } {
   const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
-  const options = override(hasCluster ? without(earlier, ofCluster) : earlier, given);
+  const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, place);
+  const options = override(base, given);
   const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
   const spell = spellingFor(given.advice);
   const texts = names.map((name) => {
     const value = options[name];
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
+    if (name === "allocation") return spell("allocation: true", "--allocation");
     if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
     // The flags take seconds.
     const isSeconds = given.advice === "shell" && /^(?:timeLimit|gracePeriod)Ms$/.test(name);

@@ -1,0 +1,31 @@
+// Whether a map that starts its own cluster leaves the SLURM allocation around it idle, judging by the
+// environment alone. Must not know how an allocation is used.
+import { counted, type Reader, spellingFor } from "@acme/runtime/text";
+
+interface MapPlace {
+  readonly local?: boolean | undefined;
+  readonly advice?: Reader;
+}
+
+/** Undefined outside an allocation, and where it is in use. */
+export function idleAllocationText(
+  { local, advice }: MapPlace,
+  env: Readonly<Record<string, string | undefined>>,
+): string | undefined {
+  const { SLURM_JOB_ID: jobId, SLURMD_NODENAME: ownNode } = env;
+  // A program that a call has started runs in a job that the outer map keeps busy.
+  if (!jobId || env.ACME_WORKER_JOB === jobId) return undefined;
+  // srun has started this program several times.
+  if (Number(env.SLURM_STEP_NUM_TASKS) > 1) return undefined;
+  const nodes = Number(env.SLURM_JOB_NUM_NODES ?? 1);
+  // The shell of salloc may be on the login node.
+  const isOnNode = local === true && ownNode !== undefined;
+  if (isOnNode && nodes === 1) return undefined;
+  const idle = isOnNode ? counted(nodes - 1, "other node") : counted(nodes, "node");
+  const spell = spellingFor(advice);
+  const instead = local ? ` instead of ${spell("local: true", "--local")}` : "";
+  return (
+    `this map leaves the ${idle} of SLURM allocation ${jobId} idle; to run in the allocation, give ` +
+    `${spell("allocation: true", "--allocation")}${instead}`
+  );
+}

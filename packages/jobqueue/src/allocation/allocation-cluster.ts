@@ -1,0 +1,174 @@
+// A scheduler in this process, and a job step with workers on each node of an allocation. Starts a
+// node's workers again when they end, and reports when none are left. Submits no job.
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { ClusterHandle } from "@acme/client";
+import type { Security } from "@acme/comm";
+import type { PassingCluster } from "@acme/credentials";
+import { deferred } from "@acme/runtime";
+import { shellLines } from "../drivers/script-text.js";
+import type { ResolvedJob } from "../options/job-options.js";
+import { prologueFailures, prologueNotes, watchedPrologue } from "../prologue.js";
+import type { HeldScheduler } from "../scheduler/scheduler-option.js";
+import { readTail } from "../shell/job-logs.js";
+import { shellLimits } from "../shell/limits.js";
+import { workerCommand } from "../worker-command.js";
+import { allocationLimits } from "./limits.js";
+import { NodeStep } from "./node-step.js";
+import type { NodeWorkers } from "./placement.js";
+import { stepCommand, stepLines } from "./step-command.js";
+
+export interface AllocationParts {
+  readonly directory: PassingCluster;
+  readonly scheduler: HeldScheduler;
+  /** The configured settings of workers; their sizes are those of each node. */
+  readonly job: ResolvedJob;
+  /** Resolves with why the allocation has ended; undefined while it runs, or SLURM does not say. */
+  whyOver(): Promise<string | undefined>;
+  warn(text: string): void;
+}
+
+export class AllocationCluster implements ClusterHandle {
+  readonly schedulerAddress: string;
+  readonly security: Security;
+  readonly dashboardLink: string | null;
+  /** Why no worker is left, and none will come. */
+  failure: string | undefined;
+  readonly #failed = deferred<string>();
+  readonly failed = this.#failed.promise;
+  readonly #parts: AllocationParts;
+  readonly #logs: string;
+  readonly #steps = new Set<NodeStep>();
+  readonly #toldLines = new Set<string>();
+  readonly #closed = new AbortController();
+  #closing: Promise<void> | undefined;
+  #keepsLogs = false;
+  #isUnrefed = false;
+
+  constructor(parts: AllocationParts, placement: readonly NodeWorkers[]) {
+    this.#parts = parts;
+    this.schedulerAddress = parts.scheduler.address;
+    this.security = parts.directory.security;
+    this.dashboardLink = parts.scheduler.dashboardLink;
+    this.#logs = dirname(prologueNotes(parts.directory.name));
+    mkdirSync(this.#logs, { recursive: true, mode: 0o700 });
+    const nodes = placement.map((workers, at) =>
+      this.#keepRunning(workers, at).catch((error: Error) => error.message),
+    );
+    void Promise.all(nodes).then(([why]) => this.#fail(`no worker is left: ${why}`));
+    void parts.scheduler.ended.then(({ reason }) => this.#fail(`the scheduler ended: ${reason}`));
+  }
+
+  unref(): void {
+    this.#isUnrefed = true;
+    this.#parts.scheduler.unref();
+    for (const step of this.#steps) step.unref();
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  /** @returns the folder with the output of the nodes, which now outlasts the cluster */
+  keepLogs(): string {
+    this.#keepsLogs = true;
+    return this.#logs;
+  }
+
+  /** Says once of each line of the prologue that it has failed on some node. */
+  tellFailedPrologue(): void {
+    const { directory, job } = this.#parts;
+    let notes: string;
+    try {
+      notes = readFileSync(prologueNotes(directory.name), "utf8");
+    } catch {
+      // The file exists only after a failure.
+      return;
+    }
+    for (const failure of prologueFailures(job.prologue, notes)) {
+      if (this.#toldLines.has(failure)) continue;
+      this.#toldLines.add(failure);
+      const advice = `Correct the line, or add || true if it may fail; see ${this.keepLogs()}`;
+      this.#parts.warn(`${failure}\nThe workers continue without it. ${advice}`);
+    }
+  }
+
+  /** @returns why this node has no workers any more */
+  async #keepRunning(workers: NodeWorkers, position: number): Promise<string> {
+    const { restarts, restartPauseMs, steadyMs, stepSpacingMs } = allocationLimits;
+    const { signal } = this.#closed;
+    const { name } = workers.node;
+    const log = join(this.#logs, `${name}.out`);
+    const command = stepCommand(workers, this.#parts.job.jobName, this.#writeScript(workers));
+    await sleep(position * stepSpacingMs, undefined, { signal });
+    for (let ends = 1; ; ends++) {
+      signal.throwIfAborted();
+      const startMs = performance.now();
+      const step = new NodeStep(command, log);
+      if (this.#isUnrefed) step.unref();
+      this.#steps.add(step);
+      const how = await step.ended;
+      this.#steps.delete(step);
+      // At the time limit, this process gets its own signal at about the same time.
+      await sleep(restartPauseMs, undefined, { signal });
+      const over = await this.#parts.whyOver();
+      if (over !== undefined) return over;
+      signal.throwIfAborted();
+      this.#keepsLogs = true;
+      if (performance.now() - startMs > steadyMs) ends = 1;
+      const what = `the workers on ${name} ended (${how})`;
+      if (ends === 1) this.#parts.warn(`${what} and are started again; see ${log}`);
+      if (ends <= restarts) continue;
+      this.#parts.warn(`${name} is no longer used: its workers ended ${ends} times in a row`);
+      return `${what}; the end of ${log}:\n${await readTail(log, shellLimits.tailBytes)}`;
+    }
+  }
+
+  /** @returns the command that runs it */
+  #writeScript(workers: NodeWorkers): string[] {
+    const { directory, job: configured } = this.#parts;
+    const { node, count, cpus, memoryBytes, gpus } = workers;
+    const job: ResolvedJob = {
+      ...configured,
+      processes: count,
+      cores: count * cpus,
+      memoryBytes: memoryBytes && count * memoryBytes,
+      gpus: count * gpus,
+      // Several workers need nannies, and nothing else would restart one of them.
+      nanny: true,
+      prologue: watchedPrologue(configured.prologue, prologueNotes(directory.name)),
+    };
+    const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
+    // With the id of the process, since the scheduler may still know the workers that were there before.
+    const slotExpression = `${node.name}-$$`;
+    const place = { entry, clusterFolder: directory.folder, address: null, slotExpression };
+    const context = { tag: directory.name, workerCommand: workerCommand(job, place) };
+    const path = join(directory.folder, `${node.name}.sh`);
+    const lines = [job.shebang, ...stepLines(workers), ...shellLines(job, context), ""];
+    writeFileSync(path, lines.join("\n"), { mode: 0o600 });
+    // The home folder may be mounted without permission to execute.
+    return [...job.shebang.replace(/^#!/, "").trim().split(/\s+/), path];
+  }
+
+  #fail(why: string): void {
+    if (this.#closed.signal.aborted) return;
+    this.failure ??= why;
+    this.#failed.resolve(why);
+  }
+
+  async #close(): Promise<void> {
+    const { scheduler, directory } = this.#parts;
+    this.#closed.abort();
+    try {
+      await scheduler.close("the cluster was closed");
+    } finally {
+      await Promise.all([...this.#steps].map((step) => step.end()));
+      this.tellFailedPrologue();
+      directory.remove();
+      if (!this.#keepsLogs) rmSync(this.#logs, { recursive: true, force: true });
+    }
+  }
+}

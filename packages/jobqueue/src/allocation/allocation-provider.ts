@@ -1,0 +1,150 @@
+// The cluster that a map gets with `allocation: true`: reads the enclosing SLURM allocation, starts
+// workers on its nodes, and waits for them.
+import { Client, type ClusterProvider, type ProvideOptions } from "@acme/client";
+import { loadConfig } from "@acme/config";
+import { createPassingCluster } from "@acme/credentials";
+import { isAcmeError } from "@acme/protocol";
+import { standardError } from "@acme/runtime";
+import { counted } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import { drivers } from "../drivers/drivers.js";
+import { AllocationError, CommandError } from "../errors.js";
+import { withSchedulerSettings } from "../options/scheduler-settings.js";
+import { schedulerHost } from "../scheduler-place.js";
+import { Commands } from "../shell/commands.js";
+import { jobOptionsFor } from "../sites/map-jobs.js";
+import { StatusLine } from "../sites/status-line.js";
+import type { AllocationCluster } from "./allocation-cluster.js";
+import { allocationLimits } from "./limits.js";
+import { type Allocation, parseAllocation } from "./nodes.js";
+import { type NodeWorkers, placeWorkers } from "./placement.js";
+
+export const allocationProvider: ClusterProvider = {
+  name: "allocation",
+  title: "the allocation's nodes",
+  isAvailable: ({ allocation }) => allocation === true,
+
+  async start(wish) {
+    const jobId = process.env.SLURM_JOB_ID;
+    if (!jobId) {
+      throw new AllocationError(
+        (spell) =>
+          `${spell("allocation")} needs a SLURM allocation, and SLURM_JOB_ID is not set: run the map ` +
+          "inside salloc or an sbatch script, or leave the option out",
+      );
+    }
+    const commands = new Commands();
+    const { state, nodes } = await readAllocation(jobId, commands);
+    if (state !== "RUNNING") throw new AllocationError(overText(jobId, state));
+    const placement = placeWorkers(nodes, wish);
+    const count = placement.reduce((sum, workers) => sum + workers.count, 0);
+    const line = new StatusLine("acme", wish.isQuiet ? { write: () => true } : standardError);
+    const used = placement.length === nodes.length ? "" : `${placement.length} of `;
+    const where = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
+    line.say(`starting ${counted(count, "worker")} on ${where}`);
+    const cluster = await startCluster(placement, wish, whyOverOf(jobId, commands));
+    try {
+      await awaitWorkers(cluster, count, wish);
+      return cluster;
+    } catch (error) {
+      await cluster.close();
+      throw error;
+    }
+  },
+};
+
+/** @throws CommandError, BatchOutputError */
+async function readAllocation(jobId: string, commands: Commands): Promise<Allocation> {
+  const argv = ["scontrol", "--details", "show", "job", jobId];
+  try {
+    const output = await commands.run({ argv, unset: ["SCONTROL_*", "SLURM_CLUSTERS"] });
+    return parseAllocation(output, jobId, process.env);
+  } catch (error) {
+    const isForgotten = error instanceof CommandError && /Invalid job id/i.test(error.stderr);
+    if (isForgotten) return { state: "unknown to SLURM", nodes: [] };
+    throw error;
+  }
+}
+
+const overText = (jobId: string, state: string): string =>
+  `the allocation ${jobId} has ended (${state}): continue in a new one`;
+
+/** All nodes ask at the same time when the allocation ends, and share one query. */
+function whyOverOf(jobId: string, commands: Commands): () => Promise<string | undefined> {
+  let asking: Promise<string | undefined> | undefined;
+  const ask = async () => {
+    // A controller that does not answer says nothing about the allocation.
+    const { state = "RUNNING" } = (await readAllocation(jobId, commands).catch(() => null)) ?? {};
+    if (state !== "RUNNING" && state !== "SUSPENDED") return overText(jobId, state);
+    asking = undefined;
+    return undefined;
+  };
+  return () => {
+    asking ??= ask();
+    return asking;
+  };
+}
+
+async function startCluster(
+  placement: readonly NodeWorkers[],
+  wish: ProvideOptions,
+  whyOver: () => Promise<string | undefined>,
+): Promise<AllocationCluster> {
+  // Not before they are needed: every program imports the providers.
+  const { jobOf } = await import("../start-parts.js");
+  const { schedulerInProcess } = await import("../scheduler/own-scheduler.js");
+  const { AllocationCluster } = await import("./allocation-cluster.js");
+  const { jobScriptPrologue } = jobOptionsFor("slurm", wish).options;
+  const given = definedOnly({ jobScriptPrologue, host: wish.host, interface: wish.interface });
+  const sized = { ...given, cores: 1, processes: 1, logDirectory: false } as const;
+  const options = withSchedulerSettings(sized, "slurm", loadConfig());
+  const host = await schedulerHost(options, drivers.slurm, new Commands());
+  const directory = createPassingCluster("jobqueue");
+  try {
+    const { job } = jobOf("slurm", options, directory.name);
+    const scheduler = await schedulerInProcess(host, options, directory);
+    const warn = (text: string) => void standardError.write(`acme: WARNING: ${text}\n`);
+    try {
+      return new AllocationCluster({ directory, scheduler, job, whyOver, warn }, placement);
+    } catch (error) {
+      await scheduler.close("the cluster could not start");
+      throw error;
+    }
+  } catch (error) {
+    directory.remove();
+    throw error;
+  }
+}
+
+/** Waits for the first worker, and briefly for the others. @throws AllocationError, the signal's reason */
+async function awaitWorkers(
+  cluster: AllocationCluster,
+  count: number,
+  { setupTimeout, signal }: ProvideOptions,
+): Promise<void> {
+  const { firstWorkerMs, otherWorkersMs } = allocationLimits;
+  const client = await Client.connect(cluster, { signal });
+  const arrive = (workers: number, timeoutMs: number): Promise<boolean> =>
+    client.waitForWorkers(workers, { timeoutMs, signal }).then(
+      () => true,
+      (error: unknown) => {
+        if (isAcmeError(error, "TIMEOUT")) return false;
+        throw error;
+      },
+    );
+  const failed = cluster.failed.then((why) => Promise.reject(new AllocationError(why)));
+  try {
+    const timeoutMs = setupTimeout === undefined ? firstWorkerMs : setupTimeout * 1_000;
+    if (!(await Promise.race([arrive(1, timeoutMs), failed]))) {
+      throw new AllocationError(
+        (spell) =>
+          `no worker has connected within ${timeoutMs / 1_000} s: see ${cluster.keepLogs()}, or ` +
+          `raise ${spell("setupTimeout")}`,
+      );
+    }
+    await Promise.race([arrive(count, otherWorkersMs), failed]);
+    cluster.tellFailedPrologue();
+  } finally {
+    await client.close();
+  }
+}

@@ -1,0 +1,89 @@
+// What a SLURM allocation has on each of its nodes, from the output of `scontrol --details show job`.
+// The environment alone would not do: it names neither the memory nor the GPUs of each node.
+import { BatchOutputError } from "../errors.js";
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+/** The allocation's part of one node. */
+export interface AllocatedNode {
+  readonly name: string;
+  /** The job that holds it; each component of a heterogeneous job has its own id. */
+  readonly jobId: string;
+  readonly cpus: number;
+  /** Null where SLURM does not allocate memory. */
+  readonly memoryBytes: number | null;
+  readonly gpus: number;
+}
+
+export interface Allocation {
+  /** SLURM's word, such as `RUNNING`. */
+  readonly state: string;
+  readonly nodes: readonly AllocatedNode[];
+}
+
+/** @throws BatchOutputError */
+export function parseAllocation(output: string, jobId: string, env: Environment): Allocation {
+  // The id of an array's last job also selects all other jobs of that array.
+  const records = output.split(/^(?=JobId=)/m).filter((record) => {
+    const [firstLine = "", secondLine = ""] = record.split("\n");
+    const head = `${firstLine} ${secondLine}`;
+    return field(head, "JobId") === jobId || field(head, "HetJobId") === jobId;
+  });
+  const state = field(records[0] ?? "", "JobState");
+  const nodes = records.flatMap(nodesOf);
+  if (state === undefined || (state === "RUNNING" && nodes.length === 0)) {
+    throw new BatchOutputError("scontrol", output, `it names no nodes of job ${jobId}`);
+  }
+  return { state, nodes: withAnnouncedCpus(nodes, env) };
+}
+
+const field = (text: string, name: string): string | undefined =>
+  new RegExp(`(?:^|\\s)${name}=(\\S*)`).exec(text)?.[1];
+
+function nodesOf(record: string): AllocatedNode[] {
+  const jobId = field(record, "JobId") ?? "";
+  const lines = record.split("\n").filter((line) => /^\s+Nodes=\S+ CPU_IDs=/.test(line));
+  return lines.flatMap((line) => {
+    const cpus = expandRanges(field(line, "CPU_IDs") ?? "").length;
+    const memoryBytes = Number(field(line, "Mem")) * 2 ** 20 || null;
+    const gpus = countGpus(field(line, "GRES") ?? "");
+    const names = expandHostList(field(line, "Nodes") ?? "");
+    return names.map((name) => ({ name, jobId, cpus, memoryBytes, gpus }));
+  });
+}
+
+/** `CPU_IDs` lists hardware threads, also at sites that count a whole core as one CPU. */
+function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedNode[] {
+  // Such as `8(x2),4`.
+  const counts = (env.SLURM_JOB_CPUS_PER_NODE ?? "").split(",").flatMap((part) => {
+    const [, count, times = 1] = /^(\d+)(?:\(x(\d+)\))?$/.exec(part) ?? [];
+    return count === undefined ? [] : new Array<number>(Number(times)).fill(Number(count));
+  });
+  if (counts.length !== nodes.length) return nodes;
+  return nodes.map((node, at) => ({ ...node, cpus: Math.min(node.cpus, counts[at] as number) }));
+}
+
+/** Of a list such as `gpu:a100:2(IDX:0,2),nic:1`. */
+function countGpus(gres: string): number {
+  const items = gres.replace(/\([^)]*\)/g, "").split(",");
+  return items.reduce((sum, item) => sum + Number(/^gpu:(?:.*:)?(\d+)$/.exec(item)?.[1] ?? 0), 0);
+}
+
+/** The names in a list such as `gpu7,rack[1-2]n[08-10,12]`. */
+export function expandHostList(list: string): string[] {
+  const patterns = list.match(/(?:\[[^\]]*\]|[^,[])+/g) ?? [];
+  return patterns.flatMap((pattern) => {
+    const [, before, ranges, after] = /^([^[]*)\[([^\]]*)\](.*)$/.exec(pattern) ?? [];
+    if (ranges === undefined) return [pattern];
+    return expandRanges(ranges).flatMap((number) => expandHostList(`${before}${number}${after}`));
+  });
+}
+
+/** The numbers of `08-10,12`, with their leading zeros. */
+function expandRanges(ranges: string): string[] {
+  return ranges.split(",").flatMap((range) => {
+    const [first = "", last = first] = range.split("-");
+    const length = Number(last) - Number(first) + 1;
+    return Array.from({ length }, (_, k) => String(Number(first) + k).padStart(first.length, "0"));
+  });
+}

@@ -1,0 +1,85 @@
+// How many workers each node of an allocation gets, and how large they are.
+// Only decides: starts nothing, and asks SLURM nothing.
+import type { ProvideOptions } from "@acme/client";
+import { counted, formatBytes } from "@acme/runtime/text";
+import { AllocationError } from "../errors.js";
+import { mib, parseMemory } from "../sites/memory-request.js";
+import type { AllocatedNode } from "./nodes.js";
+
+/** The workers of one node. All amounts are those of one worker. */
+export interface NodeWorkers {
+  readonly node: AllocatedNode;
+  readonly count: number;
+  readonly cpus: number;
+  /** Null: no limit. */
+  readonly memoryBytes: number | null;
+  readonly gpus: number;
+}
+
+interface Size {
+  readonly cpus: number;
+  readonly memoryBytes: number;
+  readonly gpus: number;
+}
+
+type Wish = Pick<ProvideOptions, "needs" | "workers" | "calls" | "memPerWorker">;
+
+/**
+ * One worker for each call that fits, as far as `workers` and the number of calls allow. Nodes that
+ * get none are left out.
+ *
+ * @throws AllocationError if a call fits on no node
+ */
+export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeWorkers[] {
+  const { needs = {}, workers = Infinity, calls = Infinity, memPerWorker } = wish;
+  const ownLimit = memPerWorker ? (parseMemory(memPerWorker) ?? 0) * mib : 0;
+  const size = {
+    cpus: needs.cpus ?? 1,
+    memoryBytes: needs.memoryBytes ?? ownLimit,
+    gpus: needs.gpus ?? 0,
+  };
+  const room = nodes.map((node) => roomOn(node, size));
+  if (room.every((count) => count === 0)) throw new AllocationError(tooLargeText(nodes, size));
+  const counts = dealOut(Math.max(1, Math.min(workers, calls)), room);
+  return nodes.flatMap((node, at) => {
+    const count = counts[at] as number;
+    if (count === 0) return [];
+    // The node's memory is there whether or not the calls have asked for it.
+    const share = node.memoryBytes && Math.floor(node.memoryBytes / count);
+    return { node, count, ...size, memoryBytes: ownLimit || share };
+  });
+}
+
+function roomOn({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {
+  const byMemory = size.memoryBytes && memoryBytes ? memoryBytes / size.memoryBytes : Infinity;
+  const byGpus = size.gpus ? gpus / size.gpus : Infinity;
+  return Math.floor(Math.min(cpus / size.cpus, byMemory, byGpus));
+}
+
+/** In turns, so that a few workers spread over the nodes and have more memory each. */
+function dealOut(total: number, room: readonly number[]): number[] {
+  const counts = room.map(() => 0);
+  let left = total;
+  for (let turn = 0; left > 0 && room.some((count) => count > turn); turn++) {
+    for (const [at, count] of room.entries()) {
+      if (left === 0 || count <= turn) continue;
+      counts[at] = turn + 1;
+      left -= 1;
+    }
+  }
+  return counts;
+}
+
+function tooLargeText(nodes: readonly AllocatedNode[], size: Size): string {
+  const text = ({ cpus, memoryBytes, gpus }: Size | AllocatedNode) =>
+    [
+      counted(cpus, "CPU"),
+      ...(size.memoryBytes && memoryBytes ? [formatBytes(memoryBytes)] : []),
+      ...(size.gpus ? [counted(gpus, "GPU")] : []),
+    ].join(", ");
+  const kinds = [...new Set(nodes.map(text))].join("; or ");
+  return (
+    `a call and its worker need ${text(size)} on one node, and the allocation's nodes have ` +
+    `${kinds}: ask for less, or make an allocation with more on each node`
+  );
+}

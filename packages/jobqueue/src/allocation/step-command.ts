@@ -1,0 +1,55 @@
+// The `srun` command that starts the workers of one node, and the script that it runs there.
+// Only text: starts nothing.
+import { shellQuote } from "@acme/runtime/text";
+import type { Command } from "../drivers/driver.js";
+import type { NodeWorkers } from "./placement.js";
+
+/** @param script - the command that runs a script which begins with {@link stepLines} */
+export function stepCommand(
+  { node }: NodeWorkers,
+  name: string,
+  script: readonly string[],
+): Command {
+  return {
+    argv: [
+      "srun",
+      ...[`--jobid=${node.jobId}`, `--job-name=${name}`, `--nodelist=${node.name}`],
+      // One task with everything that the allocation has on this node.
+      ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
+      // The steps that calls start with srun would otherwise wait for this one to end.
+      "--overlap",
+      // `sbatch --export=NONE` would apply to this step too.
+      ...["--mpi=none", "--export=ALL"],
+      ...script,
+    ],
+    // Like a submission, it must not inherit the allocation's task counts and sizes as its options.
+    submitsTo: "queue",
+    unset: ["SRUN_*", "SLURM_HINT", "SLURM_CLUSTERS"],
+  };
+}
+
+/** With these, MPI libraries take a program for a rank that srun has started, and srun binds it to CPUs. */
+const ofStep =
+  "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS)";
+
+/** What the script does before the prologue. */
+export function stepLines({ node, count, cpus, gpus }: NodeWorkers): string[] {
+  const name = shellQuote(node.name);
+  return [
+    // srun's input ends when the map does, also if it is killed.
+    "exec 9<&0 </dev/null",
+    "{ cat <&9; kill $$; } >/dev/null 2>&1 &",
+    "exec 9<&-",
+    // Calls see a job of one node, as in the jobs that a map submits, so that mpirun stays on it.
+    `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
+    `export SLURM_JOB_NODELIST=${name} SLURM_NODELIST=${name} SLURM_JOB_NUM_NODES=1 SLURM_NNODES=1`,
+    `export SLURM_JOB_CPUS_PER_NODE=${node.cpus} SLURM_TASKS_PER_NODE=${node.cpus}`,
+    `export SLURM_CPUS_PER_TASK=${cpus}`,
+    // The workers share out all GPUs that they see.
+    ...(gpus === 0 ? [] : [keepGpus(count * gpus)]),
+  ];
+}
+
+const keepGpus = (count: number): string =>
+  `[ -z "\${CUDA_VISIBLE_DEVICES-}" ] || ` +
+  `CUDA_VISIBLE_DEVICES=$(echo "$CUDA_VISIBLE_DEVICES" | cut -d, -f1-${count})`;
