@@ -31,7 +31,7 @@ it("shows jobs with state, reason, node and owner, and cancels all of one cluste
   const [tag] = (await once(createInterface(owner.stdout), "line")) as [string];
   const cluster = tag.replace("acme:", "");
   const { stderr } = await acme("jobs");
-  expect(stderr).toMatch(/^JOBS +STATE +NODES +START +CLUSTER +OWNER\n/);
+  expect(stderr).toMatch(/^JOBS +STATE +NODES +START +CLUSTER +OWNER +RUN\n/);
   expect(stderr).toMatch(/\d+_\[4-7\] +PENDING \(Resources\) .*alive: process \d+/);
   expect(stderr).toMatch(/\d+_0 +RUNNING +node\d +\d\d:\d\d:\d\d \(\d+ s ago\) /);
   const { stdout } = await acme("jobs", "--json");

@@ -2,7 +2,7 @@
 // read. The only file of this package that may use signals and process exit.
 
 import { createRequire } from "node:module";
-import { cancelRun } from "@acme/client";
+import { cancelRun, listRuns } from "@acme/client";
 import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
@@ -18,6 +18,7 @@ import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
 import { exitCodeAtEnd, printTable, resultsCommand } from "./results-report.js";
+import { runsText } from "./run-list.js";
 import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
@@ -66,6 +67,12 @@ const actions: Actions = {
     tell(
       `acme: the run is ${detached?.state} and has no jobs; ${done} of ${calls} calls are done\n`,
     );
+  },
+
+  async runs({ json, all }) {
+    const runs = await listRuns({ limit: all ? Number.POSITIVE_INFINITY : undefined });
+    if (json) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
+    else tell(runs.length > 0 ? runsText(runs) : "There are no runs. npx acme map starts one.\n");
   },
 
   async env(name) {

@@ -10,6 +10,7 @@ const base = {
   reason: "",
   nodes: "",
   note: "",
+  folder: null,
   isCoordinator: false,
 } as const;
 
@@ -23,6 +24,7 @@ it("says of each job where it is, why it waits, and whose it is", () => {
       startMs: nowMs - 5 * 60_000,
       owner: "alive",
       note: "process 12",
+      folder: "/data/fits",
     },
     {
       ...base,
@@ -36,12 +38,12 @@ it("says of each job where it is, why it waits, and whose it is", () => {
   ];
   const [titles, ...lines] = jobsText(jobs, nowMs).trimEnd().split("\n");
   const cells = (line: string | undefined) => line?.split(/ {2,}/);
-  expect(cells(titles)).toEqual(["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER"]);
+  expect(cells(titles)).toEqual(["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER", "RUN"]);
   const running = ["7_[0-1]", "RUNNING", "node1", "11:55:00 (5 min ago)", "one"];
   expect(lines.map(cells)).toEqual([
-    [...running, "alive: process 12"],
-    ["7_[2-9]", "PENDING (Resources)", "-", "-", "one", "gone"],
-    ["9", "PENDING", "-", "2026-01-03 12:00:00 (in 24 h)", "one", "unknown"],
+    [...running, "alive: process 12", "/data/fits"],
+    ["7_[2-9]", "PENDING (Resources)", "-", "-", "one", "gone", "-"],
+    ["9", "PENDING", "-", "2026-01-03 12:00:00 (in 24 h)", "one", "unknown", "-"],
   ]);
   expect(new Set(lines.map((line) => line.indexOf("one"))).size).toBe(1);
 });
@@ -55,7 +57,11 @@ it("takes no job of a detached run for an orphan, although the run has no schedu
     { ...waiting, cluster: "run-2" },
     { ...waiting, cluster: "run-3" },
   ];
-  const listed = withOwners(jobs, { clusters: [], detached: [{ cluster: "run-1", folder: "/a" }] });
+  const listed = withOwners(jobs, {
+    clusters: [],
+    attached: [],
+    detached: [{ cluster: "run-1", folder: "/a" }],
+  });
   expect(listed.map(({ owner, note }) => [owner, note])).toEqual([
     ["alive", "workers of a detached run"],
     ["alive", "workers of a detached run"],
@@ -63,4 +69,26 @@ it("takes no job of a detached run for an orphan, although the run has no schedu
     ["alive", "workers of a detached run"],
     ["gone", ""],
   ]);
+  expect(listed.map(({ folder }) => folder)).toEqual(["/a", "/a", null, null, null]);
+});
+
+it("names the folder of an attached map, also before it has a worker, and guesses none", () => {
+  const cluster = (name: string, pid: number) =>
+    ({ name, state: "alive", address: `tls://${name}`, note: "", host: "login", pid }) as const;
+  const run = (folder: string, pid: number, scheduler: string | null = null) => ({
+    folder,
+    host: "login",
+    pid,
+    scheduler,
+  });
+  const pids = { running: 1, waiting: 1, first: 2, larger: 2, twins: 3, plain: 4 };
+  const clusters = Object.entries(pids).map(([name, pid]) => cluster(name, pid));
+  const attached = [
+    ...[run("/a", 1, "tls://running"), run("/b", 1), run("/c", 2, "tls://first")],
+    ...[run("/d", 3), run("/e", 3), { ...run("/f", 4), host: "other" }],
+  ];
+  const job = { ...base, name: "7", state: "PENDING", startMs: null };
+  const jobs = clusters.map(({ name }) => ({ ...job, cluster: name }));
+  const listed = withOwners(jobs, { clusters, attached, detached: [] });
+  expect(listed.map(({ folder }) => folder)).toEqual(["/a", "/b", "/c", "/c", null, null]);
 });

@@ -1,11 +1,13 @@
 // The jobs of this user's clusters in the queue, and whether somebody is still there to whom they
 // belong. Changes nothing.
 
-import { type UnendedRun, unendedRuns } from "@acme/client";
-import { listClusters } from "@acme/credentials";
+import { type LiveRun, liveRuns, type UnendedRun, unendedRuns } from "@acme/client";
+import { type Contact, listClusters } from "@acme/credentials";
 import { type QueuedJobs, queuedJobs } from "@acme/jobqueue";
+import { isAcmeError } from "@acme/protocol";
 import { type ListedCluster, lookAtCluster } from "./cluster-list.js";
 import { NoQueueError } from "./errors.js";
+import { openRunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
 
 /** One line of the list. */
@@ -17,6 +19,8 @@ export interface ListedJobs extends QueuedJobs {
   readonly owner: "alive" | "gone" | "unknown";
   /** Where the owner is, or what is wrong. */
   readonly note: string;
+  /** Of the run that the jobs work for; null if there is none, or it is not known. */
+  readonly folder: string | null;
 }
 
 /** @throws NoQueueError, CommandError, BatchOutputError */
@@ -24,29 +28,63 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   const jobs = await queuedJobs();
   if (jobs === null) throw new NoQueueError();
   const known = new Set(listClusters());
-  const names = [...new Set(jobs.map(({ cluster }) => cluster))];
-  const clusters = await Promise.all(names.filter((name) => known.has(name)).map(lookAtCluster));
-  return withOwners(jobs, { clusters, detached: unendedRuns() });
+  const names = [...new Set(jobs.map(({ cluster }) => cluster))].filter((name) => known.has(name));
+  const clusters = await Promise.all(
+    names.map(async (name) => ({ ...(await lookAtCluster(name)), ...processOf(name) })),
+  );
+  const attached = clusters.length === 0 ? [] : await liveRuns();
+  return withOwners(jobs, { clusters, attached, detached: unendedRuns() });
+}
+
+/** A cluster, and the process that has its scheduler. */
+type OwningCluster = ListedCluster & Partial<Pick<Contact, "host" | "pid">>;
+
+function processOf(name: string): Partial<Pick<Contact, "host" | "pid">> {
+  try {
+    const { host, pid } = openRunningCluster(name).contact;
+    return { host, pid };
+  } catch (error) {
+    // The state of the cluster says what is wrong with it.
+    if (isAcmeError(error)) return {};
+    throw error;
+  }
 }
 
 /** What is known of those to whom jobs may belong. */
 export interface Owners {
-  readonly clusters: readonly ListedCluster[];
+  readonly clusters: readonly OwningCluster[];
+  readonly attached: readonly LiveRun[];
   readonly detached: readonly UnendedRun[];
 }
 
 export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJobs[] {
   // A coordinator's job also tells of a run that was detached with another ACME_HOME.
-  const coordinated = jobs.filter((job) => job.isCoordinator);
+  const coordinated = jobs
+    .filter((job) => job.isCoordinator)
+    .map(({ cluster }) => ({ cluster, folder: null }));
   const detached = [...owners.detached, ...coordinated];
   return jobs.map((job): ListedJobs => {
     // Such a run has no scheduler while all its jobs wait in the queue.
-    if (detached.some(({ cluster }) => job.cluster.startsWith(cluster))) {
+    const run = detached.find(({ cluster }) => job.cluster.startsWith(cluster));
+    if (run !== undefined) {
       const role = job.isCoordinator ? "coordinator" : "workers";
-      return { ...job, owner: "alive", note: `${role} of a detached run` };
+      return { ...job, owner: "alive", note: `${role} of a detached run`, folder: run.folder };
     }
-    return { ...job, ...ownerOf(owners.clusters.find(({ name }) => name === job.cluster)) };
+    const cluster = owners.clusters.find(({ name }) => name === job.cluster);
+    const folder = cluster ? folderOf(cluster, owners) : null;
+    return { ...job, ...ownerOf(cluster), folder };
   });
+}
+
+/** Null also where the cluster may serve runs in several folders. */
+function folderOf({ address, host, pid }: OwningCluster, { attached }: Owners): string | null {
+  const onIt = attached.filter(({ scheduler }) => scheduler !== null && scheduler === address);
+  // A run names its scheduler only once it has a worker, and never those of its larger jobs.
+  const ofProcess = attached.filter((run) => run.host === host && run.pid === pid);
+  const waiting = ofProcess.filter(({ scheduler }) => scheduler === null);
+  const candidates = [onIt, waiting, ofProcess].find((runs) => runs.length > 0) ?? [];
+  const [folder = null, ...others] = new Set(candidates.map((run) => run.folder));
+  return others.length === 0 ? folder : null;
 }
 
 function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" | "note"> {
@@ -59,15 +97,16 @@ function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" |
 
 /** As columns, with a line of titles. */
 export function jobsText(jobs: readonly ListedJobs[], nowMs = Date.now()): string {
-  const rows = jobs.map(({ name, state, reason, nodes, startMs, cluster, owner, note }) => [
+  const rows = jobs.map(({ name, state, reason, nodes, startMs, cluster, owner, note, folder }) => [
     name,
     reason === "" ? state : `${state} (${reason})`,
     nodes === "" ? "-" : nodes,
     startMs === null ? "-" : timeText(startMs, nowMs),
     cluster,
     note === "" ? owner : `${owner}: ${note}`,
+    folder ?? "-",
   ]);
-  return linesText([["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER"], ...rows]);
+  return linesText([["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER", "RUN"], ...rows]);
 }
 
 /** `14:03:20 (in 5 min)`, with the day if it is another one. */

@@ -16,6 +16,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     resume: note("resume"),
     results: note("results"),
     cancel: note("cancel"),
+    runs: note("runs"),
     env: note("env"),
     list: note("list"),
     status: note("status"),
@@ -38,6 +39,7 @@ it("knows its commands", async () => {
   expect(await called("env", "a")).toEqual(["env", "a"]);
   expect(await called("env")).toEqual(["env", "default"]);
   expect(await called("list", "--json")).toEqual(["list", { json: true }]);
+  expect(await called("runs", "--all")).toEqual(["runs", { all: true }]);
   expect(await called("status", "a")).toEqual(["status", "a", {}]);
   expect(await called("jobs", "--json")).toEqual(["jobs", { json: true }]);
   expect(await called("jobs", "clean")).toEqual(["cleanJobs", undefined, {}]);

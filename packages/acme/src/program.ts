@@ -12,6 +12,7 @@ const watchedCluster =
 
 /** What each command does. */
 export interface Actions extends MapActions, SparkActions {
+  runs(options: { json?: boolean; all?: boolean }): Promise<void>;
   env(name: string): Promise<void>;
   list(options: { json?: boolean }): Promise<void>;
   status(name: string | undefined, options: { json?: boolean }): Promise<void>;
@@ -32,6 +33,12 @@ export function program(actions: Actions, version: string): Command {
     .version(version, "--version")
     .exitOverride();
   addMapCommands(acme, actions);
+  acme
+    .command("runs")
+    .description("list your recent runs, newest first, with folder, state and progress")
+    .option("--all", "list all runs that are remembered, not only the newest 20")
+    .option("--json", "print JSON to stdout")
+    .action((options) => actions.runs(options));
   acme
     .command("env")
     .description('print the environment for Python Dask clients: eval "$(acme env NAME)"')

@@ -292,6 +292,17 @@ export const detachLimits = Object.freeze({
   logLines: 5,
 });
 
+/** Of the list of a user's recent runs. */
+export const runListLimits = Object.freeze({
+  /** Runs that are remembered, and how many more there may be before the oldest are forgotten. */
+  remembered: 500,
+  surplus: 50,
+  /** Runs that are listed unless another number is asked for. */
+  listed: 20,
+  /** Run folders that are read at the same time. */
+  readAtOnce: 8,
+});
+
 /** Of the scripts that a program consists of. */
 export const scriptLimits = Object.freeze({
   /** Files that are followed from one command; each call looks at all of them. */

@@ -37,7 +37,7 @@ export {
   type ObservedLine,
   type PythonEnvironment,
 } from "./core/observed-lines.js";
-export { plan } from "./core/plan.js";
+export { countsUnder, plan } from "./core/plan.js";
 export { firstOf, planText, reasonTexts, updateText } from "./core/plan-text.js";
 export type { Plan, PlanMap, ResultFacts } from "./core/plan-types.js";
 export {
@@ -101,6 +101,7 @@ export {
   migratedRun,
   olderCodeHash,
   olderCommandFrames,
+  revisionOfOlderLines,
   rulesAsBegun,
 } from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";

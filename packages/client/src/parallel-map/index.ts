@@ -71,6 +71,8 @@ export { MapRun } from "./run/map-run.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
 export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { cancelRun, waitForRun } from "./status/end-run.js";
+export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
+export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
 export { consolidate, tidy, updateContainer } from "./status/upkeep.js";

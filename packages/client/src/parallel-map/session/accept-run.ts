@@ -11,6 +11,7 @@ import {
   type StoredResult,
   secureResults,
 } from "@acme/runs";
+import { indexRun } from "../status/run-index.js";
 import type { OpenRun } from "./open-run.js";
 import type { SessionFiles } from "./session-files.js";
 
@@ -49,6 +50,8 @@ export async function acceptRun(
       await mergeObservations(next.paths, files.ownLines);
       const records = { code, inputs, sources: files.sources, files: files.record };
       await acceptPlan({ before: state.known, next, ...records });
+      // Not awaited: a slow home folder must not hold up the map.
+      void indexRun(next);
     }
     await mkdir(next.paths.payload, { recursive: true });
     if (run.kept.size !== next.run.count) await mkdir(next.paths.written, { recursive: true });

@@ -1,0 +1,59 @@
+// Maps inside allocations of several shapes on a real SLURM: what calls get, and what is refused.
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { allocationPlace } from "./in-allocation.js";
+
+const timeout = 120_000;
+
+it("gives Python calls CPUs, a GPU and the prologue in an sbatch script", {
+  timeout,
+}, async (context) => {
+  const { cwd, inside, results } = await allocationPlace(context);
+  const names = '("OMP_NUM_THREADS", "CUDA_VISIBLE_DEVICES", "TOOL", "SLURMD_NODENAME")';
+  const source = `import os, time\ndef look(i):\n    time.sleep(1)\n    return " ".join(os.environ[n] for n in ${names})\n`;
+  writeFileSync(join(cwd, "look.py"), source);
+  const needs = "--cpus-per-call 2 --gpus-per-call 1 --mem-per-call 1GB";
+  const prologue = "--prologue 'export TOOL=loaded' --prologue 'module load nothing'";
+  const request = ["-n2", "-c2", "--mem=1500", "--gres=gpu:1", "--export=NONE"];
+  const { exitCode } = await inside(
+    ["sbatch", "--wait", "--output=log", ...request],
+    `export SLURM_CONF=$SLURM_CONF ACME_HOME=${cwd}/home PATH=${process.env.PATH}\n` +
+      `acme map look.py#look --input 0:4 -o out --allocation ${needs} ${prologue}`,
+  );
+  const log = readFileSync(join(cwd, "log"), "utf8");
+  expect(log).toContain("starting 2 workers on the 2 nodes");
+  expect(log).toMatch(/failed with exit code 127: module load nothing/);
+  expect(exitCode).toBe(0);
+  const seen = [...new Set(await results())];
+  expect(seen).toEqual([0, 1].map(() => expect.stringMatching(/^2 0 loaded node\d$/)));
+});
+
+it("lets calls start job steps of their own", { timeout }, async (context) => {
+  const { acme, allocate, mapOf, results, steps } = await allocationPlace(context);
+  const SLURM_JOB_ID = await allocate("-N2", "--exclusive");
+  const map = mapOf("srun --ntasks=2 --exact echo rank | wc -l", "0:4");
+  const { stderr } = await acme([...map, "--allocation", "--workers=3"], { SLURM_JOB_ID });
+  expect(stderr).toContain("starting 3 workers on the 2 nodes");
+  expect((await results()).map(Number)).toEqual([2, 2, 2, 2]);
+  expect(await steps(SLURM_JOB_ID)).toBe("");
+});
+
+it("refuses what cannot run, and warns of an idle allocation", { timeout }, async (context) => {
+  const { farm, acme, allocate, mapOf } = await allocationPlace(context);
+  const SLURM_JOB_ID = await allocate("-N2");
+  const map = [...mapOf("echo 1", "0:2"), "--allocation"];
+  const refusal = async (words: string[], env: Record<string, string> = { SLURM_JOB_ID }) => {
+    const { stderr, exitCode } = await acme([...map, ...words], env);
+    expect(exitCode).not.toBe(0);
+    return stderr;
+  };
+  expect(await refusal([], {})).toContain("--allocation needs a SLURM allocation");
+  expect(await refusal(["--cpus-per-call=2"])).toContain("the allocation's nodes have 1 CPU");
+  expect(await refusal(["--detach"])).toContain("cannot have --allocation");
+  expect(await refusal(["--prologue=echo broken; exit 3"])).toMatch(/no worker is left.*broken/s);
+  const idle = await acme(mapOf("echo 1", "0:2", "idle"), { SLURM_JOB_ID });
+  expect(idle.stderr).toMatch(/allocation \d+ idle.*--allocation/);
+  await farm.run("scancel", [SLURM_JOB_ID]);
+  expect(await refusal([])).toContain(`the allocation ${SLURM_JOB_ID} has ended`);
+});

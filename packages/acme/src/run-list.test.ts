@@ -1,0 +1,25 @@
+// The list of runs as people see it.
+import type { ListedRun } from "@acme/client";
+import { expect, it } from "vitest";
+import { runsText } from "./run-list.js";
+
+it("shows folder, function, state, progress and start, and why a state is unknown", () => {
+  const nowMs = new Date(2026, 0, 2, 12, 0, 0).getTime();
+  const started = new Date(nowMs - 5 * 60_000).toISOString();
+  const base = { function: "fit", name: "fit", cause: null, isDetached: false, started };
+  const unread = { calls: null, done: null, failed: null };
+  const runs: ListedRun[] = [
+    { ...base, folder: "/a", state: "running", isDetached: true, calls: 9, done: 4, failed: 1 },
+    { ...base, folder: "/b", state: "interrupted", calls: null, done: 2, failed: 0 },
+    { ...base, folder: "/c", state: "unknown", cause: "EACCES", ...unread },
+  ];
+  const lines = runsText(runs, nowMs).trimEnd().split("\n");
+  const start = "11:55:00 (5 min ago)";
+  expect(lines.map((line) => line.split(/ {2,}/))).toEqual([
+    ["FOLDER", "FUNCTION", "STATE", "PROGRESS", "STARTED"],
+    ["/a", "fit", "running (detached)", "4/9, 1 failed", start],
+    ["/b", "fit", "interrupted", "2/?", start],
+    ["/c", "fit", "unknown", "-", start],
+    ["/c: EACCES"],
+  ]);
+});

@@ -1,0 +1,25 @@
+// The list of `acme runs` as text. Reads nothing itself.
+import type { ListedRun } from "@acme/client";
+import { timeText } from "./jobs.js";
+import { linesText, visible } from "./terminal-text.js";
+
+/** As columns, with a line of titles, and below them why a state is unknown. */
+export function runsText(runs: readonly ListedRun[], nowMs = Date.now()): string {
+  const rows = runs.map((run) => [
+    run.folder,
+    run.function,
+    run.isDetached ? `${run.state} (detached)` : run.state,
+    progressText(run),
+    timeText(Date.parse(run.started), nowMs),
+  ]);
+  const causes = runs
+    .filter(({ state, cause }) => state === "unknown" && cause !== null)
+    .map(({ folder, cause }) => `${visible(`${folder}: ${cause}`)}\n`);
+  const titles = ["FOLDER", "FUNCTION", "STATE", "PROGRESS", "STARTED"];
+  return linesText([titles, ...rows]) + causes.join("");
+}
+
+function progressText({ calls, done, failed }: ListedRun): string {
+  if (done === null) return "-";
+  return `${done}/${calls ?? "?"}${failed ? `, ${failed} failed` : ""}`;
+}

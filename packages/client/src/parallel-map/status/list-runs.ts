@@ -1,0 +1,178 @@
+// This user's recent runs with their state and progress, read from their folders.
+// Changes nothing, and opens no results.
+import { ArgumentError, checkOptions } from "@acme/protocol";
+import {
+  countsUnder,
+  type KnownRun,
+  knownRun,
+  ownerOf,
+  RunState,
+  readRunFile,
+  revisionOfOlderLines,
+  runPaths,
+  sessionsIn,
+  taskIdAt,
+} from "@acme/runs";
+import { runListLimits } from "../../limits.js";
+import { read } from "./records.js";
+import { type IndexedRun, indexedRuns } from "./run-index.js";
+import { type DetachedStatus, statusOf } from "./status.js";
+import { submissionIn } from "./submission.js";
+
+/** One run in the list of {@link listRuns}. */
+export interface ListedRun {
+  /** Path of the run folder. */
+  readonly folder: string;
+  /** Name of the mapped function. */
+  readonly function: string;
+  /** The function's name as used in file names, which selects the run in a folder that holds several. */
+  readonly name: string;
+  /**
+   * For a detached run, the `state` of {@link DetachedStatus}. Others are `waiting` for their first worker, `running`,
+   * `done`, `failed` (all calls ended and some failed) or `interrupted` (it stopped with calls left). `unknown` also
+   * stands for a folder that cannot be read.
+   */
+  readonly state: DetachedStatus["state"] | "interrupted";
+  /** Why the run died, or why its state is unknown; else null. */
+  readonly cause: string | null;
+  /** Whether its latest start was detached. */
+  readonly isDetached: boolean;
+  /** Total number of calls; null if it is not known. */
+  readonly calls: number | null;
+  /** Number of successful calls; null if the folder cannot be read. */
+  readonly done: number | null;
+  /** Number of failed calls; null if the folder cannot be read. */
+  readonly failed: number | null;
+  /** When the run was last started or resumed, in ISO 8601 format. */
+  readonly started: string;
+}
+
+/** Options of {@link listRuns}. */
+export interface ListRunsOptions {
+  /** Largest number of runs to return; default 20. `Infinity` returns all that are remembered, at least 500. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * Lists your recent runs, newest first, including finished ones. Runs whose folder was deleted or moved are left out.
+ * The counts are those that each run recorded; {@link describeRun} also checks that the result files exist.
+ *
+ * @throws ArgumentError for an invalid `limit`
+ * @example
+ * ```ts
+ * for (const { folder, state, done, calls } of await listRuns({ limit: 5 })) {
+ *   console.log(`${folder}: ${state}, ${done} of ${calls}`);
+ * }
+ * ```
+ */
+export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun[]> {
+  checkOptions(["limit"], options);
+  const { limit = runListLimits.listed } = options;
+  if (!(limit >= 1) || !(Number.isInteger(limit) || limit === Infinity)) {
+    throw new ArgumentError("limit must be a whole number of at least 1, or Infinity");
+  }
+  const entries = await indexedRuns();
+  const runs: ListedRun[] = [];
+  while (entries.length > 0 && runs.length < limit) {
+    const next = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - runs.length));
+    runs.push(...(await Promise.all(next.map(listedRun))).filter((run) => run !== undefined));
+  }
+  return runs;
+}
+
+async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
+  const { folder, name, started } = entry;
+  const place = { folder, function: entry.function, name };
+  try {
+    const known = await runOf(entry);
+    return known && { ...place, ...(await lookAt(known)), started };
+  } catch (error) {
+    const counts = { calls: null, done: null, failed: null };
+    const cause = (error as Error).message;
+    return { ...place, state: "unknown", cause, isDetached: false, ...counts, started };
+  }
+}
+
+/** Undefined if the run is no longer in its folder. @throws if that cannot be told */
+export async function runOf({ folder, name, runId }: IndexedRun): Promise<KnownRun | undefined> {
+  for (const isGuest of [true, false]) {
+    const run = await readRunFile(runPaths(folder, { name, isGuest }).run);
+    if (run?.runId === runId) return knownRun(run, folder, isGuest);
+  }
+  return undefined;
+}
+
+/** What `provenance.json` says of the latest start. */
+export interface LastSession {
+  /** Undefined while it runs, and if it was killed. */
+  readonly outcome?: string;
+  readonly scheduler?: string;
+  readonly found?: number;
+  readonly calls?: { readonly computed?: number; readonly failed?: number };
+}
+
+export const lastSessionOf = async ({ paths }: KnownRun): Promise<LastSession | undefined> =>
+  (await sessionsIn(paths.provenance)).at(-1) as LastSession | undefined;
+
+async function lookAt(known: KnownRun) {
+  const { paths, run } = known;
+  // The owner first: one that has left has written how its session ended.
+  const isOwned = (await ownerOf(paths.records)) !== undefined;
+  const session = await lastSessionOf(known);
+  const counts = (isOwned ? undefined : summaryOf(session, run.count)) ?? (await countsOf(known));
+  const submitted = submissionIn(paths);
+  const facts = { cause: null, isDetached: submitted !== undefined, ...counts };
+  if (submitted === undefined) return { state: attachedState(isOwned, session, counts), ...facts };
+  // A living coordinator saves the question to the batch system, as a recorded end does.
+  if (isOwned && read(submitted, "-end") === undefined)
+    return { state: "running", ...facts } as const;
+  const ended = counts.done + counts.failed;
+  const { state, cause = null } = await statusOf(submitted, {
+    ended,
+    missing: (counts.calls ?? ended) - ended,
+  });
+  return { state, ...facts, cause };
+}
+
+interface Counts {
+  readonly calls: number | null;
+  readonly done: number;
+  readonly failed: number;
+}
+
+function attachedState(
+  isOwned: boolean,
+  session: LastSession | undefined,
+  { calls, done, failed }: Counts,
+): ListedRun["state"] {
+  const isOpen = session !== undefined && session.outcome === undefined;
+  if (isOwned) return isOpen ? "running" : "waiting";
+  if (done === calls) return "done";
+  return done + failed === calls ? "failed" : "interrupted";
+}
+
+/** The counts of a session that ended all calls, which saves reading a line for each of them. */
+function summaryOf(session: LastSession | undefined, count: number | null): Counts | undefined {
+  const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = session ?? {};
+  if (outcome !== "done" && outcome !== "failed") return undefined;
+  const done = found + computed;
+  // They do not add up where calls failed under an earlier coordinator, or a later plan has added some.
+  return done + failed === (count ?? done + failed)
+    ? { calls: done + failed, done, failed }
+    : undefined;
+}
+
+/** From the journal alone: a look at each result file would take minutes for a large run on NFS. */
+async function countsOf(known: KnownRun): Promise<Counts> {
+  const { journal, count } = await RunState.load(known);
+  const { revision = 0, count: calls } = known.run;
+  const accepted = { revision, pending: new Set(known.calls.pending) };
+  const older = revisionOfOlderLines(known.run);
+  const ids = Array.from({ length: count }, (_, at) => taskIdAt(known.calls, at));
+  const counts = { calls, done: 0, failed: 0 };
+  for (const [at, { done, failed }] of journal.entriesOf(ids).entries()) {
+    if (done && countsUnder(accepted, ids[at] as number, done.revision ?? older)) counts.done += 1;
+    else if (failed) counts.failed += 1;
+  }
+  return counts;
+}

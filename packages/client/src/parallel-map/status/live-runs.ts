@@ -1,0 +1,33 @@
+// Which process computes each of this user's recent runs just now, so that a cluster can be traced to
+// its run. Changes nothing, and asks no batch system.
+import { forEachFile, ownerOf } from "@acme/runs";
+import { lastSessionOf, runOf } from "./list-runs.js";
+import { type IndexedRun, indexedRuns } from "./run-index.js";
+
+/** @internal A run that a process is working on. */
+export interface LiveRun {
+  readonly folder: string;
+  readonly host: string;
+  readonly pid: number;
+  /** Address of its scheduler; null until it has a worker. */
+  readonly scheduler: string | null;
+}
+
+/** @internal Runs that cannot be read are left out. */
+export async function liveRuns(): Promise<LiveRun[]> {
+  const runs: LiveRun[] = [];
+  await forEachFile(await indexedRuns().catch(() => []), async (entry) => {
+    const run = await liveRunOf(entry).catch(() => undefined);
+    if (run !== undefined) runs.push(run);
+  });
+  return runs;
+}
+
+async function liveRunOf(entry: IndexedRun): Promise<LiveRun | undefined> {
+  const known = await runOf(entry);
+  const owner = known && (await ownerOf(known.paths.records));
+  if (known === undefined || owner === undefined) return undefined;
+  const session = await lastSessionOf(known);
+  const scheduler = session?.outcome === undefined ? (session?.scheduler ?? null) : null;
+  return { folder: entry.folder, host: owner.host, pid: owner.pid, scheduler };
+}

@@ -1,0 +1,64 @@
+// From SLURM's description of an allocation to the workers of each node.
+import { expect, it } from "vitest";
+import { expandHostList, parseAllocation } from "./nodes.js";
+import { placeWorkers } from "./placement.js";
+
+const MiB = 2 ** 20;
+
+/** As `scontrol --details show job` prints the last job of an array: with the others. */
+const output = `JobId=8 ArrayJobId=7 ArrayTaskId=0 JobName=other
+   JobState=COMPLETED Reason=None Dependency=(null)
+     Nodes=n01 CPU_IDs=0 Mem=500 GRES=
+
+JobId=7 ArrayJobId=7 ArrayTaskId=1 JobName=fit
+   JobState=RUNNING Reason=None Dependency=(null)
+   NodeList=gpu7,n[09-10]
+   NumNodes=3 NumCPUs=16 NumTasks=16 CPUs/Task=1 ReqB:S:C:T=0:0:*:*
+   JOB_GRES=gpu:a100:3
+     Nodes=gpu7 CPU_IDs=0-3,8-11 Mem=4000 GRES=gpu:a100:2(IDX:0,2),gpu:1(IDX:3),nic:1
+     Nodes=n[09-10] CPU_IDs=0-3 Mem=8000 GRES=
+`;
+const { state, nodes } = parseAllocation(output, "7", {});
+
+const placed = (wish: Parameters<typeof placeWorkers>[1]) =>
+  placeWorkers(nodes, wish).map(({ node, count }) => `${count} on ${node.name}`);
+
+it("reads what the allocation has on each node", () => {
+  expect(state).toBe("RUNNING");
+  expect(nodes).toEqual([
+    { name: "gpu7", jobId: "7", cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
+    { name: "n09", jobId: "7", cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+    { name: "n10", jobId: "7", cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+  ]);
+  const cores = parseAllocation(output, "7", { SLURM_JOB_CPUS_PER_NODE: "4,2(x2)" });
+  expect(cores.nodes.map(({ cpus }) => cpus)).toEqual([4, 2, 2]);
+  expect(() => parseAllocation(output, "9", {})).toThrow("names no nodes of job 9");
+  expect(expandHostList("a,r[1-2]n[09,11]")).toEqual(["a", "r1n09", "r1n11", "r2n09", "r2n11"]);
+});
+
+it("starts as many workers as calls fit on each node", () => {
+  expect(placed({})).toEqual(["8 on gpu7", "4 on n09", "4 on n10"]);
+  expect(placed({ needs: { cpus: 3 } })).toEqual(["2 on gpu7", "1 on n09", "1 on n10"]);
+  expect(placed({ needs: { memoryBytes: 4001 * MiB } })).toEqual(["1 on n09", "1 on n10"]);
+  expect(placed({ needs: { gpus: 2 } })).toEqual(["1 on gpu7"]);
+  expect(placed({ memPerWorker: "4000 MiB" })).toEqual(["1 on gpu7", "2 on n09", "2 on n10"]);
+});
+
+it("spreads a limited number over the nodes, whose memory they share", () => {
+  expect(placed({ workers: 14 })).toEqual(["6 on gpu7", "4 on n09", "4 on n10"]);
+  expect(placed({ workers: 99, calls: 2 })).toEqual(["1 on gpu7", "1 on n09"]);
+  const memory = placeWorkers(nodes, { workers: 4 }).map(({ memoryBytes }) => memoryBytes);
+  expect(memory).toEqual([2000 * MiB, 8000 * MiB, 8000 * MiB]);
+});
+
+it("takes memory that SLURM does not allocate for unlimited", () => {
+  const untracked = parseAllocation(output.replaceAll(/Mem=\d+/g, "Mem=0"), "7", {}).nodes;
+  const [first] = placeWorkers(untracked, { needs: { memoryBytes: 9000 * MiB } });
+  expect(first).toMatchObject({ count: 8, memoryBytes: null });
+});
+
+it("refuses a call that fits no node, and says what the nodes have", () => {
+  expect(() => placed({ needs: { cpus: 9, gpus: 1 } })).toThrow(
+    "need 9 CPUs, 1 GPU on one node, and the allocation's nodes have 8 CPUs, 3 GPUs; or 4 CPUs, 0 GPUs",
+  );
+});
