@@ -60,7 +60,10 @@ export const listenSettings: readonly Setting[] = [
 ];
 
 export const readVariables: readonly Variable[] = [
-  ["ACME_HOME", "Folder for credentials, job logs and detached runs. Default: `~/.acme`."],
+  [
+    "ACME_HOME",
+    "Folder for credentials, job logs, detached runs and the list of runs. Default: `~/.acme`.",
+  ],
   [
     "ACME_EDIT_WAIT_SECONDS",
     "How long calls wait for an edit of a program's script to be undone. Default: 600.",

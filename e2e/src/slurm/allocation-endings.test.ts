@@ -61,9 +61,9 @@ it("stops when the allocation ends, and resumes outside it in jobs", {
 it("restarts the workers of a node, and goes on without a dead node", {
   timeout,
 }, async (context) => {
-  const { farm, jobId, map, begun, results, letGo } = await halfDone(context, "--no-kill");
+  const { farm, jobId, map, steps, results, letGo } = await halfDone(context, "--no-kill");
   await farm.run("scancel", ["--signal=KILL", `${jobId}.0`]);
-  await expect.poll(begun, soon).toHaveLength(5);
+  await expect.poll(() => steps(jobId), soon).toContain(`${jobId}.2`);
   await farm.crash("node2");
   letGo();
   const { stderr, exitCode } = await map;

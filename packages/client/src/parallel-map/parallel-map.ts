@@ -5,6 +5,7 @@ import { checkOptions, expectKind } from "@acme/protocol";
 import type { ResultShape, StackedResults } from "@acme/runs";
 import { findRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
+import { spellingFor } from "@acme/runtime/text";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
@@ -323,10 +324,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   async detach(given: DetachOptions = {}): Promise<DetachedRun> {
     const { thenCommand, coordinator, coordinatorOptions, ...options } = optionsOf(given);
     if (options.allocation) {
+      const option = spellingFor(options.advice)("allocation");
       throw new ArgumentError(
-        (spell) =>
-          `a detached run submits its own jobs, so it cannot have ${spell("allocation")}: to log out ` +
-          "while a map runs in an allocation, start it in an sbatch script",
+        `a detached run submits its own jobs, so it cannot have ${option}: to log out while a ` +
+          "map runs in an allocation, start it in an sbatch script",
       );
     }
     const plan = this.#plan(options, { inAllocation: false });

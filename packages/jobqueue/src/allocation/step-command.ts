@@ -36,9 +36,10 @@ const ofStep =
 export function stepLines({ node, count, cpus, gpus }: NodeWorkers): string[] {
   const name = shellQuote(node.name);
   return [
-    // srun's input ends when the map does, also if it is killed.
+    // srun's input ends when the map does, also if it is killed. The subshell hides the watcher from
+    // a `wait` in the prologue.
     "exec 9<&0 </dev/null",
-    "{ cat <&9; kill $$; } >/dev/null 2>&1 &",
+    "( { cat <&9; kill $$; } >/dev/null 2>&1 & )",
     "exec 9<&-",
     // Calls see a job of one node, as in the jobs that a map submits, so that mpirun stays on it.
     `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
