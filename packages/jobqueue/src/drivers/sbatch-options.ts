@@ -45,6 +45,14 @@ export function directedMib(directives: readonly string[], cpus: number): number
   return Math.ceil(mib * times);
 }
 
+/** The GPUs that directives request for a job of one task; undefined if they request none. */
+export function directedGpus(directives: readonly string[]): number | undefined {
+  const counted = lastValue(directives, ["--gpus", "-G", "--gpus-per-node", "--gpus-per-task"]);
+  const generic = lastValue(directives, ["--gres"])?.split(",");
+  const request = counted ?? generic?.find((one) => /^gpu(?::|$)/.test(one));
+  return request === undefined ? undefined : Number(/(?:^|:)(\d+)$/.exec(request)?.[1] ?? 1);
+}
+
 /** With `=user` or `=mcs`, a node is still shared among the user's own jobs. */
 export const asksForWholeNodes = (directives: readonly string[]): boolean =>
   directives.some((line) => /(?:^|\s)--exclusive(?:=topo)?(?:\s|$)/.test(line));

@@ -2,7 +2,7 @@
 // Must not know how the partition's limits and nodes are found out.
 import { counted } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { directedMib, lastValue } from "../drivers/sbatch-options.js";
+import { directedGpus, directedMib, lastValue } from "../drivers/sbatch-options.js";
 import { siteLimits } from "./limits.js";
 import {
   coordinatorText,
@@ -15,7 +15,7 @@ import {
 } from "./memory-request.js";
 import { meeting, type SlurmNode } from "./nodes.js";
 import { memoryOptions, type Setup } from "./setup-options.js";
-import { fillNodes } from "./whole-nodes.js";
+import { type Demand, fillNodes } from "./whole-nodes.js";
 
 interface JobSize {
   readonly options: JobQueueOptions & { readonly nWorkers: number };
@@ -35,11 +35,24 @@ export interface SizeFacts extends PartitionLimits {
 /** @throws JobOptionError */
 export function sizeJobs(setup: Setup, facts: SizeFacts): JobSize {
   const request = resolveRequest({ ...setup, memFromQos: facts.memFromQos }, facts);
-  const size = onWholeNodes(setup, request, facts) ?? onSharedNodes(setup, request, facts);
-  return { ...size, warnings: request.warnings };
+  const { warnings } = request;
+  const { demand, cluster } = setup;
+  if (demand === undefined || facts.wholeNodes.length === 0) {
+    return { ...asDescribed(setup, request, facts), warnings };
+  }
+  // Nothing says how many calls may share GPUs that only a directive requests.
+  const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
+  const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, facts);
+  if (filled !== undefined) return { ...filled, warnings };
+  const nWorkers = Math.min(setup.nWorkers, demand.workers ?? siteLimits.nodesUnasked);
+  const advice = hidesGpus ? ": give the GPUs per call instead of a job option to fill it" : "";
+  return {
+    ...asDescribed({ ...setup, nWorkers }, request, facts),
+    warnings: [...warnings, `each worker takes a whole node${advice}`],
+  };
 }
 
-function onSharedNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
+function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
   const { nWorkers, processes, coordinatorMib = 0 } = setup;
   const cores = Math.max(request.cores, processes);
   const directed = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
@@ -59,9 +72,9 @@ function onSharedNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
   };
 }
 
-/** Each worker is as large as on a shared node. Undefined if nodes are shared, or none holds a worker. */
-function onWholeNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
-  const { demand, coordinatorMib = 0, cushionMib } = setup;
+/** Each worker is as large as on a shared node. Undefined if no node is known to hold one. */
+function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: SizeFacts) {
+  const { coordinatorMib = 0, cushionMib } = setup;
   const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
   const cores = setup.isForOneCall ? (setup.coresPerWorker ?? 1) : request.cores;
   const wishedMib = setup.memPerWorker === "auto" ? null : request.memoryMib;
@@ -69,9 +82,10 @@ function onWholeNodes(setup: Setup, request: JobRequest, facts: SizeFacts) {
   const allowed = meeting(facts.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
   const nodes = allowed.map((node) => {
     const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, facts) ?? Infinity);
-    return { ...node, memoryMib: Math.min(node.memoryMib, limit) - cushionMib - coordinatorMib };
+    const memoryMib = Math.min(node.memoryMib, limit) - cushionMib - coordinatorMib;
+    return { ...node, memoryMib, gpus: Math.min(node.gpus, directedGpus(directives) ?? Infinity) };
   });
-  const filling = demand && fillNodes(nodes, worker, demand);
+  const filling = fillNodes(nodes, worker, demand);
   if (filling === undefined) return undefined;
   const { workers, smallest } = filling;
   // The default is per CPU, and a core comes with all its threads.
