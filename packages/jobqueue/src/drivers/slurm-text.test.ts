@@ -29,6 +29,10 @@ it("reads a job that is no array, and no jobs at all", () => {
   expect(parseSqueueText("\n")).toEqual([]);
 });
 
+it("passes over the user's heterogeneous jobs", () => {
+  expect(parseSqueueText("26+0|RUNNING|10|20|n1|(null)|None\n")).toEqual([]);
+});
+
 it("names every element of an array that waits", () => {
   const jobs = parseSqueueText("9_[1-2,5%4]|PENDING|N/A|N/A||acme:x|JobArrayTaskLimit\n");
   expect(jobs.map(({ ref }) => ref)).toEqual([1, 2, 5].map((index) => ({ jobId: "9", index })));

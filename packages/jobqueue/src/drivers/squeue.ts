@@ -133,6 +133,8 @@ function statusesInLine(line: string): JobStatus[] {
 
 /** `7`, `7_3`, or the elements of an array that wait: `7_[0-3,9%2]`. */
 function refsIn(id: string): JobRef[] | null {
+  // A component of a heterogeneous job, such as `7+1`, is never one of ours.
+  if (/^\d+\+\d+$/.test(id)) return [];
   const match = /^(\d+)(?:_(\d+|\[(.+)\]))?$/.exec(id);
   if (match === null) return null;
   const [, jobId = "", index, waiting] = match;
