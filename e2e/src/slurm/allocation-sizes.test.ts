@@ -39,6 +39,15 @@ it("lets calls start job steps of their own", { timeout }, async (context) => {
   expect(await steps(SLURM_JOB_ID)).toBe("");
 });
 
+it("uses every component of a heterogeneous job", { timeout }, async (context) => {
+  const { inside, mapOf, results } = await allocationPlace(context);
+  mapOf('sleep 1; echo "$SLURMD_NODENAME"', "0:6");
+  const map = "acme map --command './call.sh {0}' --input 0:6 -o out --allocation";
+  const { stderr } = await inside(["salloc", "-N1", "-n2", ":", "-N1", "-n1"], map);
+  expect(stderr).toContain("starting 3 workers on the 2 nodes");
+  expect(new Set(await results()).size).toBe(2);
+});
+
 it("refuses what cannot run, and warns of an idle allocation", { timeout }, async (context) => {
   const { farm, acme, allocate, mapOf } = await allocationPlace(context);
   const SLURM_JOB_ID = await allocate("-N2");

@@ -16,7 +16,7 @@ import { jobOptionsFor } from "../sites/map-jobs.js";
 import { StatusLine } from "../sites/status-line.js";
 import type { AllocationCluster } from "./allocation-cluster.js";
 import { allocationLimits } from "./limits.js";
-import { type Allocation, parseAllocation } from "./nodes.js";
+import { type AllocatedNode, type Allocation, parseAllocation, withNodeMemory } from "./nodes.js";
 import { type NodeWorkers, placeWorkers } from "./placement.js";
 
 export const allocationProvider: ClusterProvider = {
@@ -36,7 +36,7 @@ export const allocationProvider: ClusterProvider = {
     const commands = new Commands();
     const { state, nodes } = await readAllocation(jobId, commands);
     if (state !== "RUNNING") throw new AllocationError(overText(jobId, state));
-    const placement = placeWorkers(nodes, wish);
+    const placement = placeWorkers(await withMemory(nodes, commands), wish);
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
     const line = new StatusLine("acme", wish.isQuiet ? { write: () => true } : standardError);
     const used = placement.length === nodes.length ? "" : `${placement.length} of `;
@@ -64,6 +64,15 @@ async function readAllocation(jobId: string, commands: Commands): Promise<Alloca
     if (isForgotten) return { state: "unknown to SLURM", nodes: [] };
     throw error;
   }
+}
+
+/** Without the memory of a node, more calls might start there than it can hold. @throws CommandError */
+async function withMemory(nodes: readonly AllocatedNode[], commands: Commands) {
+  const names = nodes.filter(({ memoryBytes }) => memoryBytes === null).map(({ name }) => name);
+  if (names.length === 0) return nodes;
+  const which = ["--all", "--Node", `--nodes=${names.join(",")}`];
+  const argv = ["sinfo", "--noheader", ...which, "--format=%N %m %c"];
+  return withNodeMemory(nodes, await commands.run({ argv, unset: ["SINFO_*", "SLURM_CLUSTERS"] }));
 }
 
 const overText = (jobId: string, state: string): string =>

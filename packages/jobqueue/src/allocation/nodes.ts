@@ -7,8 +7,9 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 /** The allocation's part of one node. */
 export interface AllocatedNode {
   readonly name: string;
-  /** The job that holds it; each component of a heterogeneous job has its own id. */
   readonly jobId: string;
+  /** Its component of a heterogeneous job; null in other jobs. */
+  readonly component: string | null;
   readonly cpus: number;
   /** Null where SLURM does not allocate memory. */
   readonly memoryBytes: number | null;
@@ -41,14 +42,15 @@ const field = (text: string, name: string): string | undefined =>
   new RegExp(`(?:^|\\s)${name}=(\\S*)`).exec(text)?.[1];
 
 function nodesOf(record: string): AllocatedNode[] {
-  const jobId = field(record, "JobId") ?? "";
+  const jobId = field(record, "HetJobId") ?? field(record, "JobId") ?? "";
+  const component = field(record, "HetJobOffset") ?? null;
   const lines = record.split("\n").filter((line) => /^\s+Nodes=\S+ CPU_IDs=/.test(line));
   return lines.flatMap((line) => {
     const cpus = expandRanges(field(line, "CPU_IDs") ?? "").length;
     const memoryBytes = Number(field(line, "Mem")) * 2 ** 20 || null;
     const gpus = countGpus(field(line, "GRES") ?? "");
     const names = expandHostList(field(line, "Nodes") ?? "");
-    return names.map((name) => ({ name, jobId, cpus, memoryBytes, gpus }));
+    return names.map((name) => ({ name, jobId, component, cpus, memoryBytes, gpus }));
   });
 }
 
@@ -61,6 +63,22 @@ function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedN
   });
   if (counts.length !== nodes.length) return nodes;
   return nodes.map((node, at) => ({ ...node, cpus: Math.min(node.cpus, counts[at] as number) }));
+}
+
+/**
+ * For sites that do not allocate memory: each CPU has its share of the node's.
+ *
+ * @param sizes - a line for each node, with its name, its memory in MiB and its CPUs
+ */
+export function withNodeMemory(nodes: readonly AllocatedNode[], sizes: string): AllocatedNode[] {
+  const rows = sizes.split("\n").map((line) => line.trim().split(/\s+/));
+  // 1 MiB is what SLURM assumes of a node whose memory is not configured.
+  const known = rows.filter(([, mib]) => Number(mib) > 1);
+  const perCpu = new Map(known.map(([name, mib, cpus]) => [name, Number(mib) / Number(cpus)]));
+  return nodes.map((node) => {
+    const share = Math.floor((perCpu.get(node.name) ?? 0) * node.cpus) * 2 ** 20 || null;
+    return { ...node, memoryBytes: node.memoryBytes ?? share };
+  });
 }
 
 /** Of a list such as `gpu:a100:2(IDX:0,2),nic:1`. */

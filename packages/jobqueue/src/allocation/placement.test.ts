@@ -1,6 +1,6 @@
 // From SLURM's description of an allocation to the workers of each node.
 import { expect, it } from "vitest";
-import { expandHostList, parseAllocation } from "./nodes.js";
+import { expandHostList, parseAllocation, withNodeMemory } from "./nodes.js";
 import { placeWorkers } from "./placement.js";
 
 const MiB = 2 ** 20;
@@ -26,9 +26,9 @@ const placed = (wish: Parameters<typeof placeWorkers>[1]) =>
 it("reads what the allocation has on each node", () => {
   expect(state).toBe("RUNNING");
   expect(nodes).toEqual([
-    { name: "gpu7", jobId: "7", cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
-    { name: "n09", jobId: "7", cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
-    { name: "n10", jobId: "7", cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+    { name: "gpu7", jobId: "7", component: null, cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
+    { name: "n09", jobId: "7", component: null, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+    { name: "n10", jobId: "7", component: null, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
   ]);
   const cores = parseAllocation(output, "7", { SLURM_JOB_CPUS_PER_NODE: "4,2(x2)" });
   expect(cores.nodes.map(({ cpus }) => cpus)).toEqual([4, 2, 2]);
@@ -51,10 +51,12 @@ it("spreads a limited number over the nodes, whose memory they share", () => {
   expect(memory).toEqual([2000 * MiB, 8000 * MiB, 8000 * MiB]);
 });
 
-it("takes memory that SLURM does not allocate for unlimited", () => {
+it("takes a share of each node's memory where SLURM allocates none", () => {
   const untracked = parseAllocation(output.replaceAll(/Mem=\d+/g, "Mem=0"), "7", {}).nodes;
-  const [first] = placeWorkers(untracked, { needs: { memoryBytes: 9000 * MiB } });
-  expect(first).toMatchObject({ count: 8, memoryBytes: null });
+  const sized = withNodeMemory(untracked, "gpu7 64000 16\nn09 16000 4\nn10 1 4\n");
+  const workers = placeWorkers(sized, { needs: { memoryBytes: 9000 * MiB } });
+  expect(workers.map(({ count }) => count)).toEqual([3, 1, 4]);
+  expect(workers.slice(1).map(({ memoryBytes }) => memoryBytes)).toEqual([16000 * MiB, null]);
 });
 
 it("refuses a call that fits no node, and says what the nodes have", () => {

@@ -14,6 +14,7 @@ export function stepCommand(
     argv: [
       "srun",
       ...[`--jobid=${node.jobId}`, `--job-name=${name}`, `--nodelist=${node.name}`],
+      ...(node.component === null ? [] : [`--het-group=${node.component}`]),
       // One task with everything that the allocation has on this node.
       ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
       // The steps that calls start with srun would otherwise wait for this one to end.
