@@ -11,7 +11,8 @@ it("gives Python calls CPUs, a GPU and the prologue in an sbatch script", {
 }, async (context) => {
   const { cwd, inside, results } = await allocationPlace(context);
   const names = '("OMP_NUM_THREADS", "CUDA_VISIBLE_DEVICES", "TOOL", "SLURMD_NODENAME")';
-  const source = `import os, time\ndef look(i):\n    time.sleep(1)\n    return " ".join(os.environ[n] for n in ${names})\n`;
+  const body = `time.sleep(1); return " ".join(os.environ[n] for n in ${names})`;
+  const source = `import os, time\ndef look(i): ${body}\n`;
   writeFileSync(join(cwd, "look.py"), source);
   const needs = "--cpus-per-call 2 --gpus-per-call 1 --mem-per-call 1GB";
   const prologue = "--prologue 'export TOOL=loaded' --prologue 'module load nothing'";

@@ -1,4 +1,5 @@
-// The list of `acme runs` as text. Reads nothing itself.
+// The list of `acme runs` as text for people.
+// Must not know where runs are found.
 import type { ListedRun } from "@acme/client";
 import { timeText } from "./jobs.js";
 import { linesText, visible } from "./terminal-text.js";

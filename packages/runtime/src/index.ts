@@ -8,6 +8,7 @@ export { isUnderNohup } from "./nohup.js";
 export { onAbort } from "./on-abort.js";
 export { type DescendantMemory, ProcessTree } from "./process-tree.js";
 export { processExists, processStat, signalGroup } from "./processes.js";
+export { sharedQuery, withSharedQueries } from "./shared-queries.js";
 export { standardError } from "./standard-error.js";
 export { terminalLines } from "./terminal-lines.js";
 export { Timer, timerMsMax } from "./timer.js";

@@ -2,6 +2,7 @@
 // one is refused, or its answer makes no sense, by the second one from then on. Where the queue does not
 // say that a job can never run, that is asked as well.
 
+import { sharedQuery } from "@acme/runtime";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef, JobStatus, Poll } from "../drivers/driver.js";
 import { BatchOutputError, CommandError } from "../errors.js";
@@ -72,7 +73,9 @@ export class QueuePoll {
   }
 
   async #askBy(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
-    return way.parsePoll(await this.#commands.run(way.poll(refs)), Date.now());
+    const command = way.poll(refs);
+    const answer = await sharedQuery(command.argv, () => this.#commands.run(command));
+    return way.parsePoll(answer, Date.now());
   }
 }
 

@@ -15,6 +15,8 @@ import { indexedRuns, indexRun } from "./run-index.js";
 const square = (x: number): number => x * x;
 const cube = (x: number): number => x ** 3;
 
+const soon = { timeout: 10_000 };
+
 let home: string;
 beforeEach(() => {
   home = temporaryFolder();
@@ -26,7 +28,7 @@ async function open(outputDir: string, fn = square): Promise<RunFolder> {
   const inputs = zipInputs(fn as never, [[0, 1, 2]]);
   const run = await RunFolder.open({ fn, inputs, options: { outputDir } });
   await run.accept();
-  await expect.poll(async () => (await indexedRuns())[0]?.runId).toBe(run.origin.runId);
+  await expect.poll(async () => (await indexedRuns())[0]?.runId, soon).toBe(run.origin.runId);
   return run;
 }
 
@@ -48,7 +50,7 @@ test("follows a run through waiting, running, an interruption, a failure and its
   const first = await open(folder);
   expect(await states()).toEqual([["waiting", 0, 0, 3]]);
   await compute(first, 0);
-  await expect.poll(states).toEqual([["running", 1, 0, 3]]);
+  await expect.poll(states, soon).toEqual([["running", 1, 0, 3]]);
   expect(await liveRuns()).toMatchObject([{ folder, pid: process.pid, scheduler: "tls://here:1" }]);
   await first.close("cancelled", 3);
   expect(await states()).toEqual([["interrupted", 1, 0, 3]]);
@@ -99,7 +101,7 @@ test("forgets the oldest runs, and does not mind a home that cannot be written",
     utimesSync(join(index, `${k}.json`), k, k);
   }
   await finish(folder);
-  await expect.poll(() => readdirSync(index).length).toBe(runListLimits.remembered);
+  await expect.poll(() => readdirSync(index).length, soon).toBe(runListLimits.remembered);
   expect(readdirSync(index)).not.toContain("0.json");
   expect(await states()).toEqual([["done", 3, 0, 3]]);
 

@@ -13,6 +13,7 @@ import {
   sessionsIn,
   taskIdAt,
 } from "@acme/runs";
+import { withSharedQueries } from "@acme/runtime";
 import { runListLimits } from "../../limits.js";
 import { read } from "./records.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
@@ -72,6 +73,10 @@ export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun
     throw new ArgumentError("limit must be a whole number of at least 1, or Infinity");
   }
   const entries = await indexedRuns();
+  return withSharedQueries(() => newestOf(entries, limit));
+}
+
+async function newestOf(entries: IndexedRun[], limit: number): Promise<ListedRun[]> {
   const runs: ListedRun[] = [];
   while (entries.length > 0 && runs.length < limit) {
     const next = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - runs.length));
@@ -102,8 +107,8 @@ export async function runOf({ folder, name, runId }: IndexedRun): Promise<KnownR
   return undefined;
 }
 
-/** What `provenance.json` says of the latest start. */
-export interface LastSession {
+/** What `provenance.json` says of one start of a run. */
+export interface Session {
   /** Undefined while it runs, and if it was killed. */
   readonly outcome?: string;
   readonly scheduler?: string;
@@ -111,15 +116,16 @@ export interface LastSession {
   readonly calls?: { readonly computed?: number; readonly failed?: number };
 }
 
-export const lastSessionOf = async ({ paths }: KnownRun): Promise<LastSession | undefined> =>
-  (await sessionsIn(paths.provenance)).at(-1) as LastSession | undefined;
+export const sessionsOf = ({ paths }: KnownRun): Promise<Session[]> =>
+  sessionsIn(paths.provenance) as Promise<Session[]>;
 
 async function lookAt(known: KnownRun) {
   const { paths, run } = known;
   // The owner first: one that has left has written how its session ended.
   const isOwned = (await ownerOf(paths.records)) !== undefined;
-  const session = await lastSessionOf(known);
-  const counts = (isOwned ? undefined : summaryOf(session, run.count)) ?? (await countsOf(known));
+  const sessions = await sessionsOf(known);
+  const session = sessions.at(-1);
+  const counts = (isOwned ? undefined : summaryOf(sessions, run.count)) ?? (await countsOf(known));
   const submitted = submissionIn(paths);
   const facts = { cause: null, isDetached: submitted !== undefined, ...counts };
   if (submitted === undefined) return { state: attachedState(isOwned, session, counts), ...facts };
@@ -142,7 +148,7 @@ interface Counts {
 
 function attachedState(
   isOwned: boolean,
-  session: LastSession | undefined,
+  session: Session | undefined,
   { calls, done, failed }: Counts,
 ): ListedRun["state"] {
   const isOpen = session !== undefined && session.outcome === undefined;
@@ -151,15 +157,18 @@ function attachedState(
   return done + failed === calls ? "failed" : "interrupted";
 }
 
-/** The counts of a session that ended all calls, which saves reading a line for each of them. */
-function summaryOf(session: LastSession | undefined, count: number | null): Counts | undefined {
-  const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = session ?? {};
-  if (outcome !== "done" && outcome !== "failed") return undefined;
+/** The counts that the last session left, which save reading a line for each call; undefined if they are partial. */
+function summaryOf(sessions: readonly Session[], calls: number | null): Counts | undefined {
+  const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = sessions.at(-1) ?? {};
   const done = found + computed;
-  // They do not add up where calls failed under an earlier coordinator, or a later plan has added some.
-  return done + failed === (count ?? done + failed)
-    ? { calls: done + failed, done, failed }
-    : undefined;
+  if (outcome === "done" || outcome === "failed") {
+    const ended = done + failed;
+    return ended === (calls ?? ended) ? { calls: ended, done, failed } : undefined;
+  }
+  // A session does not count the failures of earlier ones, which stand until their calls have run again.
+  const mayHaveFailed = (one: Session) => one.outcome === undefined || Boolean(one.calls?.failed);
+  if (outcome !== "cancelled" || sessions.slice(0, -1).some(mayHaveFailed)) return undefined;
+  return { calls, done, failed };
 }
 
 /** From the journal alone: a look at each result file would take minutes for a large run on NFS. */

@@ -1,7 +1,7 @@
 // Which process computes each of this user's recent runs just now, so that a cluster can be traced to
 // its run. Changes nothing, and asks no batch system.
 import { forEachFile, ownerOf } from "@acme/runs";
-import { lastSessionOf, runOf } from "./list-runs.js";
+import { runOf, sessionsOf } from "./list-runs.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
 
 /** @internal A run that a process is working on. */
@@ -27,7 +27,7 @@ async function liveRunOf(entry: IndexedRun): Promise<LiveRun | undefined> {
   const known = await runOf(entry);
   const owner = known && (await ownerOf(known.paths.records));
   if (known === undefined || owner === undefined) return undefined;
-  const session = await lastSessionOf(known);
+  const session = (await sessionsOf(known)).at(-1);
   const scheduler = session?.outcome === undefined ? (session?.scheduler ?? null) : null;
   return { folder: entry.folder, host: owner.host, pid: owner.pid, scheduler };
 }
