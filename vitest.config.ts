@@ -55,7 +55,7 @@ const long = [
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
-  "e2e/src/map/{call-needs,detach,stopped-calls,task-context,usage}.test.ts",
+  "e2e/src/map/{call-needs,call-requests,detach,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
   "e2e/src/resilience/{full-spill-disk,much-data,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",

@@ -19,11 +19,13 @@ import {
   python,
   type StackedResults,
   storedShellRun,
+  type WithPerCall,
   workingFolderOf,
 } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
+import { resumedRequests, takeRequests } from "./input-requests.js";
 import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { readShape, splitWords } from "./map-words.js";
@@ -62,15 +64,19 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   }
   const keepsTexts = flags.command !== undefined;
   const rules = { fn, keepsTexts, isPython, isGrid: flags.grid, types: flags.type, warn };
-  const inputs = readInputs(flags.inputs, rules);
+  const args = readInputs(flags.inputs, rules);
+  const { inputs, given, perCall } = await takeRequests(fn, args, flags, warn);
   const mapOf = (mapped: AnyFunction, args: readonly unknown[]) =>
     (flags.times === undefined
       ? new ParallelMap(mapped as never, ...args)
       : ParallelMap.times(flags.times, mapped as never, ...args)) as unknown as AnyMap;
-  const pmap = isPython ? await pythonMap({ fn, inputs, mapOf }, flags, warn) : mapOf(fn, inputs);
+  const pmap = isPython
+    ? await pythonMap({ fn, inputs, mapOf }, { ...flags, inputs: given }, warn)
+    : mapOf(fn, inputs);
   const { output, outputDir, resultShape, resultDtype } = flags;
   const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
   return compute(pmap, flags, {
+    ...perCall,
     output,
     outputDir,
     resultDtype,
@@ -111,7 +117,8 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     const { calls } = await opened(path, folder, which);
     which.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
   }
-  return compute(await opened(path, folder, which), flags, {});
+  const pmap = await opened(path, folder, which);
+  return compute(pmap, flags, resumedRequests(pmap, flags));
 }
 
 /** @param folder - as it was typed */
@@ -222,7 +229,7 @@ async function exported(target: string): Promise<AnyFunction> {
 async function compute(
   pmap: AnyMap,
   flags: ClusterFlags,
-  options: ComputeMapOptions,
+  options: WithPerCall<ComputeMapOptions, unknown[]>,
 ): Promise<MapOutcome> {
   const { detach, then: thenCommand, coordinator, coordinatorOption: coordinatorOptions } = flags;
   const ofDetached = definedOnly({ thenCommand, coordinator, coordinatorOptions });
@@ -259,8 +266,8 @@ async function compute(
 
 function optionsOf(flags: ClusterFlags): ComputeMapOptions {
   const { workers: nWorkers, partition, mem: memPerWorker, onError, retries, container } = flags;
-  const { timeLimit, gracePeriod, acceptNewCode, setupTimeout, interactive, local, python } = flags;
-  const { cpusPerCall, memPerCall, gpusPerCall, batchSystem, walltime, account, prologue } = flags;
+  const { gracePeriod, acceptNewCode, setupTimeout, interactive, local, python } = flags;
+  const { batchSystem, walltime, account, prologue } = flags;
   const { maxMem, maxWalltime, jobOption: jobOptions } = flags;
   const resume = { acceptNewCode, update: flags.update, plan: flags.dryRun, redo: flags.redo };
   return definedOnly({
@@ -272,9 +279,6 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
     local,
     container,
     python,
-    cpusPerCall,
-    memPerCall,
-    gpusPerCall,
     batchSystem,
     allocation: flags.allocation,
     walltime,
@@ -285,7 +289,6 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
     maxWalltime,
     interactive,
     onError,
-    timeLimitMs: timeLimit && timeLimit * 1_000,
     gracePeriodMs: gracePeriod && gracePeriod * 1_000,
     callsPerProcess: flags.callsPerProcess,
     ignore: flags.ignore,
@@ -305,7 +308,7 @@ async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client |
 
 function values(
   results: readonly unknown[] | StackedResults,
-  { output, python }: ComputeMapOptions,
+  { output, python }: Pick<ComputeMapOptions, "output" | "python">,
 ) {
   if (output === "none") return [];
   const all = Array.isArray(results) ? results : [results];

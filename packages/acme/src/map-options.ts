@@ -10,9 +10,10 @@ export interface ClusterFlags {
   workers?: number;
   partition?: string;
   mem?: string;
-  cpusPerCall?: number;
+  /** This, the next two and `timeLimit` may name a column, as `{cpus}`. */
+  cpusPerCall?: number | string;
   memPerCall?: string;
-  gpusPerCall?: number;
+  gpusPerCall?: number | string;
   batchSystem?: string;
   allocation?: boolean;
   walltime?: string;
@@ -33,7 +34,7 @@ export interface ClusterFlags {
   scheduler?: string;
   onError: "throw" | "continue" | "fail-fast";
   retries?: number;
-  timeLimit?: number;
+  timeLimit?: number | string;
   gracePeriod?: number;
   setupTimeout?: number;
   /** False: nobody is asked anything. */
@@ -278,9 +279,16 @@ function addCluster(command: Command): void {
     .option("-w, --workers <n>", "number of workers to start", count)
     .option("-p, --partition <name>", "partition (queue) to submit the jobs to")
     .option("-m, --mem <size>", "memory per worker, shared by its calls, as 8GB")
-    .option("--cpus-per-call <n>", "CPUs that each call needs; sets OMP_NUM_THREADS", count)
-    .option("--mem-per-call <size>", "memory that each call needs, as 8GB")
-    .option("--gpus-per-call <n>", "GPUs that each call needs; sets CUDA_VISIBLE_DEVICES", count)
+    .option("--cpus-per-call <n>", "CPUs of each call, or a {column}; sets OMP_NUM_THREADS", counts)
+    .option(
+      "--mem-per-call <size>",
+      "memory of each call, as 8GB, or a {column} of the input table",
+    )
+    .option(
+      "--gpus-per-call <n>",
+      "GPUs of each call, or a {column}; sets CUDA_VISIBLE_DEVICES",
+      counts,
+    )
     .option("--batch-system <name>", `batch system: ${systems}`)
     .option("--walltime <time>", "time limit of each job, as 2:00:00")
     .option("--account <name>", "account to charge the jobs to")
@@ -307,7 +315,7 @@ function addCluster(command: Command): void {
         .default("throw"),
     )
     .option("--retries <n>", "number of times to retry a failed call (default: 0)", count)
-    .option("--time-limit <seconds>", "time limit for each attempt of a call", seconds)
+    .option("--time-limit <seconds>", "time limit for each attempt of a call, or a {column}", times)
     .option("--grace-period <seconds>", "delay between SIGTERM and SIGKILL (default: 5)", seconds)
     .option("--max-mem <size>", "retry out-of-memory calls with double the memory, up to this size")
     .option("--max-walltime <time>", "retry timed-out calls with double the walltime, up to this")
@@ -333,6 +341,14 @@ function seconds(text: string): number {
   if (Number(text) > 0) return Number(text);
   throw new InvalidArgumentError("Give seconds, above 0.");
 }
+
+/** `mem` of `{mem}`. */
+export const columnIn = (value: unknown): string | undefined =>
+  typeof value === "string" ? /^\{([^{}]+)\}$/.exec(value)?.[1] : undefined;
+
+const counts = (text: string) => (columnIn(text) === undefined ? count(text) : text);
+
+const times = (text: string) => (columnIn(text) === undefined ? seconds(text) : text);
 
 function codes(text: string): number[] {
   return text.split(",").map((word) => count(word.trim()));

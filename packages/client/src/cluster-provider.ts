@@ -157,15 +157,16 @@ async function firstOf(
   for (const provider of providers) {
     if (!(await provider.isAvailable(options))) continue;
     const { name, title = name } = provider;
+    const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
     try {
-      const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
       return { cluster: await provider.start(wish), title, name };
     } catch (cause) {
       options.signal?.throwIfAborted();
       const why = cause instanceof Error ? cause.message : String(cause);
       const forShell = isAcmeError(cause) ? cause.shellMessage : undefined;
+      const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
       throw new NoClusterError(
-        (spell) => `no cluster of ${title} was started: ${spell(why, forShell ?? why)}`,
+        (spell) => `no cluster of ${title} was started${purpose}: ${spell(why, forShell ?? why)}`,
         { cause },
       );
     }

@@ -110,6 +110,7 @@ export {
   type CallFailed,
   CallKilledError,
   type CallResult,
+  type CallValues,
   type CleanupOptions,
   type CleanupReport,
   ClosedRunError,
@@ -160,6 +161,7 @@ export {
   OutputExistsError,
   OutputFolderError,
   ParallelMap,
+  type PerCallOptions,
   type ResultRow,
   type ResultShape,
   ResultShapeError,
@@ -200,6 +202,7 @@ export {
   type WhichRun,
   type Whole,
   type WholeArguments,
+  type WithPerCall,
   waitForRun,
   workingFolderOf,
 } from "./parallel-map/index.js";
@@ -227,7 +230,7 @@ export {
   type TableRow,
 } from "./table/read-table.js";
 export { TableError } from "./table/table-cells.js";
-export { usesColumn } from "./table/used-columns.js";
+export { namesColumn, usesColumn } from "./table/used-columns.js";
 export type { BatchJobs, ClusterHandle, ConnectOptions, ConnectTarget, JobEnd } from "./target.js";
 export type { CallLimits, TaskOptions } from "./task-options.js";
 

@@ -146,6 +146,8 @@ export const mapLimits = Object.freeze({
   advisedMs: 1_000,
   /** Sizes of jobs into which calls with different needs are sorted. */
   jobSizes: 5,
+  /** How often the workers of a map are divided anew among its sizes of jobs. */
+  shareWorkersMs: 1_000,
   /** Jobs of one larger size for calls that were killed, unless the map says how many workers it has. */
   largerJobs: 100,
   /** A call has had all the time of its job if it began within this time plus this share of the limit. */

@@ -6,6 +6,7 @@ import type { LocalClusterOptions } from "@acme/cluster";
 import { machineMemoryBytes } from "@acme/runtime";
 import { counted, formatBytes } from "@acme/runtime/text";
 import { NoClusterError } from "./errors.js";
+import { mapLimits } from "./limits.js";
 import type { ProvideOptions } from "./provide-options.js";
 
 export interface Machine {
@@ -22,6 +23,9 @@ export function thisMachine(): Machine {
   const gpus = named?.filter((name) => !/^(-\d+)?$/.test(name)) ?? found().map((_, k) => `${k}`);
   return { cpus: availableParallelism(), memoryBytes: machineMemoryBytes(), gpus };
 }
+
+/** The resources of a worker that runs calls of different sizes: its bytes, and how many calls it may run at once. */
+export const localResources = { memory: "call-memory", calls: "calls" } as const;
 
 /** @throws NoClusterError if not even one call fits */
 export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterOptions {
@@ -42,11 +46,13 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
     if (!needed) continue;
     fit = Math.min(fit, Math.floor(there / needed));
     if (fit > 0) continue;
+    const which = wish.neededBy === undefined ? "" : `, too little for ${wish.neededBy}`;
     throw new NoClusterError(
-      `a call needs ${text(needed)}, and this machine has ${text(there)}: ask for less${others} ` +
+      `a call needs ${text(needed)}, and this machine has ${text(there)}${which}: ask for less${others} ` +
         "or run the map where there is a batch system",
     );
   }
+  if (wish.callsDiffer && memPerWorker === undefined) return wholeMachine(wish, machine);
   const calls = Math.min(fit, Math.max(wanted ?? 1, machine.cpus));
   const nWorkers = Math.min(wanted ?? calls, calls);
   // Calls in the threads of one worker would not keep to their own GPUs.
@@ -57,5 +63,20 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
     threadsPerWorker: cpus * callsEach,
     memoryLimit: memPerWorker,
     gpus: gpus === 0 ? undefined : Array.from({ length: nWorkers }, (_, k) => devices(k)),
+  };
+}
+
+/** One worker, since any fixed division of the machine would leave room unused beside calls of some size. */
+function wholeMachine({ workers, needs }: ProvideOptions, machine: Machine): LocalClusterOptions {
+  const slots = needs?.cpus === undefined ? (workers ?? machine.cpus) : machine.cpus;
+  return {
+    nWorkers: 1,
+    threadsPerWorker: slots,
+    memoryLimit: machine.memoryBytes,
+    gpus: needs?.gpus ? [[...machine.gpus]] : undefined,
+    resources: {
+      [localResources.memory]: machine.memoryBytes - mapLimits.workerBytes,
+      [localResources.calls]: workers ?? slots,
+    },
   };
 }

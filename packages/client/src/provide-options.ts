@@ -76,6 +76,8 @@ export interface ProvideOptions extends JobWish {
   readonly isOneOfSeveral?: boolean | undefined;
   /** @internal `needs` are those of the largest call, and several smaller ones may run in its place. */
   readonly callsDiffer?: boolean | undefined;
+  /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
+  readonly neededBy?: string | undefined;
   /** @internal The request for a provider without batch jobs, whose one cluster has to run calls of all sizes. */
   readonly withoutJobs?: ProvideOptions | undefined;
   /** Whether to suppress startup messages. */
@@ -109,6 +111,7 @@ export const provideNames = Object.keys({
   estimateMemory: true,
   isOneOfSeveral: true,
   callsDiffer: true,
+  neededBy: true,
   withoutJobs: true,
   isQuiet: true,
   signal: true,

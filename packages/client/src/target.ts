@@ -46,6 +46,10 @@ export type JobEnd = { readonly limit: "memory" } | ({ readonly limit: "time" } 
 export interface BatchJobs {
   /** Of each worker; undefined if none is asked for. */
   readonly memoryBytes: number | undefined;
+  /** Those of all jobs that are queued, running or leaving. */
+  readonly workers: number;
+  /** Resolves with the reason if the cluster gives up submitting before it has had a worker. */
+  readonly failedStart: Promise<string>;
   /** From now on keeps a job for each task that is left; by default at least one, at most as many as at first. */
   releaseIdle(bounds?: { readonly minimum?: number; readonly maximum?: number }): void;
   /** A call on this worker was killed for memory, which the batch system may report only when the job ends. */

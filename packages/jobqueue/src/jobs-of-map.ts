@@ -47,6 +47,8 @@ interface MapsCluster {
 
 export class JobsOfMap implements BatchJobs {
   readonly memoryBytes: number | undefined;
+  readonly #failedStart = deferred<string>();
+  readonly failedStart = this.#failedStart.promise;
   readonly #cluster: MapsCluster;
   #bounds: AdaptOptions | undefined;
   /** The queue's default limit. The longest that was seen, since preemption moves a job's end forward. */
@@ -63,6 +65,11 @@ export class JobsOfMap implements BatchJobs {
     const { memoryBytes, processes } = parts.job;
     this.memoryBytes = memoryBytes === null ? undefined : Math.floor(memoryBytes / processes);
     cluster.on("event", (event) => this.#hear(event));
+  }
+
+  get workers(): number {
+    const jobs = this.#cluster.jobs().filter(({ phase }) => phase !== "over");
+    return Math.max(this.#cluster.nWorkers, jobs.length * this.#parts.job.processes);
   }
 
   releaseIdle(bounds: AdaptOptions = {}): void {
@@ -98,6 +105,9 @@ export class JobsOfMap implements BatchJobs {
   }
 
   #hear(event: ClusterEvent): void {
+    if (event.type === "error" && this.#jobOfWorker.size === 0) {
+      this.#failedStart.resolve(event.message);
+    }
     if (event.type === "worker" && event.change === "added") {
       this.#jobOfWorker.set(event.address, event.job);
       if (!this.#ends.has(event.job)) this.#ends.set(event.job, deferred());

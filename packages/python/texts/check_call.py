@@ -2,7 +2,8 @@
 
 The request comes on standard input; ``shell-inputs.ts`` is the other side. A plain ``def`` is
 judged by its text. Only where that leaves doubt is the module imported, which may take long. A
-call is refused only if it is certain to fail.
+call is refused only if it is certain to fail. A request without the shapes of calls asks for the
+names of the parameters.
 """
 
 from __future__ import annotations
@@ -43,6 +44,16 @@ def verdict_of(request: Request) -> dict[str, str]:
         if is_plain or not any(verdict.values()):
             return verdict
     return _verdict(_imported(request), request, rules)
+
+
+def parameters_of(request: Request) -> dict[str, list[str]]:
+    """The ``names`` by which the function and its decorators take arguments."""
+    rules: dict[str, Any] = {}
+    exec(request["rules"], rules)
+    outline, is_plain = _outline(request)
+    function = outline if outline is not None and is_plain else _imported(request)
+    layers = rules["with_wrapped"](rules["layers_of"](function))
+    return {"names": [one.name for layer in layers for one in rules["named_parameters"](layer)]}
 
 
 def _verdict(function: Function, request: Request, rules: Mapping[str, Any]) -> dict[str, str]:
@@ -171,7 +182,8 @@ if __name__ == "__main__":
     answer = os.fdopen(os.dup(1), "w")
     # What the module prints while it is imported is not part of the answer.
     os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    answer.write(json.dumps(verdict_of(json.load(sys.stdin.buffer))))
+    asked = json.load(sys.stdin.buffer)
+    answer.write(json.dumps(verdict_of(asked) if "shapes" in asked else parameters_of(asked)))
     answer.flush()
     # Threads that the import has started are not waited for.
     os._exit(0)

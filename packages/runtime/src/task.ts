@@ -15,6 +15,8 @@ export interface RunningTask {
   readonly workerAddress: string;
   /** The share of one slot in the memory of the worker. */
   readonly slotBytes?: number;
+  /** The GPUs that are reserved for a task which has asked for some, as `CUDA_VISIBLE_DEVICES` names them. */
+  readonly gpus?: readonly string[] | undefined;
   /** Aborts when the task is cancelled; soon after, the executor is killed. */
   readonly signal: AbortSignal;
   /** The same for code that never waits: true at once, in the middle of a loop. */

@@ -46,6 +46,7 @@ export {
   ScriptEditedError,
 } from "./errors/map-errors.js";
 export type { CallArguments, One, Whole, WholeArguments } from "./inputs/argument-types.js";
+export type { CallValues } from "./inputs/call-requests.js";
 export { Each, each, Grid, grid, type Lazy, Shared, shared } from "./inputs/markers.js";
 export { linspace, range } from "./inputs/ranges.js";
 export type {
@@ -61,6 +62,7 @@ export type {
   ResumeOptions,
   RetryOptions,
 } from "./options/compute-options.js";
+export type { PerCallOptions, WithPerCall } from "./options/per-call-options.js";
 export { ParallelMap, type ResumeRunOptions } from "./parallel-map.js";
 export type { FailureRecord } from "./report/failure-text.js";
 export type { MapReport } from "./report/run-report.js";

@@ -28,6 +28,7 @@ import {
   optionsOf,
 } from "./options/compute-options.js";
 import { type ResumePlace, resumedOptions } from "./options/earlier-options.js";
+import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
@@ -177,12 +178,12 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   static async resume<E extends OnError = "throw">(
     dir: string,
-    options: ResumeRunOptions<E> = {},
+    options: WithPerCall<ResumeRunOptions<E>> = {},
   ): Promise<Computed<unknown, "files", E>> {
     const { update, plan, acceptNewCode } = options.resume ?? {};
     const { name, fn, reload = update || plan || acceptNewCode, ...rest } = options;
     const pmap = await ParallelMap.open(dir, { name, fn, reload, interactive: rest.interactive });
-    return pmap.compute<"files", E>(rest);
+    return pmap.compute<"files", E>(rest as ComputeMapOptions<"files", E>);
   }
 
   static #of<A extends readonly unknown[], R>(
@@ -236,7 +237,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * ```
    */
   compute<E extends OnError = "throw">(
-    options: ComputeMapOptions<"memory", E> &
+    options: WithPerCall<ComputeMapOptions<"memory", E>, CallArguments<A>> &
       ComputeOnlyOptions & {
         readonly output: "memory";
         readonly resultShape: ResultShape;
@@ -244,9 +245,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<StackedResults>;
   /** Runs all calls and returns their results in the form that `output` selects. */
   compute<O extends Output = "files", E extends OnError = "throw">(
-    options?: ComputeMapOptions<O, E> & ComputeOnlyOptions,
+    options?: WithPerCall<ComputeMapOptions<O, E>, CallArguments<A>> & ComputeOnlyOptions,
   ): Promise<Computed<R, O, E>>;
-  async compute(given: ComputeMapOptions & ComputeOnlyOptions = {}): Promise<unknown> {
+  async compute(given: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {}): Promise<unknown> {
     const { debug = false, dryRun: triesOne = false, ...options } = optionsOf(given);
     // Before anything else: the program may change its values as soon as it goes on.
     const plan = { ...this.#plan(options), isHere: debug };
@@ -288,7 +289,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * ```
    */
   run<O extends Output = "files", E extends OnError = "throw">(
-    options: ComputeMapOptions<O, E> = {},
+    options: WithPerCall<ComputeMapOptions<O, E>, CallArguments<A>> = {},
   ): MapRun<R, O> {
     return new MapRun<R, O>(this.#plan(optionsOf(options)));
   }
@@ -304,7 +305,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log(kept, outdated.map(({ reason }) => reason));
    * ```
    */
-  async plan(given: ComputeMapOptions = {}): Promise<UpdatePlan> {
+  async plan(given: WithPerCall<ComputeMapOptions, CallArguments<A>> = {}): Promise<UpdatePlan> {
     const options = optionsOf(given);
     const resume = { ...options.resume, plan: true };
     return new MapRun(this.#plan({ ...options, resume })).planned();
@@ -321,7 +322,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log((await waitForRun(run.folder)).done);
    * ```
    */
-  async detach(given: DetachOptions = {}): Promise<DetachedRun> {
+  async detach(given: WithPerCall<DetachOptions, CallArguments<A>> = {}): Promise<DetachedRun> {
     const { thenCommand, coordinator, coordinatorOptions, ...options } = optionsOf(given);
     if (options.allocation) {
       const option = spellingFor(options.advice)("allocation");
@@ -374,19 +375,26 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /** Takes the values of this moment. */
-  #plan(options: ComputeMapOptions, place?: ResumePlace) {
+  #plan(given: WithPerCall<ComputeMapOptions>, place?: ResumePlace) {
     const fn = this.#fn;
-    const inputs = takeInputs(fn, this.#inputs);
-    const resumed = this.#earlier && resumedOptions(this.#earlier.options, options, place);
-    const { client, signal, onProgress, ...data } = resumed?.options ?? options;
+    const taken = takeInputs(fn, this.#inputs);
+    const resumed =
+      this.#earlier && resumedOptions(this.#earlier.options, given, place, taken.requests);
+    const { options, requests } = splitPerCall(resumed?.options ?? given, taken);
+    const inputs = { ...taken, requests };
+    const { client, signal, onProgress, ...data } = options;
+    // Each size of job may ask for it.
+    let estimate: Promise<MapEstimate> | undefined;
     return {
       fn,
       inputs,
       cwd: this.#earlier?.cwd,
       note: resumed?.note,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
-      estimateMemory: async () =>
-        (await estimateMap({ ...this.#tried(data.python), inputs }, {})).memoryPerTask,
+      estimateMemory: async () => {
+        estimate ??= estimateMap({ ...this.#tried(data.python), inputs }, {});
+        return (await estimate).memoryPerTask;
+      },
       onContainer: (container: string | undefined) => {
         this.#resultsContainer = container;
       },

@@ -10,6 +10,7 @@ import { programLimits } from "../command/command-errors.js";
 import { GroupGuard, ProcessGroup } from "../command/process-group.js";
 import { UsageMeter } from "../command/usage-meter.js";
 import { pythonProcessLimits } from "../limits.js";
+import { callVariablesText } from "../parallel-map/calls/call-variables.js";
 import type { PythonReport, PythonResult } from "../parallel-map/calls/make-calls.js";
 import { isOutOfMemory } from "../parallel-map/errors/map-errors.js";
 import { type ObservedProcess, type ProgramContext, programContext } from "../task-context.js";
@@ -85,6 +86,7 @@ const lacksMemory = (error: Error): boolean =>
 
 class SlotProcess implements ObservedProcess {
   readonly id = randomUUID();
+  readonly #variables = callVariablesText();
   readonly #startMs: number;
   readonly #spec: PythonSpec;
   readonly #python: CallProcess;
@@ -124,12 +126,14 @@ class SlotProcess implements ObservedProcess {
     this.#release = runningTask()?.beforeExecutorEnds?.(() => this.#close(), 2 * this.#graceMs);
   }
 
-  /** Ends its rest. @returns false if it has died meanwhile, which is no fault of the next call */
+  /** Ends its rest. @returns false if the next call has other CPUs or GPUs, or it has died, by no fault of that call */
   take(): boolean {
     clearTimeout(this.#timer);
     idle.delete(this.#spec.id);
+    const isSuitable = this.#variables === callVariablesText();
     if (this.#python.hasEnded) void this.#end();
-    return !this.#python.hasEnded;
+    else if (!isSuitable) this.#retire();
+    return isSuitable && !this.#python.hasEnded;
   }
 
   async use<T>(context: ProgramContext, use: Use<T>): Promise<T> {

@@ -7,6 +7,7 @@ import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { pythonProcessLimits } from "../limits.js";
+import { findInterpreter } from "./interpreter.js";
 import { placedFunction } from "./package-place.js";
 import type { PythonFacts } from "./python-facts.js";
 import type { PythonFunction } from "./python-function.js";
@@ -68,25 +69,41 @@ export async function checkShellInputs(
   if (!(namedArgumentsMarker in facts.keywords)) return;
   const shapes = shapesOf(calls);
   if (!shapes.some((shape) => shape.some(isPlainObject))) return;
-  const request = {
-    ...placedFunction(facts, calls.cwd),
-    programs: [pythonTextPath("modules"), pythonTextPath("places")],
-    keywords: facts.keywords,
-    rules: pythonText("keywords"),
-    shapes,
-  };
-  const { problem, warning } = await new Promise<Verdict>((resolve) => {
-    const options = { cwd: calls.cwd, timeout: pythonProcessLimits.checkMs };
-    const child = execFile(executable, ["-c", pythonText("check_call")], options, (_, stdout) => {
-      const answer = /\{"problem".*/.exec(stdout)?.[0];
-      resolve(answer === undefined ? {} : JSON.parse(answer));
-    });
-    child.stdin?.on("error", () => {}).end(JSON.stringify(request));
-  });
+  const { problem, warning } = await ask<Verdict>(executable, facts, calls.cwd, { shapes });
   if (problem) throw new ArgumentError(problem);
   if (!warning || warned.has(facts)) return;
   warned.add(facts);
   standardError.write(`acme: WARNING: ${warning}\n`);
+}
+
+/** The names by which a function takes arguments; undefined if Python cannot tell here. */
+export async function pythonParameters(
+  facts: PythonFacts,
+  python: string | true,
+): Promise<readonly string[] | undefined> {
+  const cwd = process.cwd();
+  const search = { mayBeElsewhere: true, needsModule: false, isStored: false, cwd };
+  const executable = await findInterpreter(python, facts, search);
+  return (await ask<{ readonly names?: string[] }>(executable, facts, cwd, {})).names;
+}
+
+/** The answer of `check_call.py`; empty if it has none. */
+function ask<T>(executable: string, facts: PythonFacts, cwd: string, question: object) {
+  const request = {
+    ...placedFunction(facts, cwd),
+    programs: [pythonTextPath("modules"), pythonTextPath("places")],
+    keywords: facts.keywords,
+    rules: pythonText("keywords"),
+    ...question,
+  };
+  return new Promise<Partial<T>>((resolve) => {
+    const options = { cwd, timeout: pythonProcessLimits.checkMs };
+    const child = execFile(executable, ["-c", pythonText("check_call")], options, (_, stdout) => {
+      const answer = /\{"(?:problem|names)".*/.exec(stdout)?.[0];
+      resolve(answer === undefined ? {} : JSON.parse(answer));
+    });
+    child.stdin?.on("error", () => {}).end(JSON.stringify(request));
+  });
 }
 
 /** The different forms of the first calls' arguments: names without values. */

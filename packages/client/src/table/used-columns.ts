@@ -1,8 +1,11 @@
 // Tells whether the calls of a map can use a column of a table, as far as that is visible before any
-// call is made. In doubt a column counts as used. Reads no files.
+// call is made. In doubt a column counts as used.
+import { parametersOf } from "@acme/serialize";
 import { commandSpec } from "../command/command.js";
 import { templatesOf } from "../command/program-calls.js";
 import { keyOf } from "../command/template.js";
+import { pythonFacts } from "../python/python-function.js";
+import { pythonParameters } from "../python/shell-inputs.js";
 
 /**
  * @internal For `acme map`.
@@ -19,6 +22,30 @@ export function usesColumn(fn: object, input: number | string, column: string): 
     if (typeof input === "number") return (part.at ?? input) === input && isColumn(first);
     return first === undefined || (first === input && isColumn(second));
   });
+}
+
+/**
+ * @internal Whether a program's placeholders or a function's parameters name a column. A parameter that takes the
+ * whole row does not.
+ *
+ * @param place - `at`: the position of the argument; `field`: the named input whose rows have the column
+ * @param python - the interpreter of a Python function
+ */
+export async function namesColumn(
+  fn: object,
+  column: string,
+  { at, field }: { readonly at: number; readonly field: string | undefined },
+  python: string | true,
+): Promise<boolean> {
+  if (commandSpec(fn) !== undefined) return usesColumn(fn, field ?? at, column);
+  const facts = pythonFacts(fn);
+  if (facts !== undefined) return (await pythonParameters(facts, python))?.includes(column) ?? true;
+  const parameters = parametersOf(fn);
+  if (parameters === undefined) return true;
+  const pattern = parameters[at]?.name ?? "";
+  const words: readonly string[] = pattern.match(/"[^"]*"|'[^']*'|[\p{L}\p{N}_$]+/gu) ?? [];
+  const spellings = [column, `"${column}"`, `'${column}'`];
+  return pattern.startsWith("{") && spellings.some((one) => words.includes(one));
 }
 
 /** The names in `({ id, age }) => …`; undefined if the function may reach other fields of the row. */

@@ -36,6 +36,14 @@ it("reads what the allocation has on each node", () => {
   expect(expandHostList("a,r[1-2]n[09,11]")).toEqual(["a", "r1n09", "r1n11", "r2n09", "r2n11"]);
 });
 
+it("gives calls of different sizes one worker with all that a node has", () => {
+  expect(placeWorkers(nodes, { needs: { cpus: 6, gpus: 1 }, callsDiffer: true })).toMatchObject([
+    { count: 1, cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
+    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
+  ]);
+});
+
 it("starts as many workers as calls fit on each node", () => {
   expect(placed({})).toEqual(["8 on gpu7", "4 on n09", "4 on n10"]);
   expect(placed({ needs: { cpus: 3 } })).toEqual(["2 on gpu7", "1 on n09", "1 on n10"]);

@@ -22,7 +22,7 @@ interface Size {
   readonly gpus: number;
 }
 
-type Wish = Pick<ProvideOptions, "needs" | "workers" | "calls" | "memPerWorker">;
+type Wish = Pick<ProvideOptions, "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer">;
 
 /**
  * One worker for each call that fits, as far as `workers` and the number of calls allow. Nodes that
@@ -40,6 +40,13 @@ export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeW
   };
   const room = nodes.map((node) => roomOn(node, size));
   if (room.every((count) => count === 0)) throw new AllocationError(tooLargeText(nodes, size));
+  if (wish.callsDiffer && wish.workers === undefined && !ownLimit) {
+    // Workers of the largest call's size would leave most of a node unused by the small ones.
+    return nodes.map((node) => {
+      const { cpus, memoryBytes, gpus } = node;
+      return { node, count: 1, cpus, memoryBytes, gpus: size.gpus && gpus };
+    });
+  }
   const counts = dealOut(Math.max(1, Math.min(workers, calls)), room);
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;

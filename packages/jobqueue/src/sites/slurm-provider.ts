@@ -67,7 +67,7 @@ export const slurmProvider: ClusterProvider = {
       isForOneCall: wish.needs !== undefined,
       coordinatorMib: coordinatorMibOf(wish),
       asksForNone: asksForNone(wish),
-      demand: { workers: wish.workers || wish.mostWorkers, calls: wish.calls },
+      demand: { workers: wish.mostWorkers ?? (wish.workers || undefined), calls: wish.calls },
     };
     const line = lineFor(isQuiet);
     // A map that nobody waits for has time: its jobs stay in the queue.

@@ -29,6 +29,8 @@ export interface ExecuteInstruction {
   executor: ExecutorKind;
   /** Alone in a child process: it was on a worker that died. */
   isolate: boolean;
+  /** How much of the resource `GPU` it has taken. */
+  gpus?: number | undefined;
 }
 
 export type ExecInstruction =

@@ -117,6 +117,7 @@ function give(core: Core, task: Task, slot: SlotState): void {
     dependencies: task.dependencies.length === 0 ? noKeys : task.dependencies.map((d) => d.key),
     executor: computation.executor,
     isolate: computation.isolate,
+    gpus: computation.resources?.get("GPU"),
   });
 }
 

@@ -17,6 +17,8 @@ export interface KnownTemplate {
 /** An instruction of the core, with what an executor needs for it. */
 export interface Execution {
   readonly instruction: ExecuteInstruction;
+  /** The devices that no other execution has, if it has asked for some. */
+  readonly gpus?: readonly string[] | undefined;
   /** Null: what to call stands in `frames`, as a Python client described it. */
   readonly template: KnownTemplate | null;
   /** The arguments of the call, then its large buffers; or the header and frames of a run spec. */

@@ -161,7 +161,8 @@ export abstract class Executor {
       return this.#giveInput(dependencies[at] as string, value);
     });
     const number = template?.number ?? noTemplate;
-    this.#writer.add({ type: "run", executionId, cell, key, template: number, inputs, frames });
+    const run = { type: "run", executionId, cell, key, template: number, inputs, frames } as const;
+    this.#writer.add(execution.gpus === undefined ? run : { ...run, gpus: execution.gpus });
     this.executions.set(executionId, execution);
   }
 

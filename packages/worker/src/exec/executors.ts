@@ -218,7 +218,16 @@ export class Executors {
       assert(value !== undefined, `input ${dependency} of ${key} is not in memory`);
       return value;
     });
-    return { instruction, template, frames, inputs, cell: -1, cancelled: false };
+    const gpus = this.#freeGpus(instruction);
+    return { instruction, template, frames, inputs, gpus, cell: -1, cancelled: false };
+  }
+
+  /** The core starts no more tasks than the resource allows, so enough are free unless tasks share them. */
+  #freeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
+    if (!count || !Number.isInteger(count)) return undefined;
+    const taken = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);
+    const free = this.#options.gpus?.filter((device) => !taken.includes(device)) ?? [];
+    return free.length < count ? undefined : free.slice(0, count);
   }
 
   #slotOf(instruction: ExecuteInstruction): Slot {

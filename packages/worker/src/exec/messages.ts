@@ -70,6 +70,8 @@ export interface RunCommand {
   readonly template: TemplateNumber;
   /** Numbers of inputs that came earlier in this batch. */
   readonly inputs: readonly number[];
+  /** The devices that are reserved for it. */
+  readonly gpus?: readonly string[];
   /** The row of the call, then its large buffers; or the header and frames of a run spec. */
   readonly frames: readonly Uint8Array[];
 }

@@ -64,6 +64,8 @@ export interface SentCalls {
   /** Counted from 1. */
   readonly attempt: number;
   readonly rows: readonly (readonly [index: number, ...own: unknown[]])[];
+  /** In place of the job's, for the one call of a task whose map has calls that differ in them. */
+  readonly limits?: Pick<CallJob, "share" | "timeLimitMs"> | undefined;
 }
 
 /** How the calls of one task ended, in their order; of those that it hands back it says nothing. */
@@ -121,11 +123,12 @@ export interface ResultStore {
 
 /** @param store - default: the value itself goes back */
 export async function runEach(
-  job: CallJob,
+  ofMap: CallJob,
   sent: SentCalls,
   shared: readonly unknown[],
   store?: ResultStore,
 ): Promise<CallsReport> {
+  const job = sent.limits === undefined ? ofMap : { ...ofMap, ...sent.limits };
   const calls = new TaskCalls(job, shared, store);
   const before = job.cwd === undefined ? undefined : process.cwd();
   const resetVariables = job.share && setCallVariables(job.share);

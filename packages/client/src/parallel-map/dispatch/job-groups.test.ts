@@ -5,7 +5,7 @@ import type { CallRequests } from "../inputs/call-requests.js";
 import { repeatInputs } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { jobGroups } from "./job-groups.js";
-import { shareWorkers, sizeClasses } from "./size-classes.js";
+import { neededBy, nextLimits, shareWorkers, sizeClasses } from "./size-classes.js";
 
 function fit() {}
 
@@ -75,4 +75,25 @@ it.each([
   [100, [2, 3], [2, 3]],
 ])("shares %i workers among %j calls as %j", (total, calls, shares) => {
   expect(shareWorkers(total, calls)).toEqual(shares);
+});
+
+it("names the calls that decide the size of a job", () => {
+  const requests = {
+    memPerCall: { values: [1e9, 64e9, 2e9], column: "mem" },
+    cpusPerCall: { values: [8, 1, 1], column: "cpus", rows: [7, 7, 8] },
+  };
+  expect(neededBy(requests, [0, 1, 2])).toBe("row 7 (8 CPUs) and row 2 (64 GB)");
+});
+
+const load = (calls: number, workers: number, limit: number) => ({ calls, workers, limit });
+
+it.each([
+  ["takes one worker for a size without any", [load(99, 4, 4), load(9, 0, 0)], [3, 0]],
+  ["hands it on once it has left", [load(99, 3, 3), load(9, 0, 0)], [3, 1]],
+  ["moves no worker that has calls left", [load(5, 3, 3), load(900, 1, 1)], [3, 1]],
+  ["moves those of a size that is done", [load(0, 1, 3), load(900, 1, 1)], [0, 3]],
+  ["leaves limits alone that nobody needs", [load(1, 3, 3), load(1, 1, 1)], [3, 1]],
+  ["corrects a total that is too high", [load(9, 4, 4), load(9, 1, 1)], [3, 1]],
+])("%s", (_, loads, limits) => {
+  expect(nextLimits(4, loads)).toEqual(limits);
 });

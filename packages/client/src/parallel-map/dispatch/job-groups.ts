@@ -4,7 +4,7 @@ import type { ProvideOptions } from "../../provide-options.js";
 import { type CallRequest, differInSize } from "../inputs/call-requests.js";
 import { clusterWish } from "../options/cluster-options.js";
 import type { MapPlan } from "../options/compute-options.js";
-import { largestOf, type SizeClass, shareWorkers, sizeClasses } from "./size-classes.js";
+import { largestOf, neededBy, shareWorkers, sizeClasses } from "./size-classes.js";
 
 /** One cluster of a map. */
 export interface JobGroup {
@@ -30,30 +30,47 @@ export function jobGroups(
   done: DoneCalls = new Set(),
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
-  const { inputs, options } = plan;
-  const { requests = {}, count } = inputs;
+  const { requests = {}, count } = plan.inputs;
   const wishFor = (request: CallRequest, calls: number) =>
     jobWish(plan, request, calls, estimateMemory);
   if (!differInSize(requests) || count === done.size) {
     return [{ suffix: "", wish: wishFor({}, count - done.size), request: {}, indexes: undefined }];
   }
-  const classes = sizeClasses(requests, count).map(({ request, indexes }): SizeClass => {
-    return { request, indexes: indexes.filter((index) => !done.has(index)) };
-  });
-  const indexes = classes.flatMap((one) => one.indexes);
-  const request = largestOf(requests, indexes);
-  const forAll = { ...wishFor(request, indexes.length), callsDiffer: true };
-  if (!mayHaveSeveral(plan)) return [{ suffix: "", wish: forAll, request, indexes }];
-  const calls = classes.map((one) => one.indexes.length);
-  const shares = options.nWorkers === undefined ? [] : shareWorkers(options.nWorkers, calls);
-  const groups = classes.map(({ request, indexes }, at): JobGroup => {
-    const own = wishFor(request, indexes.length);
-    const workers = indexes.length === 0 ? 0 : shares[at];
-    const wish = classes.length === 1 ? own : { ...own, workers, isOneOfSeveral: true };
+  const classes = sizeClasses(requests, count);
+  const left = classes.map((one) => one.indexes.filter((index) => !done.has(index)));
+  const all = left.flat();
+  const largest = largestOf(requests, all);
+  const forAll = {
+    ...wishFor(largest, all.length),
+    neededBy: neededBy(requests, all),
+    callsDiffer: true,
+  };
+  if (!mayHaveSeveral(plan)) return [{ suffix: "", wish: forAll, request: largest, indexes: all }];
+  const { nWorkers } = plan.options;
+  const shares = firstShares(plan, left);
+  // They decide how many workers a job with a whole node has, so they count all calls.
+  const lasting = shareWorkers(
+    nWorkers ?? 0,
+    classes.map(({ indexes }) => indexes.length),
+  );
+  const groups = classes.map(({ request, indexes: members }, at): JobGroup => {
+    const indexes = left[at] as number[];
+    const own = { ...wishFor(request, indexes.length), neededBy: neededBy(requests, members) };
+    const mostWorkers = nWorkers && Math.max(1, lasting[at] as number);
+    const shared = { ...own, workers: shares[at], mostWorkers, isOneOfSeveral: true };
+    const wish = classes.length === 1 ? own : shared;
     if (at > 0) return { suffix: `-size${at + 1}`, wish, request, indexes };
     return { suffix: "", wish: { ...wish, withoutJobs: forAll }, request, indexes };
   });
   return groups as [JobGroup, ...JobGroup[]];
+}
+
+/** The workers that each group asks for at its start; undefined: as many as its provider sees fit. */
+function firstShares({ options, coordinator }: MapPlan, left: readonly (readonly number[])[]) {
+  const calls = left.map(({ length }) => length);
+  if (options.nWorkers === undefined) return calls.map((count) => (count === 0 ? 0 : undefined));
+  // The jobs that a coordinator adopts have divided the workers already, and may be busy.
+  return coordinator ? calls.map(() => 0) : shareWorkers(options.nWorkers, calls);
 }
 
 /** The cluster for so many calls with these options in place of the map's. */

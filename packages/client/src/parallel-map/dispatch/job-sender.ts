@@ -1,5 +1,5 @@
 // Sends the calls of a map that has started its own batch jobs. It finds out which calls were killed for
-// memory or time, and starts a further cluster for each larger size of job that they are tried again in.
+// memory or time, and in which larger size of job they are tried again.
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
@@ -7,7 +7,6 @@ import { parseBytes } from "@acme/config";
 import { interruptionsTopic, type WireMap } from "@acme/protocol";
 import type { Wording } from "@acme/runtime/text";
 import { formatWalltime } from "@acme/runtime/text";
-import { getOrInsert, groupBy } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
 import type { CallInterruptedError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -15,26 +14,15 @@ import type { BatchJobs, JobTime } from "../../target.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
 import { CallKilledError, errorCodeOf, isOutOfMemory } from "../errors/map-errors.js";
 import type { OwnArgs } from "../inputs/call-source.js";
-import { clusterWish, taskNeeds } from "../options/cluster-options.js";
 import { type MapPlan, mapRules } from "../options/compute-options.js";
+import { memorySetting } from "../options/per-call-options.js";
 import { sizeText } from "../report/call-usages.js";
 import { readJson, writeJson } from "../status/records.js";
-import {
-  type CallSender,
-  type FailedCall,
-  type MapTask,
-  type SenderListener,
-  startOwn,
-} from "./map-cluster.js";
-import { faultOf, keyOf, TaskSender } from "./task-sender.js";
+import type { DoneCalls } from "./job-groups.js";
+import { JobPools, nameOf, type Pool } from "./job-pools.js";
+import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
+import { faultOf, keyOf } from "./task-sender.js";
 import { isNearEnd, isTooLong, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
-
-/** The cluster of one size of job. */
-interface Pool {
-  readonly client: Client;
-  readonly jobs: BatchJobs;
-  readonly sender: TaskSender;
-}
 
 /** How a call was cut short, as the scheduler or its worker tells it. */
 interface Cut {
@@ -44,9 +32,6 @@ interface Cut {
   readonly isAlone: boolean;
 }
 
-const nameOf = (size: JobSize | undefined): string =>
-  size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
-
 /** The same for all coordinators of a run. */
 const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
 
@@ -55,72 +40,38 @@ export class JobSender implements CallSender {
   readonly #plan: MapPlan;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
-  readonly #first: Pool;
-  readonly #larger = new Map<string, Promise<Pool>>();
+  readonly #pools: JobPools;
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #over = new AbortController();
   readonly #cuts: Record<string, TimeLimitCut>;
 
-  constructor(client: Client, plan: MapPlan, task: MapTask, listener: SenderListener) {
+  constructor(
+    client: Client,
+    { plan, done }: { readonly plan: MapPlan; readonly done: DoneCalls | undefined },
+    task: MapTask,
+    listener: SenderListener,
+  ) {
     this.#plan = plan;
     this.#task = task;
     this.#listener = listener;
     const path = plan.coordinator && join(plan.coordinator.kept.folder, "time-limits.json");
     this.#cuts = (path && readJson(path)) || {};
-    this.#first = this.#poolOf(client, true);
+    const listenerFor = this.#listenerFor.bind(this);
+    const parts = { plan, task, done, batches: this.#batches, listenerFor };
+    this.#pools = new JobPools(client, parts, listener);
     if (path !== undefined) void this.#watchJobEnds(path).catch(noop);
   }
 
-  #poolOf(client: Client, isFirst: boolean): Pool {
-    const jobs = client.session.cluster?.batchJobs as BatchJobs;
-    const onEvent = (event: MapEvent) => {
-      if (isFirst || event.type !== "slots") this.#listener.onEvent(this.#judged(event, jobs));
-    };
-    // Jobs come and go here; the cluster reports those that cannot start.
-    const listener = { ...this.#listener, onEvent, onMissing: () => {} };
+  #listenerFor(client: Client, jobs: BatchJobs): SenderListener {
+    const onEvent = (event: MapEvent) => this.#listener.onEvent(this.#judged(event, jobs));
     client.session.subscribe(interruptionsTopic, (event) => this.#interrupted(event, jobs));
-    return { client, jobs, sender: new TaskSender(client, this.#task, listener) };
+    // Jobs come and go here; the cluster reports those that cannot start.
+    return { ...this.#listener, onEvent, onMissing: () => {} };
   }
 
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
     for (const batch of batches) this.#batches.set(batch.taskId, batch);
-    for (const [name, alike] of groupBy(batches, ({ size }) => nameOf(size))) {
-      const [{ size }] = alike;
-      if (size === undefined) this.#first.sender.send(alike, ownArgsOf);
-      else {
-        const wanted = () => alike.filter(({ taskId }) => this.#batches.has(taskId));
-        getOrInsert(this.#larger, name, () => this.#start(size, alike.length)).then(
-          ({ sender }) => sender.send(wanted(), ownArgsOf),
-          (error: Error) => this.#refused(wanted(), error),
-        );
-      }
-    }
-  }
-
-  async #start(size: JobSize, calls: number): Promise<Pool> {
-    const { options, coordinator, estimateMemory } = this.#plan;
-    const { memoryBytes, walltimeS: walltime = options.walltime } = size;
-    const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
-    const sized = { ...options, ...memory, walltime, nWorkers: undefined };
-    sized.batchSystem ??= coordinator?.batchSystem;
-    const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + nameOf(size) };
-    const wish = { ...clusterWish(sized, calls, estimateMemory), kept, interactive: false };
-    // Only these calls may be left, for hours.
-    this.#first.jobs.releaseIdle({ minimum: 0 });
-    const { client } = await startOwn({
-      wish: { ...wish, mostWorkers: options.nWorkers },
-      signal: this.#over.signal,
-    });
-    const pool = this.#poolOf(client, false);
-    pool.jobs.releaseIdle({ minimum: 0, maximum: options.nWorkers ?? mapLimits.largerJobs });
-    return pool;
-  }
-
-  #refused(batches: readonly CallBatch[], error: Error): void {
-    for (const { taskId } of batches) {
-      this.#batches.delete(taskId);
-      this.#listener.onEvent({ type: "task-failed", taskId, fault: faultOf(error) });
-    }
+    this.#pools.send(batches, ownArgsOf);
   }
 
   /** The same event; calls that ran out of memory get a larger job if they may have one. */
@@ -189,16 +140,11 @@ export class JobSender implements CallSender {
   async #watchJobEnds(path: string): Promise<void> {
     while (true) {
       await sleep(mapLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
-      for (const pool of [this.#first, ...this.#larger.values()]) {
-        // A larger cluster may wait in the queue for hours.
-        void Promise.resolve(pool)
-          .then((started) => this.#noteLastCalls(started, path))
-          .catch(noop);
-      }
+      for (const pool of this.#pools.started) void this.#noteLastCalls(pool, path).catch(noop);
       for (const batch of [...this.#batches.values()]) {
         const cut = this.#cuts[cutName(batch)];
         if (cut === undefined || !isTooLong(cut, Date.now())) continue;
-        this.#killed(batch, this.#first.jobs, cut.worker, cut.walltimeMs);
+        this.#killed(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
       }
     }
   }
@@ -225,7 +171,7 @@ export class JobSender implements CallSender {
         ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
           `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
-          `raise ${spell("memPerCall")}, or ${spell("maxMem")} for such calls alone`;
+          `raise ${memorySetting(this.#plan.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
     const fault = faultOf(new CallKilledError(isTime ? "time" : "memory", text), worker);
     const larger = isTime ? this.#moreTime(batch, jobs, walltimeMs) : this.#moreMemory(batch, jobs);
     this.#listener.onEvent({
@@ -236,8 +182,8 @@ export class JobSender implements CallSender {
     });
   }
 
-  #memoryOf({ size }: CallBatch, jobs: BatchJobs): number | undefined {
-    return size?.memoryBytes ?? taskNeeds(this.#plan.options).memoryBytes ?? jobs.memoryBytes;
+  #memoryOf(batch: CallBatch, jobs: BatchJobs): number | undefined {
+    return this.#pools.memoryOf(batch) ?? jobs.memoryBytes;
   }
 
   /** Undefined at the ceiling, and without one. */
@@ -258,26 +204,19 @@ export class JobSender implements CallSender {
   cancel(taskIds: readonly TaskId[]): void {
     this.hasGivenUp ||= taskIds.length > 0;
     for (const taskId of taskIds) this.#batches.delete(taskId);
-    this.#first.sender.cancel(taskIds);
-    for (const pool of this.#larger.values())
-      pool.then(({ sender }) => sender.cancel(taskIds), noop);
+    this.#pools.cancel(taskIds);
   }
 
   tellRemaining(remaining: RemainingTasks): void {
-    this.#first.sender.tellRemaining(remaining);
+    this.#pools.tellRemaining(remaining);
   }
 
   async close(): Promise<void> {
     this.hasGivenUp = this.#batches.size > 0 || this.hasGivenUp;
-    this.#first.sender.close();
     this.#over.abort();
-    const close = ({ sender, client }: Pool) => {
-      sender.close();
-      return client.close();
-    };
-    await Promise.allSettled([...this.#larger.values()].map((pool) => pool.then(close)));
+    await this.#pools.close();
   }
 }
 
-/** A cluster that did not start has failed its calls already, and a failed poll is repeated. */
+/** A failed poll is repeated. */
 const noop = (): void => {};

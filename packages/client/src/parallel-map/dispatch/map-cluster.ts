@@ -54,6 +54,7 @@ import type {
   TaskId,
 } from "../core/state.js";
 import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
+import { differInSize, requestAt } from "../inputs/call-requests.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
@@ -203,6 +204,9 @@ export interface MapTask {
   /** The `taskId` of the call at a position of the inputs. */
   readonly idOf: (index: number) => number;
   readonly options: TaskOptions;
+  /** Where calls differ in them: what a call is promised, and what its task asks for in place of `options`. */
+  readonly limitsOf?: ((index: number) => SentCalls["limits"]) | undefined;
+  readonly optionsOf?: ((index: number) => TaskOptions) | undefined;
 }
 
 /** What is called in Python, and with what. */
@@ -277,9 +281,20 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   // All coordinators of a detached run use the same keys, so that workers go on with the calls that they run.
   const prefix = mapKeyPrefix(name, (plan.coordinator?.id ?? randomUUID()).replaceAll("-", ""));
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
-  const placed = taskOptions(changesFolder ? { ...options, executor: "process" } : options);
+  const placed = taskOptions(plan, changesFolder || (isFunction && sharesGpus(plan)));
+  const limitsOf = inputs.requests && ((index: number) => limitsOfCall(plan, index));
   const batchMark = plan.coordinator ? `s${folder?.session}` : "";
-  const common = { task, snapshot, stored, scripts, prefix, batchMark, idOf, options: placed };
+  const common = {
+    task,
+    snapshot,
+    stored,
+    scripts,
+    prefix,
+    batchMark,
+    idOf,
+    limitsOf,
+    options: placed,
+  };
   if (!isOnDask) return { ...common, shared, python: undefined };
   const given = functionOnDask(plan, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
@@ -303,11 +318,16 @@ async function calledOf(
 }
 
 /** Options of tasks among those of a map; it tries calls again by itself. */
-function taskOptions(options: ComputeMapOptions): TaskOptions {
-  const { priority, workers, allowOtherWorkers, ranks, executor, maxDurationMs } = options;
+function taskOptions({ options }: MapPlan, needsProcess: boolean): TaskOptions {
+  const { priority, workers, allowOtherWorkers, ranks, maxDurationMs } = options;
+  const executor = options.executor ?? (needsProcess ? "process" : undefined);
   const placed = { priority, workers, allowOtherWorkers, ranks };
   return { ...placed, executor, maxDurationMs, ...taskNeeds(options) };
 }
+
+/** Calls with GPUs of their own may run on one worker. Native code in its threads would see them all. */
+const sharesGpus = ({ inputs: { requests }, options }: MapPlan): boolean =>
+  differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskNeeds(options).resources?.GPU);
 
 /** Undefined: the calls keep the variables of their slot. */
 function shareOf({ fn, options }: MapPlan): CallShare | undefined {
@@ -316,6 +336,15 @@ function shareOf({ fn, options }: MapPlan): CallShare | undefined {
   const gpus = taskNeeds(options).resources?.GPU;
   if (cpus === undefined && !gpus) return undefined;
   return { threads: cpus && Math.max(1, Math.floor(cpus / ranks)), gpus };
+}
+
+function limitsOfCall(plan: MapPlan, index: number): SentCalls["limits"] {
+  const { requests } = plan.inputs;
+  const options = { ...plan.options, ...requestAt(requests, index) };
+  const timeLimitMs = plan.isHere ? undefined : options.timeLimitMs;
+  if (!differInSize(requests)) return { timeLimitMs };
+  const { threads, gpus = options.gpusPerCall } = shareOf({ ...plan, options }) ?? {};
+  return { timeLimitMs, share: { threads, gpus, isExact: true } };
 }
 
 /** A call that is done, as it goes through the core. */
@@ -401,8 +430,9 @@ export class LocalSender implements CallSender {
     { taskId, indexes, attempt }: CallBatch,
     rows: readonly (readonly [number, ...OwnArgs])[],
   ) {
-    const { task, shared } = this.#task;
-    const report = await task({ attempt, rows }, ...(shared as never[]));
+    const { task, shared, limitsOf } = this.#task;
+    const limits = limitsOf?.(indexes[0] as number);
+    const report = await task({ attempt, rows, limits }, ...(shared as never[]));
     const ends = await callEnds(indexes, report);
     if (this.#wanted.delete(taskId)) this.#listener.onEvent({ type: "task-ended", taskId, ends });
   }

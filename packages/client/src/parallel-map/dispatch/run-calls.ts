@@ -30,15 +30,19 @@ import {
   type MapFailure,
   ScriptEditedError,
 } from "../errors/map-errors.js";
+import { differInSize } from "../inputs/call-requests.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
+import { memorySetting } from "../options/per-call-options.js";
 import { adviseReader } from "../report/advice.js";
 import { CallUsages, sizeText } from "../report/call-usages.js";
+import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { RunningReport } from "../report/run-report.js";
 import { inWordsOfMap } from "../report/value-path.js";
 import type { RunFolder } from "../session/run-folder.js";
+import { placeCalls } from "./call-placement.js";
 import { JobSender } from "./job-sender.js";
 import {
   type CallSender,
@@ -104,6 +108,12 @@ export class RunCalls {
     return this.#sender?.hasGivenUp === true;
   }
 
+  /** What the calls have used, and what to ask for next time. */
+  get advice(): string | undefined {
+    const { options, inputs } = this.#plan;
+    return requestAdvice(this.usages, options, inputs.requests, this.#folder?.calls);
+  }
+
   /** Of a call that has not ended, by its number; else undefined. */
   argumentsOf(taskId: number): readonly unknown[] | undefined {
     const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
@@ -125,10 +135,12 @@ export class RunCalls {
    * @throws ScriptEditedError
    */
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
-    const task = await taskOfMap(this.#plan, this.#folder);
+    const task = await this.#taskFor(client, signal);
     this.mapId = mapOfKey(task.prefix);
     const source = this.#plan.inputs.open();
-    const state = new MapState(this.#rules, this.#report.total - (this.#folder?.done.size ?? 0));
+    // A task has one size and one time limit.
+    const rules = this.#plan.inputs.requests ? { ...this.#rules, alone: true } : this.#rules;
+    const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
     const unwatch = task.scripts && this.#watchEdits(task.scripts);
@@ -170,6 +182,22 @@ export class RunCalls {
     }
   }
 
+  /** @throws NoClusterError if a call fits on no worker */
+  async #taskFor(client: Client | undefined, signal: AbortSignal): Promise<MapTask> {
+    const task = await taskOfMap(this.#plan, this.#folder);
+    // Batch jobs of the map's own are sized for their calls.
+    if (!client || this.ownJobs || !differInSize(this.#plan.inputs.requests)) return task;
+    const onWaiting = () => this.#tellOfMissing(null);
+    const placing = { client, task, done: this.#folder?.done, signal, onWaiting };
+    try {
+      return { ...task, optionsOf: await placeCalls(this.#plan, placing) };
+    } catch (error) {
+      // The core ends a cancelled map before it sends anything.
+      if (signal.aborted) return task;
+      throw error;
+    }
+  }
+
   #watchEdits(scripts: SubmittedScripts): () => void {
     // What an earlier coordinator has waited for may be over.
     this.#folder?.explain(undefined);
@@ -207,18 +235,20 @@ export class RunCalls {
       this.#loop?.post(event);
     };
     const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
-    const onMissing = (language: string | null) => {
-      const worker = language === null ? "worker" : `${language} worker`;
-      const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
-      const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
-      const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
-      this.#printer.say(text, "WARNING");
-    };
+    const onMissing = (language: string | null) => this.#tellOfMissing(language);
     const onWarning = (text: string) => this.#folder?.warn(text);
     const listener = { onEvent, onLog, onWarning, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);
-    if (this.ownJobs !== undefined) return new JobSender(client, this.#plan, task, listener);
-    return new TaskSender(client, task, listener);
+    if (this.ownJobs === undefined) return new TaskSender(client, task, listener);
+    return new JobSender(client, { plan: this.#plan, done: this.#folder?.done }, task, listener);
+  }
+
+  #tellOfMissing(language: string | null): void {
+    const worker = language === null ? "worker" : `${language} worker`;
+    const own = spellingFor(this.#plan.options.advice)("python: true", "--python python3");
+    const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
+    const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
+    this.#printer.say(text, "WARNING");
   }
 
   #retried({ index, attempt, larger }: Retry): void {
@@ -246,7 +276,8 @@ export class RunCalls {
     } else if (isOutOfMemory(error)) {
       const spell = spellingFor(this.#plan.options.advice);
       const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
-      const text = `was killed, probably out of memory: raise ${spell("memPerCall")}${ceiling}`;
+      const setting = memorySetting(this.#plan.inputs, index, spell);
+      const text = `was killed, probably out of memory: raise ${setting}${ceiling}`;
       this.#tellOnce("memory", index, text);
     }
   }

@@ -1,10 +1,17 @@
 // Sorts calls of different sizes into a few sizes of jobs, and shares a limited number of workers among
 // those. Pure: it knows neither clusters nor options.
-import { getOrInsert } from "@acme/runtime/values";
+import { counted } from "@acme/runtime/text";
+import { addTo } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
-import { type CallRequest, type CallRequests, requestAt } from "../inputs/call-requests.js";
+import {
+  type CallRequest,
+  type CallRequests,
+  originOf,
+  requestAt,
+} from "../inputs/call-requests.js";
+import { sizeText } from "../report/call-usages.js";
 
-export const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
+const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
 
 /** Calls that run in the same jobs. */
 export interface SizeClass {
@@ -33,7 +40,7 @@ export function sizeClasses(requests: CallRequests, count: number): SizeClass[] 
   for (let index = 0; index < count; index++) {
     const { gpusPerCall, cpusPerCall, memPerCall = 1e9 } = requestAt(requests, index);
     const key = `${gpusPerCall} ${step(cpusPerCall)} ${step(memPerCall / 1e9)}`;
-    getOrInsert(alike, key, () => []).push(index);
+    addTo(alike, key, index);
   }
   let classes: SizeClass[] = [...alike.values()].map((indexes) => {
     return { request: largestOf(requests, indexes), indexes };
@@ -55,20 +62,40 @@ function covering(a: CallRequest, b: CallRequest): CallRequest {
   return Object.fromEntries(names.map((name) => [name, Math.max(a[name] ?? 0, b[name] ?? 0)]));
 }
 
+/** What is unused is measured in shares of the largest request, so that resources can be added. */
 function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [SizeClass, SizeClass] {
-  const share = (request: CallRequest) =>
-    sizeNames.reduce((sum, name) => sum + (request[name] ?? 0) / (largest[name] || 1), 0);
-  const pairs = classes.flatMap((a, at) =>
-    classes.slice(at + 1).flatMap((b) => {
+  const measured = classes.map((one) => {
+    const shares = sizeNames.map((name) => (one.request[name] ?? 0) / (largest[name] || 1));
+    return { one, shares, calls: one.indexes.length, hasGpus: Boolean(one.request.gpusPerCall) };
+  });
+  let best = { pair: classes.slice(0, 2), cost: Number.POSITIVE_INFINITY };
+  for (const [at, a] of measured.entries()) {
+    for (const b of measured.slice(at + 1)) {
       // A call without a GPU never holds one, nor waits for a node that has one.
-      if (!a.request.gpusPerCall !== !b.request.gpusPerCall) return [];
-      const merged = share(covering(a.request, b.request));
-      const unused = (one: SizeClass) => (merged - share(one.request)) * one.indexes.length;
-      return { a, b, cost: unused(a) + unused(b) };
-    }),
-  );
-  const { a, b } = pairs.reduce((best, pair) => (pair.cost < best.cost ? pair : best));
-  return [a, b];
+      if (a.hasGpus !== b.hasGpus) continue;
+      const cost = a.shares.reduce((sum, share, k) => {
+        const more = share - (b.shares[k] as number);
+        return sum + Math.max(more * b.calls, -more * a.calls);
+      }, 0);
+      if (cost < best.cost) best = { pair: [a.one, b.one], cost };
+    }
+  }
+  return best.pair as [SizeClass, SizeClass];
+}
+
+/** In words, the calls that need the most of each resource: `row 4 (64 GB) and row 2 (8 CPUs)`. */
+export function neededBy(requests: CallRequests, indexes: readonly number[]): string {
+  const largest = largestOf(requests, indexes);
+  const amounts = new Map<string, string[]>();
+  for (const name of sizeNames) {
+    const [given, most] = [requests[name], largest[name]];
+    if (given === undefined || !most) continue;
+    const origin = originOf(given, indexes.find((at) => given.values[at] === most) as number);
+    const unit = name === "cpusPerCall" ? "CPU" : "GPU";
+    addTo(amounts, origin, name === "memPerCall" ? sizeText(most) : counted(most, unit));
+  }
+  const texts = [...amounts].map(([origin, all]) => `${origin} (${all.join(", ")})`);
+  return texts.join(" and ") || "the calls without GPUs";
 }
 
 /**
@@ -76,18 +103,55 @@ function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [Siz
  * the numbers of calls.
  *
  * @param calls - left in each size; an earlier size wins a tie
+ * @param held - the workers that each has. It keeps those that it has calls for, since a new job waits in the
+ *   queue again, unless another size would have none.
  */
-export function shareWorkers(total: number, calls: readonly number[]): number[] {
-  const shares = calls.map(() => 0);
-  for (let given = 0; given < total; given++) {
+export function shareWorkers(
+  total: number,
+  calls: readonly number[],
+  held: readonly number[] = [],
+): number[] {
+  const shares = calls.map((count, at) => Math.min(count, held[at] ?? 0));
+  const add = (at: number, change: number) => shares.splice(at, 1, (shares[at] as number) + change);
+  const waiting = calls.filter((count, at) => count > 0 && shares[at] === 0).length;
+  while (sumOf(shares) > total || (sumOf(shares) + waiting > total && Math.max(...shares) > 1)) {
+    add(shares.lastIndexOf(Math.max(...shares)), -1);
+  }
+  while (sumOf(shares) < total) {
     const claims = calls.map((count, at) => {
       const share = shares[at] as number;
       return share >= count ? 0 : count / share;
     });
     const highest = Math.max(0, ...claims);
     if (highest === 0) break;
-    const at = claims.indexOf(highest);
-    shares[at] = (shares[at] as number) + 1;
+    add(claims.indexOf(highest), 1);
   }
   return shares;
 }
+
+/** The cluster of one size of job at a moment. */
+export interface PoolLoad {
+  readonly calls: number;
+  /** Queued, running or leaving. */
+  readonly workers: number;
+  /** The most workers that it has been allowed. */
+  readonly limit: number;
+}
+
+/** The next limit of each cluster. One grows only by workers that the others neither have nor may ask for. */
+export function nextLimits(total: number, loads: readonly PoolLoad[]): number[] {
+  const calls = loads.map((one) => one.calls);
+  const held = loads.map((one) => one.workers);
+  const shares = shareWorkers(total, calls, held);
+  const limits = loads.map(({ limit }) => limit);
+  const isWanted = shares.some((share, at) => share > (limits[at] as number));
+  if (!isWanted && sumOf(limits) <= total) return limits;
+  const next = shares.map((share, at) => Math.min(share, limits[at] as number));
+  for (const [at, share] of shares.entries()) {
+    const taken = next.map((limit, k) => (k === at ? 0 : Math.max(limit, held[k] as number)));
+    next[at] = Math.max(next[at] as number, Math.min(share, total - sumOf(taken)));
+  }
+  return next;
+}
+
+const sumOf = (counts: readonly number[]): number => counts.reduce((sum, one) => sum + one, 0);

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { lostInputsReason, type TaskKey, taskKey, unknownKeyReason } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import { assembleArguments } from "@acme/runs";
-import { addTo } from "@acme/runtime/values";
+import { groupBy } from "@acme/runtime/values";
 import { isPromise } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { CancelledError, KilledWorker, NoClusterError } from "../../errors.js";
@@ -75,9 +75,11 @@ export class TaskSender implements CallSender {
 
   /** @param ownArgsOf - the own values of a call */
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
-    for (const [memoryBytes, alike] of byMemory(batches)) {
+    const own = (batch: CallBatch) => ownOptions(this.#task, batch);
+    for (const alike of groupBy(batches, (batch) => JSON.stringify(own(batch))).values()) {
       for (const { taskId } of alike) this.#records.set(taskId, undefined);
-      this.#pack(alike, ownArgsOf, memoryBytes).catch(this.#listener.onFatal);
+      const options = { ...this.#task.options, ...own(alike[0]) };
+      this.#pack(alike, ownArgsOf, options).catch(this.#listener.onFatal);
     }
   }
 
@@ -102,6 +104,11 @@ export class TaskSender implements CallSender {
     session.say({ op: "remaining-tasks", tasks, slots, ...work });
   }
 
+  /** Lets go of the last result, which would keep the last worker of a cluster from leaving. */
+  rest(): void {
+    this.#keep(undefined);
+  }
+
   close(): void {
     this.tellRemaining(noneHeldBack);
     this.#over.abort();
@@ -112,18 +119,17 @@ export class TaskSender implements CallSender {
   async #pack(
     batches: readonly CallBatch[],
     ownArgsOf: (index: number) => OwnArgs,
-    memoryBytes: number | null,
+    options: TaskOptions,
   ): Promise<void> {
-    const { task, shared, python, idOf } = this.#task;
-    const limits = memoryBytes === null ? {} : { memoryBytes };
-    const options = { ...this.#task.options, ...limits };
+    const { task, shared, python, idOf, limitsOf } = this.#task;
     const context = packContext(this.#session);
     const before =
       python && (await packPythonCalls(python, batches, { ownArgsOf, idOf, options, context }));
     const ownArgs = batches.map((batch): [SentCalls] => {
       const ownOf = (index: number) => before?.ownArgsOf(batch, index) ?? ownArgsOf(index);
       const calls = batch.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
-      return [{ attempt: batch.attempt, rows: calls }];
+      const limits = limitsOf?.(batch.indexes[0] as number);
+      return [{ attempt: batch.attempt, rows: calls, ...(limits && { limits }) }];
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
@@ -300,12 +306,9 @@ export function keyOf(
   );
 }
 
-function byMemory(batches: readonly CallBatch[]): Map<number | null, CallBatch[]> {
-  const groups = new Map<number | null, CallBatch[]>();
-  for (const batch of batches) {
-    addTo(groups, batch.memoryBytes, batch);
-  }
-  return groups;
+/** What a task asks for in place of what all tasks of its map do. */
+function ownOptions({ optionsOf }: MapTask, { indexes, memoryBytes }: CallBatch): TaskOptions {
+  return { ...optionsOf?.(indexes[0] as number), ...(memoryBytes !== null && { memoryBytes }) };
 }
 
 interface PythonTasks {

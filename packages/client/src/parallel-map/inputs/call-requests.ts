@@ -6,7 +6,7 @@ export const perCallNames = ["cpusPerCall", "memPerCall", "gpusPerCall", "timeLi
 
 export type PerCallName = (typeof perCallNames)[number];
 
-/** The value of one option for each call. */
+/** @internal The value of one option for each call. */
 export interface CallValues<T = number> {
   readonly values: readonly T[];
   /** The column that they come from; undefined: from a function. */

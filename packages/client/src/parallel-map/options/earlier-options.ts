@@ -7,8 +7,12 @@ import { sessionsIn } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
+import type { CallRequests } from "../inputs/call-requests.js";
 import { ofOwnCluster, ofSubmission } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
+import { isCallValues, type WithPerCall } from "./per-call-options.js";
+
+type Given = WithPerCall<ComputeMapOptions>;
 
 const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
 
@@ -59,7 +63,7 @@ export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeM
   return options;
 }
 
-function override(earlier: ComputeMapOptions, given: ComputeMapOptions): ComputeMapOptions {
+function override<O extends Given>(earlier: O, given: O): O {
   // The size of batch jobs does not suit this machine, nor the other way round.
   const isElsewhere = (given.partition ?? given.batchSystem) !== undefined || given.allocation;
   const isLocal = given.local ?? (!isElsewhere && earlier.local === true);
@@ -68,8 +72,8 @@ function override(earlier: ComputeMapOptions, given: ComputeMapOptions): Compute
   return { ...without(base, replaced), ...definedOnly(given) };
 }
 
-const without = (options: ComputeMapOptions, names: readonly string[]): ComputeMapOptions =>
-  Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name)));
+const without = <O extends Given>(options: O, names: readonly string[]): O =>
+  Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name))) as O;
 
 /** Where a run is resumed. */
 export interface ResumePlace {
@@ -78,7 +82,7 @@ export interface ResumePlace {
 }
 
 /** The earlier options that suit this start: either those of an allocation, or those of submitted jobs. */
-function suitable(earlier: ComputeMapOptions, given: ComputeMapOptions, place: ResumePlace) {
+function suitable(earlier: Given, given: Given, place: ResumePlace) {
   const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
   const staysInside = earlier.allocation === true && place.inAllocation && !describesJobs;
   return without(earlier, (given.allocation ?? staysInside) ? ofSubmission : ["allocation"]);
@@ -87,13 +91,16 @@ function suitable(earlier: ComputeMapOptions, given: ComputeMapOptions, place: R
 /**
  * The options of a resumed run: the earlier ones, unless others are given.
  *
+ * @param requests - the values that the latest start had for each call
  * @returns also a sentence that names those that were kept, if any
  */
 export function resumedOptions(
-  earlier: ComputeMapOptions,
-  given: ComputeMapOptions,
+  recorded: ComputeMapOptions,
+  given: Given,
   place: ResumePlace = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
-): { readonly options: ComputeMapOptions; readonly note: string | undefined } {
+  requests?: CallRequests,
+): { readonly options: Given; readonly note: string | undefined } {
+  const earlier = override(recorded, { ...requests } as unknown as Given);
   const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
   const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, place);
   const options = override(base, given);
@@ -101,6 +108,9 @@ export function resumedOptions(
   const spell = spellingFor(given.advice);
   const texts = names.map((name) => {
     const value = options[name];
+    if (isCallValues(value)) {
+      return `${spell(name)} ${value.column === undefined ? "of each call" : `'{${value.column}}'`}`;
+    }
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
     if (name === "allocation") return spell("allocation: true", "--allocation");
     if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;

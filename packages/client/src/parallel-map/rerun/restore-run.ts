@@ -21,6 +21,7 @@ import { type Inputs, makeInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
 import { type Code, restoreFunction, storedModulesOf } from "./stored-code.js";
+import { storedRequests } from "./stored-requests.js";
 
 /** Selects a run, and the version of its function to resume with. */
 export interface WhichMap extends WhichRun {
@@ -74,7 +75,7 @@ export async function restoreRun(dir: string, which: WhichMap): Promise<Restored
   const known = await findRun(dir, which);
   const cwd = workingFolder(known.run.place, known.paths.folder);
   const move = moveBetween(known.run.place?.cwd, cwd);
-  const inputs = await restoreInputs(known, { move });
+  const inputs = { ...(await restoreInputs(known, { move })), requests: storedRequests(known) };
   const fn = which.fn ?? (await storedFunction(known, { move, reload: which.reload ?? false }));
   const { layout, dtype, kind } = known.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;

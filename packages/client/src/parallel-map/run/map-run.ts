@@ -435,7 +435,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   #conclude(): void {
-    const advice = this.#calls?.usages.advice(this.#plan.options);
+    const advice = this.#calls?.advice;
     if (advice !== undefined) this.#printer.say(advice);
     this.#tellOfLinks();
     this.#showWarnings();

@@ -11,6 +11,7 @@ import {
   type StoredResult,
   secureResults,
 } from "@acme/runs";
+import { storeRequests } from "../rerun/stored-requests.js";
 import { indexRun } from "../status/run-index.js";
 import type { OpenRun } from "./open-run.js";
 import type { SessionFiles } from "./session-files.js";
@@ -50,6 +51,7 @@ export async function acceptRun(
       await mergeObservations(next.paths, files.ownLines);
       const records = { code, inputs, sources: files.sources, files: files.record };
       await acceptPlan({ before: state.known, next, ...records });
+      await storeRequests(next, planned.requests);
       // Not awaited: a slow home folder must not hold up the map.
       void indexRun(next);
     }

@@ -50,7 +50,7 @@ export interface MapOnDisk extends MapInFolder {
   readonly hashElsewhere: HashFiles;
 }
 
-export type PackedMap = Pick<RunAndMap, "code" | "inputs">;
+export type PackedMap = Pick<RunAndMap, "code" | "inputs"> & Pick<MapPlan["inputs"], "requests">;
 
 /** A plan, and what it was made from. */
 export interface PlannedRun {
@@ -74,7 +74,8 @@ export async function mapOnDisk(
 }
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
-  return { code: await storedCodeOf(fn, inputs.snapshot), inputs: await encodeInputs(inputs) };
+  const code = await storedCodeOf(fn, inputs.snapshot);
+  return { code, inputs: await encodeInputs(inputs), requests: inputs.requests };
 }
 
 /** What an update would do. */

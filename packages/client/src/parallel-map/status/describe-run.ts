@@ -20,8 +20,8 @@ import {
   type WhichRun,
   warningsOf,
 } from "@acme/runs";
-import { earlierOptions } from "../options/earlier-options.js";
 import { CallUsages } from "../report/call-usages.js";
+import { storedAdvice } from "../rerun/stored-requests.js";
 import { otherAuthorOf } from "./run-author.js";
 import { type DetachedStatus, statusOf } from "./status.js";
 import { submissionIn } from "./submission.js";
@@ -141,7 +141,7 @@ export async function describeRun(
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
-    advice: usages.advice({ ...(await earlierOptions(paths)), advice: "shell" }) ?? null,
+    advice: (await storedAdvice(usages, known)) ?? null,
     bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),

@@ -345,6 +345,7 @@ export class TaskRunner {
       key,
       workerAddress: this.#port.workerAddress,
       slotBytes: this.#port.slotBytes,
+      gpus: execution.command.gpus,
       get signal() {
         execution.controller ??= new AbortController();
         if (isCancelled()) execution.controller.abort();

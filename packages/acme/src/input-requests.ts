@@ -1,0 +1,171 @@
+// Reads options such as `--mem-per-call '{mem}'` from a column of the inputs, and takes the column out of the
+// inputs unless the calls use it. Whether a size or count is valid is left to the map.
+import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@acme/client";
+import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
+import { MapUsageError } from "./errors.js";
+import { type ClusterFlags, columnIn, type MapFlags } from "./map-options.js";
+
+const perCallFlags = [
+  ["cpusPerCall", "cpusPerCall", "--cpus-per-call"],
+  ["memPerCall", "memPerCall", "--mem-per-call"],
+  ["gpusPerCall", "gpusPerCall", "--gpus-per-call"],
+  ["timeLimit", "timeLimitMs", "--time-limit"],
+] as const;
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** A column among the arguments of a map. */
+interface InputColumn {
+  readonly name: string;
+  /** The position of its argument. */
+  readonly at: number;
+  /** The named input that it is, or whose rows have it. */
+  readonly field?: string | undefined;
+  /** One for each call; undefined for a named input that is the column itself. */
+  readonly rows?: readonly Row[] | undefined;
+  readonly cells: readonly unknown[];
+}
+
+/**
+ * The arguments of a map without the columns that only say what its calls need.
+ *
+ * @param args - as `readInputs` gives them
+ * @returns also the words that are left of the inputs, and the options for the map
+ * @throws MapUsageError
+ */
+export async function takeRequests(
+  fn: object,
+  args: readonly unknown[],
+  flags: MapFlags,
+  warn: (message: string) => void,
+) {
+  const { options, columns } = readRequests(flags, args, "name a column of a table of --input");
+  const declared = [flags.needs ?? [], flags.makes ?? []].flat().join(" ");
+  const inDeclared = new Set(declared.match(/\{[^{}]*\}/g)?.flatMap((one) => one.split(/[{}.:]/)));
+  const unused: InputColumn[] = [];
+  for (const column of columns) {
+    const { name, at, field, rows } = column;
+    const place = { at, field: rows && field };
+    const isUsed =
+      inDeclared.has(name) || (await namesColumn(fn, name, place, flags.python ?? true));
+    if (isUsed) continue;
+    unused.push(column);
+    if (!readsField(fn, name)) continue;
+    warn(
+      `the function does not get ${name}, which says what each call needs: to use it as well, name it in ` +
+        `the parameter, as in ({ ${name}, ...row })`,
+    );
+  }
+  const gone = unused.flatMap(({ name, rows }) => (rows === undefined ? name : []));
+  const given = flags.inputs.filter(({ text }) => !gone.includes(text.split("=")[0]?.trim() ?? ""));
+  return { inputs: withoutColumns(args, unused), given, perCall: options };
+}
+
+/** In JavaScript a field that is missing is no error, so `row.mem` would go unnoticed. */
+function readsField(fn: object, name: string): boolean {
+  const uses = Function.prototype.toString.call(fn).matchAll(/\.([\w$]+)|\[["']([^"']+)["']\]/g);
+  return [...uses].some(([, word, key]) => (word ?? key) === name);
+}
+
+/** The same options for a stored run, which has only the columns that its calls use. @throws MapUsageError */
+export function resumedRequests(
+  pmap: { readonly calls: readonly (readonly unknown[])[] },
+  flags: ClusterFlags,
+): PerCallOptions<unknown[]> {
+  const calls = perCallFlags.some(([key]) => columnIn(flags[key])) ? pmap.calls : [];
+  const args = (calls[0] ?? []).map((_, at) => each(calls.map((call) => call[at])));
+  const hint =
+    "leave the option out to keep the values of the last start, or run the acme map command again " +
+    "to read the table anew";
+  return readRequests(flags, args, hint).options;
+}
+
+/**
+ * The four options as the map takes them, and the columns that they come from.
+ *
+ * @param hint - what to do about a column that is not there
+ * @throws MapUsageError
+ */
+function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: string) {
+  const options: Record<string, unknown> = {};
+  const columns = new Map<string, InputColumn>();
+  for (const [key, option, flag] of perCallFlags) {
+    const given = flags[key];
+    const name = columnIn(given);
+    if (name === undefined) {
+      if (given !== undefined)
+        options[option] = key === "timeLimit" ? Number(given) * 1_000 : given;
+      continue;
+    }
+    const where = `${flag} '${given}'`;
+    const column = findColumn(args, name, (why) => new MapUsageError(`${where}: ${why}`), hint);
+    const rows = rowNumbers(column);
+    const values = column.cells.map((cell, at) => {
+      const place = `${where}: row ${rows?.[at] ?? at + 1}`;
+      return cellValue(key, withPlainNumbers(cell), place);
+    });
+    options[option] = { values, column: name, rows } satisfies CallValues<unknown>;
+    columns.set(name, column);
+  }
+  return { options: options as PerCallOptions<unknown[]>, columns: [...columns.values()] };
+}
+
+function cellValue(key: (typeof perCallFlags)[number][0], cell: unknown, place: string): unknown {
+  const text = String(cell ?? "").trim();
+  if (text === "" || Number.isNaN(cell)) {
+    throw new MapUsageError(`${place} has no value in that column: give one for every row`);
+  }
+  if (key === "memPerCall") return cell;
+  if (key !== "timeLimit") return Number.isNaN(Number(text)) ? cell : Number(text);
+  if (Number(text) > 0) return Number(text) * 1_000;
+  throw new MapUsageError(`${place} has ${text}: give seconds, above 0`);
+}
+
+function findColumn(
+  args: readonly unknown[],
+  name: string,
+  refuse: (why: string) => Error,
+  hint: string,
+): InputColumn {
+  const lists = args.flatMap((arg, at) => {
+    const fields = isPlainObject(arg) ? Object.entries(arg) : [[undefined, arg] as const];
+    return fields.flatMap(([field, list]) =>
+      list instanceof Each ? { at, field, values: Array.from<unknown>(list.values ?? []) } : [],
+    );
+  });
+  const found = lists.flatMap(({ at, field, values }): InputColumn[] => {
+    if (field === name) return [{ name, at, field, cells: values }];
+    if (!values.every(isPlainObject) || !values.some((row) => Object.hasOwn(row, name))) return [];
+    return [{ name, at, field, rows: values, cells: values.map((row) => row[name]) }];
+  });
+  const [column, other] = found;
+  if (other !== undefined) throw refuse(`several inputs have a column ${name}: rename one`);
+  if (column !== undefined) return column;
+  const names = lists.flatMap(({ field, values: [first] }) =>
+    isPlainObject(first) ? Object.keys(first) : (field ?? []),
+  );
+  const there = names.length === 0 ? "" : `, only ${names.join(", ")}`;
+  throw refuse(`the inputs have no column ${name}${there}: ${hint}`);
+}
+
+/** With `--grid`, several calls have the same row. */
+function rowNumbers({ rows }: InputColumn): number[] | undefined {
+  const numbers = new Map([...new Set(rows)].map((row, at) => [row, at + 1]));
+  return numbers.size === rows?.length ? undefined : rows?.map((row) => numbers.get(row) as number);
+}
+
+/** The arguments without these columns. An object of named inputs goes with its last field. */
+function withoutColumns(args: readonly unknown[], columns: readonly InputColumn[]) {
+  const without = (row: Row, name: string) =>
+    Object.fromEntries(Object.entries(row).filter(([key]) => key !== name));
+  const left = [...args];
+  for (const { name, at, field, rows } of columns) {
+    const fields = left[at] as Row;
+    const narrowed = (list: unknown) =>
+      each(((list as Each<Row>).values as Row[]).map((row) => without(row, name)));
+    if (field === undefined) left[at] = narrowed(left[at]);
+    else if (rows === undefined) left[at] = without(fields, name);
+    else left[at] = { ...fields, [field]: narrowed(fields[field]) };
+  }
+  return left.filter((arg) => !isPlainObject(arg) || Object.keys(arg).length > 0);
+}

@@ -1,0 +1,126 @@
+// What the task of each call asks for where calls of different sizes share the same workers, so that only
+// as many run at once as fit. It sends no call.
+import type { Client } from "../../client.js";
+import { NoClusterError } from "../../errors.js";
+import { mapLimits } from "../../limits.js";
+import { localResources } from "../../local-size.js";
+import type { TaskOptions } from "../../task-options.js";
+import { requestAt } from "../inputs/call-requests.js";
+import { taskNeeds } from "../options/cluster-options.js";
+import type { MapPlan } from "../options/compute-options.js";
+import type { DoneCalls } from "./job-groups.js";
+import type { MapTask } from "./map-cluster.js";
+import { neededBy } from "./size-classes.js";
+
+type Needs = ReturnType<typeof taskNeeds>;
+
+export interface WorkerShape {
+  readonly slots: number;
+  /** Infinity: it has no limit. */
+  readonly memoryBytes: number;
+  readonly resources: Readonly<Record<string, number>>;
+}
+
+/**
+ * A scheduler adds up slots and resources, but not memory. So a call takes its memory from a resource of the worker
+ * that was started for this purpose, and on any other worker takes as many slots as its share of the memory.
+ *
+ * @returns undefined if the call fits on none of the workers
+ */
+export function placeCall(needs: Needs, workers: readonly WorkerShape[]): Needs | undefined {
+  const { slots = 1, memoryBytes = 0, resources } = needs;
+  const fitting = workers.filter(
+    (one) =>
+      slots <= one.slots &&
+      memoryBytes <= one.memoryBytes &&
+      (resources?.GPU ?? 0) <= (one.resources.GPU ?? 0),
+  );
+  const [first] = fitting;
+  if (first === undefined) return undefined;
+  const total = first.resources[localResources.memory];
+  if (total !== undefined) {
+    const memory = Math.min(total, roundedUp(memoryBytes));
+    const own = { [localResources.calls]: 1, ...(memory && { [localResources.memory]: memory }) };
+    return { slots, memoryBytes: undefined, resources: { ...resources, ...own } };
+  }
+  const shares = fitting.map((one) => Math.ceil((memoryBytes / one.memoryBytes) * one.slots));
+  const least = Math.min(...fitting.map((one) => one.memoryBytes));
+  const isLimited = memoryBytes > 0 && Number.isFinite(least);
+  return {
+    slots: Math.max(slots, ...shares),
+    memoryBytes: isLimited ? least : needs.memoryBytes,
+    resources,
+  };
+}
+
+/** To two digits, since a scheduler keeps a queue for each distinct request. */
+function roundedUp(bytes: number): number {
+  const step = 10 ** Math.max(0, Math.floor(Math.log10(bytes)) - 1);
+  return Math.ceil(bytes / step) * step;
+}
+
+interface Placing {
+  readonly client: Client;
+  readonly task: MapTask;
+  readonly done: DoneCalls | undefined;
+  readonly signal: AbortSignal;
+  /** Called once, if the first worker is late. */
+  readonly onWaiting: () => void;
+}
+
+/**
+ * The options of each call's task, by the workers that the cluster has once it has any.
+ *
+ * @throws NoClusterError if a call that is left fits on none of them; the signal's reason
+ */
+export async function placeCalls(
+  { inputs, options }: MapPlan,
+  placing: Placing,
+): Promise<(index: number) => TaskOptions> {
+  const { client, task, done } = placing;
+  const needsOf = (index: number) =>
+    taskNeeds({ ...options, ...requestAt(inputs.requests, index) });
+  // Dask's workers run every task in one thread, so there only resources are added up.
+  if (task.python !== undefined || client.session.isDask) return needsOf;
+  await firstWorker(placing);
+  const workers = await shapesOf(client);
+  if (workers.length === 0) return needsOf;
+  for (let index = 0; index < inputs.count; index++) {
+    if (done?.has(index) || placeCall(needsOf(index), workers) !== undefined) continue;
+    throw new NoClusterError(
+      `no worker of the cluster is large enough for ${neededBy(inputs.requests ?? {}, [index])}: ` +
+        "ask for less, or start a larger worker first",
+    );
+  }
+  return (index) => placeCall(needsOf(index), workers) as Needs;
+}
+
+async function firstWorker({ client, task, signal, onWaiting }: Placing): Promise<void> {
+  const { session } = client;
+  // Without this, a cluster that grows with its work would never start one.
+  const tell = (tasks: number) =>
+    session.isConnected &&
+    session.say({ op: "remaining-tasks", tasks, slots: tasks, name: task.prefix });
+  const telling = setInterval(tell, mapLimits.firstSlotsMs, 1);
+  const late = setTimeout(onWaiting, mapLimits.noWorkersMs);
+  try {
+    await client.waitForWorkers(1, { signal });
+  } finally {
+    clearInterval(telling);
+    clearTimeout(late);
+    tell(0);
+  }
+}
+
+/** Each distinct shape once. */
+async function shapesOf(client: Client): Promise<WorkerShape[]> {
+  const { workers } = await client.schedulerInfo();
+  const shapes = Object.values(workers)
+    .filter(({ lang }) => lang === "js")
+    .map(({ nthreads, memory_limit: limit, resources }): WorkerShape => {
+      const memoryBytes = Number(limit) || Number.POSITIVE_INFINITY;
+      const amounts = Object.fromEntries(resources as ReadonlyMap<string, number>);
+      return { slots: Number(nthreads), memoryBytes, resources: amounts };
+    });
+  return [...new Map(shapes.map((shape) => [JSON.stringify(shape), shape])).values()];
+}

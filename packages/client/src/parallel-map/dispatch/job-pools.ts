@@ -1,0 +1,270 @@
+// The clusters of a map that has started its own batch jobs, one for each size of job: starts them, sends each
+// call to its own, and moves the map's workers between them. Why calls were killed is not known here.
+import { getOrInsert, groupBy } from "@acme/runtime/values";
+import type { Client } from "../../client.js";
+import { NoClusterError } from "../../errors.js";
+import { mapLimits } from "../../limits.js";
+import type { ProvideOptions } from "../../provide-options.js";
+import type { BatchJobs } from "../../target.js";
+import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.js";
+import type { OwnArgs } from "../inputs/call-source.js";
+import { taskNeeds } from "../options/cluster-options.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
+import { type MapTask, type SenderListener, startOwn } from "./map-cluster.js";
+import { nextLimits } from "./size-classes.js";
+import { faultOf, TaskSender } from "./task-sender.js";
+
+/** The cluster of one size of job. */
+export interface Pool {
+  readonly client: Client;
+  readonly jobs: BatchJobs;
+  readonly sender: TaskSender;
+}
+
+interface PoolParts {
+  readonly plan: MapPlan;
+  readonly task: MapTask;
+  readonly done: DoneCalls | undefined;
+  /** The tasks that have not ended. */
+  readonly batches: Map<TaskId, CallBatch>;
+  /** Who is told of the tasks on a cluster. */
+  readonly listenerFor: (client: Client, jobs: BatchJobs) => SenderListener;
+}
+
+/** A pool from the moment at which it is asked for. */
+interface Entry {
+  readonly pool: Promise<Pool>;
+  started?: Pool;
+  /** The most workers that it may have, where the map limits the total. */
+  limit: number;
+  slots: number;
+}
+
+export const nameOf = (size: JobSize | undefined): string =>
+  size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
+
+export class JobPools {
+  readonly first: Pool;
+  readonly #parts: PoolParts;
+  readonly #listener: SenderListener;
+  readonly #groups: readonly [JobGroup, ...JobGroup[]];
+  /** By position; a call that is not in it belongs to the first group. */
+  readonly #groupOfCall = new Map<number, JobGroup>();
+  /** By the end of their names. */
+  readonly #entries = new Map<string, Entry>();
+  #starting = 0;
+  readonly #over = new AbortController();
+  readonly #timer = setInterval(() => this.#shareWorkers(), mapLimits.shareWorkersMs).unref();
+
+  /** @param client - of the cluster of the first group */
+  constructor(client: Client, parts: PoolParts, listener: SenderListener) {
+    this.#parts = parts;
+    this.#listener = listener;
+    const { plan, done } = parts;
+    this.#groups = jobGroups(plan, done, plan.estimateMemory);
+    const [first, ...others] = this.#groups;
+    this.first = this.#poolOf(client, first, "");
+    const limit = this.first.jobs.workers;
+    const pool = Promise.resolve(this.first);
+    this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
+    if (others.length === 0) return;
+    this.first.jobs.releaseIdle({ minimum: 0, maximum: limit });
+    this.#failureOf(this.first, first.wish).then(listener.onFatal);
+    for (const group of others) {
+      for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
+      // An earlier coordinator may have left jobs of a group whose calls are done.
+      if (group.indexes?.length === 0 && plan.coordinator === undefined) continue;
+      const entry = this.#start(group, undefined, group.wish);
+      this.#entries.set(group.suffix, entry);
+      entry.pool
+        .then((started) => this.#failureOf(started, group.wish))
+        .then(listener.onFatal, listener.onFatal);
+    }
+    this.#awaitFirstWorker().catch(listener.onFatal);
+  }
+
+  /** Those whose clusters are there. */
+  get started(): Pool[] {
+    return [...this.#entries.values()].flatMap(({ started }) => started ?? []);
+  }
+
+  /** The memory that a call has in its job, if the map has asked for any. */
+  memoryOf(batch: CallBatch): number | undefined {
+    const options = { ...this.#parts.plan.options, ...this.#groupOf(batch).request };
+    return batch.size?.memoryBytes ?? taskNeeds(options).memoryBytes;
+  }
+
+  #groupOf({ indexes }: CallBatch): JobGroup {
+    return this.#groupOfCall.get(indexes[0] as number) ?? this.#groups[0];
+  }
+
+  #suffixOf(batch: CallBatch): string {
+    return this.#groupOf(batch).suffix + nameOf(batch.size);
+  }
+
+  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+    for (const [suffix, alike] of groupBy(batches, (batch) => this.#suffixOf(batch))) {
+      const wanted = () => alike.filter(({ taskId }) => this.#parts.batches.has(taskId));
+      const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(alike));
+      if (entry.started !== undefined) entry.started.sender.send(alike, ownArgsOf);
+      else {
+        entry.pool.then(
+          ({ sender }) => sender.send(wanted(), ownArgsOf),
+          (error: Error) => alike[0].size && this.#refuse(wanted(), error),
+        );
+      }
+    }
+  }
+
+  /** For calls that were killed. If such jobs cannot run, only these calls fail. */
+  #startLarger(batches: readonly [CallBatch, ...CallBatch[]]): Entry {
+    const { plan } = this.#parts;
+    const { nWorkers } = plan.options;
+    const [batch] = batches;
+    const group = this.#groupOf(batch);
+    const { memoryBytes, walltimeS: walltime = plan.options.walltime } = batch.size ?? {};
+    const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
+    const own = { ...group.request, ...memory, walltime };
+    const sized = jobWish(plan, own, batches.length, plan.estimateMemory);
+    // Under a limit, its first worker has to wait until another cluster has given one up.
+    const wish = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
+    // Only these calls may be left, for hours.
+    this.first.jobs.releaseIdle({ minimum: 0 });
+    const entry = this.#start(group, batch.size, wish);
+    const giveUp = async (pool: Pool) => {
+      const error = await this.#failureOf(pool, wish);
+      const suffix = this.#suffixOf(batch);
+      const open = [...this.#parts.batches.values()].filter(
+        (one) => this.#suffixOf(one) === suffix,
+      );
+      pool.sender.cancel(open.map(({ taskId }) => taskId));
+      this.#refuse(open, error);
+      // The next call that needs this size tries anew.
+      this.#entries.delete(suffix);
+      await closePool(pool);
+    };
+    entry.pool.then(giveUp).catch(noop);
+    return entry;
+  }
+
+  #start(group: JobGroup, size: JobSize | undefined, sized: ProvideOptions): Entry {
+    const { options, coordinator } = this.#parts.plan;
+    const suffix = group.suffix + nameOf(size);
+    const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + suffix };
+    const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
+    const wish = { ...sized, kept, batchSystem, interactive: false };
+    this.#starting += 1;
+    const starting = startOwn({ wish, signal: this.#over.signal }).finally(() => {
+      this.#starting -= 1;
+    });
+    const pool = starting.then(({ client }) => {
+      const started = this.#poolOf(client, group, suffix);
+      const { jobs } = started;
+      Object.assign(entry, { started, limit: jobs.workers });
+      const unlimited = size === undefined ? jobs.workers : mapLimits.largerJobs;
+      const maximum = options.nWorkers === undefined ? unlimited : entry.limit;
+      jobs.releaseIdle({ minimum: 0, maximum });
+      return started;
+    });
+    const entry: Entry = { pool, limit: 0, slots: 0 };
+    return entry;
+  }
+
+  #poolOf(client: Client, { request }: JobGroup, suffix: string): Pool {
+    const { plan, task, listenerFor } = this.#parts;
+    const jobs = client.session.cluster?.batchJobs as BatchJobs;
+    const listener = listenerFor(client, jobs);
+    const onEvent: SenderListener["onEvent"] = (event) =>
+      listener.onEvent(event.type === "slots" ? this.#allSlots(suffix, event.count) : event);
+    // A call takes as much of a worker as the largest of its group, for which the worker was sized.
+    const options = { ...task.options, ...taskNeeds({ ...plan.options, ...request }) };
+    const sender = new TaskSender(client, { ...task, options }, { ...listener, onEvent });
+    return { client, jobs, sender };
+  }
+
+  #allSlots(suffix: string, slots: number) {
+    Object.assign(this.#entries.get(suffix) ?? {}, { slots });
+    const count = [...this.#entries.values()].reduce((sum, entry) => sum + entry.slots, 0);
+    return { type: "slots", count } as const;
+  }
+
+  /** Resolves only if the cluster gives up before it has had a worker. */
+  async #failureOf({ jobs }: Pool, { neededBy }: ProvideOptions): Promise<Error> {
+    const why = await jobs.failedStart;
+    return new NoClusterError(
+      `no job could be started${neededBy ? ` for ${neededBy}` : ""}: ${why}`,
+    );
+  }
+
+  #refuse(batches: readonly CallBatch[], error: Error): void {
+    for (const { taskId } of batches) {
+      this.#parts.batches.delete(taskId);
+      this.#listener.onEvent({ type: "task-failed", taskId, fault: faultOf(error) });
+    }
+  }
+
+  /** @throws NoClusterError if no cluster has a worker within `setupTimeout` */
+  async #awaitFirstWorker(): Promise<void> {
+    const { setupTimeout } = this.#parts.plan.options;
+    if (setupTimeout === undefined) return;
+    const limits = { timeoutMs: setupTimeout * 1_000, signal: this.#over.signal };
+    const waits = [...this.#entries.values()].map(async ({ pool }) =>
+      (await pool).client.waitForWorkers(1, limits),
+    );
+    await Promise.any(waits).catch((cause: unknown) => {
+      throw new NoClusterError(
+        (spell) =>
+          `no worker started within ${setupTimeout} s: raise ${spell("setupTimeout")}, or choose another partition`,
+        { cause },
+      );
+    });
+  }
+
+  /** A worker that is taken from a cluster finishes its calls first. */
+  #shareWorkers(): void {
+    if (this.#entries.size === 1) return;
+    for (const { sender } of this.started) sender.rest();
+    const { nWorkers } = this.#parts.plan.options;
+    // A cluster that is starting may adopt jobs, which count too.
+    if (nWorkers === undefined || this.#starting > 0) return;
+    const open = groupBy([...this.#parts.batches.values()], (batch) => this.#suffixOf(batch));
+    const entries = [...this.#entries];
+    const loads = entries.map(([suffix, { started, limit }]) => {
+      const calls = open.get(suffix)?.length ?? 0;
+      return { calls, workers: started?.jobs.workers ?? 0, limit };
+    });
+    const limits = nextLimits(nWorkers, loads);
+    for (const [at, [, entry]] of entries.entries()) {
+      if (entry.started === undefined || limits[at] === entry.limit) continue;
+      entry.limit = limits[at] as number;
+      entry.started.jobs.releaseIdle({ minimum: 0, maximum: entry.limit });
+    }
+  }
+
+  cancel(taskIds: readonly TaskId[]): void {
+    for (const { sender } of this.started) sender.cancel(taskIds);
+  }
+
+  /** What the core holds back may be of any size, so only a map of one size can tell it. */
+  tellRemaining(remaining: RemainingTasks): void {
+    if (this.#groups.length === 1) this.first.sender.tellRemaining(remaining);
+  }
+
+  /** The first cluster is left to whoever has started it. */
+  async close(): Promise<void> {
+    clearInterval(this.#timer);
+    this.first.sender.close();
+    this.#over.abort();
+    const others = [...this.#entries].filter(([suffix]) => suffix !== "");
+    await Promise.allSettled(others.map(([, { pool }]) => pool.then(closePool)));
+  }
+}
+
+function closePool({ sender, client }: Pool): Promise<void> {
+  sender.close();
+  return client.close();
+}
+
+/** A cluster that did not start has failed its calls already. */
+const noop = (): void => {};

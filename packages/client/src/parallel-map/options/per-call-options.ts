@@ -1,0 +1,125 @@
+// Turns options that differ between calls, given as functions or as columns, into one checked value for
+// each call. What is left of the options is plain data, the same for all calls.
+import { inspect } from "node:util";
+import { parseBytes } from "@acme/config";
+import { ArgumentError } from "@acme/protocol";
+import type { spellingFor } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+import {
+  type CallRequests,
+  type CallValues,
+  originOf,
+  type PerCallName,
+  perCallNames,
+} from "../inputs/call-requests.js";
+import { callArguments, type Inputs } from "../inputs/inputs.js";
+import { clusterRules, type Rule, refuseContradictions } from "./cluster-options.js";
+import type { ComputeMapOptions } from "./compute-options.js";
+
+/**
+ * The options of a map that may be functions of a call's arguments. Each function is called once per call, before
+ * the map starts. Its values are stored with the run for resuming, and changing them makes no result outdated.
+ *
+ * @example
+ * ```ts
+ * await new ParallelMap(fit, subjects).compute({ memPerCall: ({ scans }) => `${2 * scans} GB` });
+ * ```
+ */
+export interface PerCallOptions<A extends readonly unknown[] = never> {
+  /** Number of CPUs of each call. */
+  readonly cpusPerCall?: number | ((...args: A) => number) | undefined;
+  /** Memory of each call, in bytes or such as `"8 GB"`. */
+  readonly memPerCall?: string | number | ((...args: A) => string | number) | undefined;
+  /** Number of GPUs of each call; may be 0. */
+  readonly gpusPerCall?: number | ((...args: A) => number) | undefined;
+  /** Time limit for each attempt of a call, in milliseconds. */
+  readonly timeLimitMs?: number | ((...args: A) => number) | undefined;
+}
+
+/** Options of a map, with those of {@link PerCallOptions} as values or as functions of the arguments `A`. */
+export type WithPerCall<Options, A extends readonly unknown[] = never> = Omit<
+  Options,
+  keyof PerCallOptions
+> &
+  PerCallOptions<A>;
+
+type OfArguments = (...args: unknown[]) => unknown;
+
+/** As `acme map` gives a column, and as a run has stored its values. */
+export const isCallValues = (value: unknown): value is CallValues<unknown> =>
+  Array.isArray((value as Partial<CallValues> | null | undefined)?.values);
+
+const rules: Readonly<Record<PerCallName, Rule>> = {
+  cpusPerCall: clusterRules.cpusPerCall as Rule,
+  memPerCall: clusterRules.memPerCall as Rule,
+  gpusPerCall: clusterRules.gpusPerCall as Rule,
+  timeLimitMs: [
+    (ms) => typeof ms === "number" && ms > 0 && ms <= mapLimits.timeLimitMaxMs,
+    `milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
+  ],
+};
+
+/** @throws ArgumentError that names the first call without a valid value */
+export function splitPerCall(
+  given: WithPerCall<ComputeMapOptions>,
+  inputs: Inputs,
+): { readonly options: ComputeMapOptions; readonly requests: CallRequests | undefined } {
+  const options: Record<string, unknown> = { ...given };
+  const requests: Partial<Record<PerCallName, CallValues>> = {};
+  for (const name of perCallNames) {
+    const value = options[name];
+    if (typeof value !== "function" && !isCallValues(value)) continue;
+    refuseContradictions(given as ComputeMapOptions);
+    const values = isCallValues(value) ? value : valuesOf(name, value as OfArguments, inputs);
+    requests[name] = checked(name, values);
+    delete options[name];
+  }
+  return { options, requests: Object.keys(requests).length === 0 ? undefined : requests };
+}
+
+function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValues<unknown> {
+  if (inputs.isLazy) {
+    throw new ArgumentError(
+      `${name} can be a function only if all inputs are known in advance: give them as a list, as in ` +
+        "[...generator()], or give one value for all calls",
+    );
+  }
+  const values = Array.from({ length: inputs.count }, (_, index) => {
+    try {
+      return fn(...callArguments(inputs, index));
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : inspect(cause);
+      throw new ArgumentError(
+        `the function given as ${name} threw for call ${index} (${why}): it gets the arguments of each ` +
+          `call, and must return ${rules[name][1]}`,
+        { cause },
+      );
+    }
+  });
+  return { values };
+}
+
+function checked(name: PerCallName, given: CallValues<unknown>): CallValues {
+  const [isRight, wanted] = rules[name];
+  const values = given.values.map((value, index) => {
+    if (isRight(value)) return name === "memPerCall" ? parseBytes(value as string) : Number(value);
+    const column = given.column === undefined ? "" : ` (column ${given.column})`;
+    throw new ArgumentError(
+      (spell) =>
+        `${spell(name)} is ${inspect(value)} for ${originOf(given, index)}${column}: give ${wanted}`,
+    );
+  });
+  return { ...given, values };
+}
+
+/** What to raise for a call that ran out of memory. */
+export function memorySetting(
+  { requests }: Inputs,
+  index: number,
+  spell: ReturnType<typeof spellingFor>,
+): string {
+  const values = requests?.memPerCall;
+  if (values === undefined) return spell("memPerCall");
+  if (values.column === undefined) return `its ${spell("memPerCall")}`;
+  return `${values.column} in ${originOf(values, index)} of the table`;
+}

@@ -1,0 +1,50 @@
+// Keeps the resources and time limits of calls that differ in them with their run: a function cannot be
+// recorded as an option, and a column that no call uses is not among the stored inputs.
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { type KnownRun, NoRunError } from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import type { CallRequests } from "../inputs/call-requests.js";
+import { earlierOptions } from "../options/earlier-options.js";
+import type { CallUsages } from "../report/call-usages.js";
+import { requestAdvice } from "../report/request-advice.js";
+import { readJson, writeJson } from "../status/records.js";
+
+interface StoredRequests {
+  /** The checksum of the inputs whose positions the values have. */
+  readonly inputs: string;
+  readonly requests: CallRequests;
+}
+
+const pathOf = ({ paths }: KnownRun): string => join(paths.records, "requests.json");
+
+/** Replaces those of the start before; undefined: this start has the same for all calls. */
+export async function storeRequests(known: KnownRun, requests?: CallRequests): Promise<void> {
+  if (requests === undefined) return rm(pathOf(known), { force: true });
+  const stored: StoredRequests = { inputs: known.run.inputs.sha256, requests };
+  await writeJson(pathOf(known), stored);
+}
+
+/**
+ * Undefined also if an earlier release has updated the inputs since.
+ *
+ * @throws NoRunError if the record is damaged
+ */
+export function storedRequests(known: KnownRun): CallRequests | undefined {
+  try {
+    const stored = readJson<StoredRequests>(pathOf(known));
+    return stored?.inputs === known.run.inputs.sha256 ? stored.requests : undefined;
+  } catch (cause) {
+    const why = "the resources of its calls cannot be read; run the map's own command again";
+    throw new NoRunError(pathOf(known), why, cause);
+  }
+}
+
+/** The advice of a run, by what its latest start has asked for. */
+export async function storedAdvice(usages: CallUsages, known: KnownRun) {
+  const requests = orElse(() => storedRequests(known), undefined);
+  // The recorded options may still have the one value of an earlier start.
+  const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
+  const options = { ...(await earlierOptions(known.paths)), ...replaced, advice: "shell" } as const;
+  return requestAdvice(usages, options, requests, known.calls);
+}
