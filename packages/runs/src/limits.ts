@@ -116,6 +116,8 @@ export const recordLimits = Object.freeze({
   filesAtOnce: 32,
   /** How often a run says that it is alive, and looks whether its folder still is. */
   heartbeatMs: 10_000,
+  /** The same for a coordinator in a batch job, whose place the other jobs take within seconds. */
+  jobHeartbeatMs: 2_000,
   /** A run on another host that has not said so for this long is taken for dead. */
   silentMs: 120_000,
   /** Tries to become the owner of a run while others try the same. */

@@ -1,12 +1,15 @@
 // Appends to the journal `.acme/manifest.ndjson`, which has a line per event. The files of the results are
 // what is true: the journal saves opening each, and says under which revision of the plan it was made.
 // Calls appear under their numbers, not their positions.
-import { writeSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { existsSync, writeSync } from "node:fs";
+import { copyFile, type FileHandle, open, rename } from "node:fs/promises";
+import { dirname } from "node:path";
+import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-files.js";
 import { recordLimits } from "../limits.js";
 import type { OutdatedEntry } from "./migration.js";
+import type { Ownership } from "./run-owner.js";
 import { isCount } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";
 
@@ -61,25 +64,48 @@ export type JournalEntry =
   | OutdatedEntry
   | { readonly state: "ended"; readonly t: number; readonly outcome: string };
 
+type JournalOwner = Pick<Ownership, "check" | "hasDisplaced">;
+
 /** Entries wait a moment for each other, and no caller waits for any. */
 export class Journal {
   /** What this session added. */
   readonly #added = { computed: 0, failed: 0, ms: 0, hosts: new Set(), jobs: new Set() };
+  readonly #path: string;
   readonly #handle: FileHandle;
+  readonly #owner: JournalOwner | undefined;
   #waiting: string[] = [];
   #timer: NodeJS.Timeout | undefined;
 
   /** It may end with half a line, from a crash or a full disk, which would swallow the next one. */
   #mayBeTorn: boolean;
 
-  private constructor(handle: FileHandle, isEmpty: boolean) {
+  private constructor(path: string, handle: FileHandle, isEmpty: boolean, owner?: JournalOwner) {
+    this.#path = path;
+    this.#owner = owner;
     this.#handle = handle;
     this.#mayBeTorn = !isEmpty;
   }
 
-  static async open(path: string): Promise<Journal> {
-    const handle = await open(path, "a");
-    return new Journal(handle, (await handle.stat()).size === 0);
+  /**
+   * @param owner - if it has displaced another, it goes on in a copy: whatever that one appends when it wakes up
+   *   lands in a file that nobody reads
+   */
+  static async open(path: string, owner?: JournalOwner): Promise<Journal> {
+    const isCopied = owner?.hasDisplaced === true && existsSync(path);
+    const own = isCopied ? `${path}.own` : path;
+    if (isCopied) await copyFile(path, own);
+    const handle = await open(own, "a");
+    if (isCopied) {
+      await handle.sync();
+      await rename(own, path);
+    }
+    return new Journal(path, handle, (await handle.stat()).size === 0, owner);
+  }
+
+  /** To be called before a result is published. @throws RunFolderLostError if the run is in other hands */
+  refuseIfTaken(): void {
+    if (this.#owner?.check() !== "taken") return;
+    throw new RunFolderLostError(dirname(this.#path), "another process has taken the run over");
   }
 
   /** Costs no I/O. What cannot be written is tried again with the next lines. */
@@ -139,6 +165,7 @@ export class Journal {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#waiting.length === 0) return;
+    this.refuseIfTaken();
     const bytes = Buffer.from(`${this.#mayBeTorn ? "\n" : ""}${this.#waiting.join("\n")}\n`);
     this.#mayBeTorn = true;
     for (let at = 0; at < bytes.length; ) at += writeSync(this.#handle.fd, bytes, at);

@@ -3,6 +3,7 @@
 // find a dead owner one wins.
 
 import { randomUUID } from "node:crypto";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
@@ -19,12 +20,29 @@ interface Token {
   /** Tells a process from a later one with its id, and a machine from itself before a restart. */
   readonly birth: string;
   readonly released: boolean;
+  /** The batch job of a coordinator. Jobs may be suspended, so a process that exists is not enough. */
+  readonly job?: string | undefined;
 }
+
+/** The batch job that claims a run. */
+export interface ClaimingJob {
+  readonly job?: string | undefined;
+  /** A job that is known to have ended, so that nobody has to wait for its silence. */
+  readonly endedJob?: string | undefined;
+}
+
+/** What those who work on a run need of its token. */
+export type Ownership = Pick<
+  OwnerToken,
+  "check" | "hasDisplaced" | "refresh" | "abandon" | "release"
+>;
 
 const tokenPath = (folder: string, number: number) => join(folder, `owner-${number}.json`);
 
 /** What this process holds while it works on a run. */
 export class OwnerToken {
+  /** The owner before had only fallen silent, and may wake up. */
+  hasDisplaced = false;
   readonly #folder: string;
   readonly #number: number;
   readonly #token: Token;
@@ -44,19 +62,21 @@ export class OwnerToken {
    * @param folder - the folder of its records
    * @throws RunInUseError if its owner lives
    */
-  static async claim(folder: string): Promise<OwnerToken> {
+  static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
     const birth = await birthOf(process.pid);
-    const token = { host: hostname(), pid: process.pid, started, birth, released: false };
+    const token = { host: hostname(), pid: process.pid, started, birth, released: false, job };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
       const numbers = await numbersIn(folder);
       const newest = numbers.at(-1) ?? 0;
-      if (newest > 0) await refuseLiving(folder, newest);
+      const before = newest > 0 ? await refuseLiving(folder, newest, { endedJob }) : "ended";
       const mine = new OwnerToken(folder, newest + 1, token);
+      mine.hasDisplaced = before === "silent";
       if (!(await mine.#publish())) continue;
       // From now on, since opening a large run may take longer than others wait for a sign of life.
       const beat = () => mine.refresh().catch(() => {});
-      mine.#heartbeat = setInterval(beat, recordLimits.heartbeatMs).unref();
+      const everyMs = job === undefined ? recordLimits.heartbeatMs : recordLimits.jobHeartbeatMs;
+      mine.#heartbeat = setInterval(beat, everyMs).unref();
       return mine;
     }
     throw new RunFolderLostError(
@@ -85,6 +105,23 @@ export class OwnerToken {
       await rm(tokenPath(this.#folder, number), { force: true });
     }
     return true;
+  }
+
+  /**
+   * Whether this process still owns the run. Synchronous, so that nothing comes between it and a write.
+   *
+   * @returns `taken` if another process has taken the run over, `gone` if its folder was moved or deleted
+   */
+  check(): "held" | "taken" | "gone" {
+    try {
+      // NFS answers `stat` from its cache, but asks the server on `open`.
+      closeSync(openSync(tokenPath(this.#folder, this.#number), "r"));
+      return "held";
+    } catch (error) {
+      // A server that is away for a moment says nothing about the owner.
+      if (!["ENOENT", "ESTALE"].includes(systemCodeOf(error) ?? "")) return "held";
+      return existsSync(this.#folder) ? "taken" : "gone";
+    }
   }
 
   /**
@@ -144,6 +181,7 @@ export class OwnerToken {
 interface Look {
   /** Whether a temporary file may be made in the folder, to read the clock of its file system. */
   readonly mayWrite?: boolean;
+  readonly endedJob?: string | undefined;
 }
 
 /** Whether a living process works on the run with these records. */
@@ -166,6 +204,30 @@ export async function ownerOf(
   }
 }
 
+/**
+ * The newest token as it is now, for a process that watches the heartbeat by its own clock.
+ *
+ * @returns undefined if the run has been released; `beat` changes with each heartbeat
+ * @throws errors of the file system, also if the folder is gone
+ */
+export async function heartbeatOf(
+  folder: string,
+): Promise<{ readonly beat: string; readonly job: string | undefined } | undefined> {
+  const newest = (await numbersIn(folder)).at(-1);
+  if (newest === undefined) return undefined;
+  try {
+    await using handle = await open(tokenPath(folder, newest), "r");
+    const token = JSON.parse(await handle.readFile("utf8")) as Token;
+    const beat = `${newest} ${(await handle.stat()).mtimeMs}`;
+    return token.released ? undefined : { beat, job: token.job };
+  } catch (error) {
+    if (error instanceof SyntaxError) return undefined;
+    // Its successor has just removed it.
+    if (systemCodeOf(error) === "ENOENT") return { beat: `${newest}`, job: undefined };
+    throw error;
+  }
+}
+
 /** Saves the next owner from waiting for the silence of one that is known to have ended. */
 export async function releaseDead(
   folder: string,
@@ -175,8 +237,8 @@ export async function releaseDead(
   const token = await readFile(path, "utf8")
     .then(JSON.parse)
     .catch(() => undefined);
-  if (token === undefined || token.host !== host || token.pid !== pid || host === hostname())
-    return;
+  if (token === undefined || token.host !== host || token.pid !== pid) return;
+  if (host === hostname() && (await livesHere(token))) return;
   // Replaced, not written in place: it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
@@ -191,21 +253,28 @@ async function numbersIn(folder: string): Promise<number[]> {
   return numbers.sort((a, b) => a - b);
 }
 
-async function refuseLiving(folder: string, number: number, look?: Look): Promise<void> {
+/** @returns whether its owner is known to have ended, or has only fallen silent @throws RunInUseError */
+async function refuseLiving(
+  folder: string,
+  number: number,
+  look?: Look,
+): Promise<"ended" | "silent"> {
   const path = tokenPath(folder, number);
   let token: Token;
   try {
     token = JSON.parse(await readFile(path, "utf8")) as Token;
   } catch (error) {
     // Gone meanwhile, or emptied by a loss of power, of which its owner died.
-    if (error instanceof SyntaxError || systemCodeOf(error) === "ENOENT") return;
+    if (error instanceof SyntaxError || systemCodeOf(error) === "ENOENT") return "ended";
     // A token that cannot be read just now says nothing of its owner.
     throw error;
   }
-  if (token.released) return;
-  const lives =
-    token.host === hostname() ? await livesHere(token) : await spokeLately(folder, path, look);
+  if (token.released || (token.job !== undefined && token.job === look?.endedJob)) return "ended";
+  const isHere = token.host === hostname();
+  if (isHere && !(await livesHere(token))) return "ended";
+  const lives = (isHere && token.job === undefined) || (await spokeLately(folder, path, look));
   if (lives) throw new RunInUseError(folder, token);
+  return "silent";
 }
 
 async function livesHere({ pid, birth }: Token): Promise<boolean> {
@@ -250,7 +319,7 @@ async function birthOf(pid: number): Promise<string> {
  * hands.
  */
 export class FolderWatch {
-  readonly #owner: OwnerToken;
+  readonly #owner: Ownership;
   /** Undefined until the folder of the results has been made. */
   #payload: string | undefined;
   readonly #controller = new AbortController();
@@ -258,7 +327,7 @@ export class FolderWatch {
   #soon: NodeJS.Timeout | undefined;
   #looking: Promise<void> = Promise.resolve();
 
-  constructor(owner: OwnerToken) {
+  constructor(owner: Ownership) {
     this.#owner = owner;
     this.#timer = setInterval(() => this.#look(), recordLimits.heartbeatMs).unref();
   }

@@ -23,6 +23,7 @@ interface Promotion {
 export function promote({ payload, name }: RunPaths, journal: Journal, promotion: Promotion): void {
   const { folder, entry, olderParts } = promotion;
   const { i, file, apart = [] } = entry;
+  journal.refuseIfTaken();
   const forms = resultForms.map((form) => payloadFile(name, i, form));
   for (const older of [...forms, ...olderParts.filter((part) => !apart.includes(part))]) {
     rmSync(join(payload, older), { force: true });

@@ -40,7 +40,7 @@ export async function acceptRun(
   files: SessionFiles,
 ): Promise<AcceptedRun> {
   const { state, calls, planned, isInside } = run;
-  const journal = await Journal.open(next.paths.journal);
+  const journal = await Journal.open(next.paths.journal, run.owner);
   try {
     // The workers of a detached run go on between its coordinators.
     const removes = planned === undefined ? "broken" : "left-over";

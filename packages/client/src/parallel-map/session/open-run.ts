@@ -15,6 +15,7 @@ import {
   type KnownRun,
   knownRun,
   NoRunError,
+  type Ownership,
   OwnerToken,
   ownAttributes,
   type RunFile,
@@ -42,7 +43,7 @@ import {
 
 /** A run that this process owns. */
 export interface OpenRun {
-  readonly owner: OwnerToken;
+  readonly owner: Ownership;
   /** The folder as it was found, and its calls with the removed ones. */
   readonly state: RunState;
   readonly calls: readonly CallState[];
@@ -70,7 +71,7 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
   refuseLinks(paths);
   if (map.coordinator === undefined) await takeOverDetached(paths);
   await mkdir(paths.records, { recursive: true });
-  const owner = await OwnerToken.claim(paths.records);
+  const owner = map.coordinator?.owner ?? (await OwnerToken.claim(paths.records));
   try {
     await removeTemporaries(paths.records);
     await removeTemporaries(map.folder, [paths.container, paths.provenance]);
@@ -162,7 +163,7 @@ export async function discardRun(
 }
 
 /** Removes the records of a run that could not begin. Guests keep theirs, which are folders in this one. */
-async function removeRecords(owner: OwnerToken, paths: RunPaths): Promise<void> {
+async function removeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
   const { records, errors, observed, sources } = paths;
   await owner.abandon();
   for (const folder of [errors, observed, sources])
