@@ -76,6 +76,7 @@ const longUnits = [
   "packages/client/src/parallel-map/session/{consolidate,folder-truth}.test.ts",
   "packages/comm/src/{slow-handshake,slow-link,transports}.test.ts",
   "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
+  "packages/jobqueue/src/detached/busy-queue.test.ts",
   "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",

@@ -41,7 +41,7 @@ export class AcmeCommand {
   /** The supervisor of the run in this folder, by the id that it has recorded; undefined if it has left. */
   supervisorOf(folder: string): number | undefined {
     const { kept } = JSON.parse(this.lines(`${folder}/.acme/detached.json`).join(""));
-    const { pid } = JSON.parse(readFileSync(join(kept.folder, "owner-1.json"), "utf8"));
+    const { pid } = JSON.parse(readFileSync(join(kept.folder, "owner-2.json"), "utf8"));
     try {
       // Another process may have got the id since.
       return readFileSync(`/proc/${pid}/cmdline`, "utf8").includes(kept.folder) ? pid : undefined;

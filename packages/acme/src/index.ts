@@ -189,6 +189,7 @@ export {
   RunInUseError,
   type RunResults,
   type RunTarget,
+  type RunWait,
   range,
   readResults,
   readSerialized,

@@ -83,7 +83,7 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["function", run.function],
     ...ownerRows(run),
     ...detachedRows(run),
-    ["started", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
+    ["started", timeText(run.created)],
     ["calls", calls === null ? "not known in advance" : String(calls)],
     ...inputRows(run),
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
@@ -107,10 +107,13 @@ const ownerRows = ({ owner }: RunDescription): [string, string][] =>
 
 function detachedRows({ detached }: RunDescription): [string, string][] {
   if (detached === null) return [];
-  const { state, coordinator, jobs = [], secondsLeft, dashboard, log } = detached;
+  const { state, waitingFor, coordinator, jobs = [], secondsLeft, dashboard, log } = detached;
   const alike = [...groupBy(jobs, (text) => text)].map(([text, all]) => `${all.length} ${text}`);
   const rows = [
     ["state", state],
+    ["waiting for", waitingFor && visible(waitingFor.text)],
+    ["since", waitingFor?.since && sinceText(waitingFor.since)],
+    ["what helps", waitingFor?.advice],
     ["time left", secondsLeft !== undefined && `about ${formatClock(secondsLeft)}`],
     ["coordinator", coordinator],
     ["worker jobs", alike.join(", ")],
@@ -119,6 +122,13 @@ function detachedRows({ detached }: RunDescription): [string, string][] {
     ["log", log],
   ];
   return rows.filter((row): row is [string, string] => Boolean(row[1]));
+}
+
+const timeText = (iso: string): string => iso.replace("T", " ").replace(/\.\d+Z$/, " UTC");
+
+function sinceText(iso: string): string {
+  const seconds = Math.max(0, Math.round((Date.now() - Date.parse(iso)) / 1_000));
+  return `${timeText(iso)} (${formatClock(seconds)} ago)`;
 }
 
 function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, string][] {

@@ -3,9 +3,10 @@
 import { LocalCluster } from "@acme/cluster";
 import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
+import type { KeptCluster, RunJobs } from "./kept-cluster.js";
 import { clientLimits } from "./limits.js";
 import { localSize, thisMachine } from "./local-size.js";
-import { type KeptCluster, type ProvideOptions, provideNames } from "./provide-options.js";
+import { type ProvideOptions, provideNames } from "./provide-options.js";
 import type { ClusterHandle } from "./target.js";
 
 /** A plugin that starts one kind of cluster on demand; see {@link registerClusterProvider}. */
@@ -25,35 +26,6 @@ export interface ClusterProvider {
   start(options: ProvideOptions): Promise<ClusterHandle>;
   /** @internal Without it, runs cannot be detached. `module`: the URL of one that registers this provider. */
   readonly detaching?: { readonly module: string; jobsOf(run: KeptCluster): RunJobs } | undefined;
-}
-
-/** @internal One batch job of a detached run. */
-export interface RunJob {
-  readonly name: string;
-  readonly isCoordinator: boolean;
-  readonly isOver: boolean;
-  readonly isWaiting: boolean;
-  /** It waits for something that will not come. */
-  readonly isHopeless: boolean;
-  /** Its state, and why it waits or ended. */
-  readonly text: string;
-}
-
-/** @internal The batch jobs of one detached run. */
-export interface RunJobs {
-  /** A job can wait for the end of another. */
-  readonly hasSuccessors: boolean;
-  /** Runs Node with these arguments and the name of the job, after the job `after`. @returns its name */
-  submit(job: {
-    readonly argv: readonly string[];
-    readonly log: string;
-    readonly wish: Pick<ProvideOptions, "partition" | "walltime" | "account" | "jobOptions">;
-    readonly after: string | undefined;
-  }): Promise<string>;
-  /** Those that the queue knows. */
-  list(): Promise<readonly RunJob[]>;
-  /** Resolves when they have left the queue. */
-  cancel(which: (job: RunJob) => boolean): Promise<void>;
 }
 
 /** A cluster started by a provider. */
@@ -112,22 +84,22 @@ export function registerClusterProvider(provider: ClusterProvider): void {
  * @throws NoClusterError if a provider fails to start its cluster, with its reason
  */
 export async function provideCluster(options: ProvideOptions = {}): Promise<ProvidedCluster> {
-  if (options.batchSystem !== undefined) return ofNamed(options);
-  return (
-    (await clusterOfStarter(options)) ??
-    (await firstOf(registry(), options)) ?? {
-      cluster: await startLocalCluster(options),
-      title: thisMachineTitle,
-    }
-  );
+  const provider = await providerFor(options);
+  if (provider !== undefined) return startWith(provider, options);
+  return { cluster: await startLocalCluster(options), title: thisMachineTitle };
 }
 
-/** Never this machine instead, which is probably a login node. */
-async function ofNamed(options: ProvideOptions): Promise<ProvidedCluster> {
+/** @returns undefined for this machine @throws NoClusterError if a batch system is named and not there */
+export async function providerFor(options: ProvideOptions): Promise<ClusterProvider | undefined> {
   const { batchSystem } = options;
+  if (batchSystem === undefined) {
+    checkOptions(provideNames, options);
+    return (await firstOf(starters(), options)) ?? firstOf(registry(), options);
+  }
   const named = registry().filter(({ name }) => name === batchSystem);
-  const provided = await firstOf(named, options);
-  if (provided !== undefined) return provided;
+  const provider = await firstOf(named, options);
+  if (provider !== undefined) return provider;
+  // Never this machine instead, which is probably a login node.
   const known = registry().flatMap(({ name }) => (name === "allocation" ? [] : name));
   throw new NoClusterError(
     named.length === 0
@@ -146,32 +118,38 @@ export async function clusterOfStarter(
   options: ProvideOptions = {},
 ): Promise<ProvidedCluster | undefined> {
   checkOptions(provideNames, options);
-  const starters = registry().filter((provider) => provider.startedProgram?.());
-  return firstOf(starters, options);
+  const provider = await firstOf(starters(), options);
+  return provider && startWith(provider, options);
 }
+
+const starters = (): ClusterProvider[] => registry().filter((one) => one.startedProgram?.());
 
 async function firstOf(
   providers: readonly ClusterProvider[],
   options: ProvideOptions,
-): Promise<ProvidedCluster | undefined> {
-  for (const provider of providers) {
-    if (!(await provider.isAvailable(options))) continue;
-    const { name, title = name } = provider;
-    const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
-    try {
-      return { cluster: await provider.start(wish), title, name };
-    } catch (cause) {
-      options.signal?.throwIfAborted();
-      const why = cause instanceof Error ? cause.message : String(cause);
-      const forShell = isAcmeError(cause) ? cause.shellMessage : undefined;
-      const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
-      throw new NoClusterError(
-        (spell) => `no cluster of ${title} was started${purpose}: ${spell(why, forShell ?? why)}`,
-        { cause },
-      );
-    }
-  }
+): Promise<ClusterProvider | undefined> {
+  for (const provider of providers) if (await provider.isAvailable(options)) return provider;
   return undefined;
+}
+
+async function startWith(
+  provider: ClusterProvider,
+  options: ProvideOptions,
+): Promise<ProvidedCluster> {
+  const { name, title = name } = provider;
+  const wish = provider.detaching ? options : { ...options, ...options.withoutJobs };
+  try {
+    return { cluster: await provider.start(wish), title, name };
+  } catch (cause) {
+    options.signal?.throwIfAborted();
+    const why = cause instanceof Error ? cause.message : String(cause);
+    const forShell = isAcmeError(cause) ? cause.shellMessage : undefined;
+    const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
+    throw new NoClusterError(
+      (spell) => `no cluster of ${title} was started${purpose}: ${spell(why, forShell ?? why)}`,
+      { cause },
+    );
+  }
 }
 
 export async function startLocalCluster(wish: ProvideOptions = {}): Promise<ClusterHandle> {

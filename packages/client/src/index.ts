@@ -36,8 +36,6 @@ export {
   clusterOfStarter,
   type ProvidedCluster,
   provideCluster,
-  type RunJob,
-  type RunJobs,
   registerClusterProvider,
 } from "./cluster-provider.js";
 export {
@@ -103,6 +101,15 @@ export type {
   RetireOptions,
   SchedulerInfo,
 } from "./inspection.js";
+export type {
+  CandidateJob,
+  JobDemand,
+  JobKeeper,
+  KeptCluster,
+  RunJob,
+  RunJobs,
+  SubmitObstacle,
+} from "./kept-cluster.js";
 export { clientLimits } from "./limits.js";
 export {
   type CallArguments,
@@ -145,6 +152,7 @@ export {
   linspace,
   listRuns,
   liveRuns,
+  listRunJobs,
   MapError,
   type MapEstimate,
   type MapFailure,
@@ -176,6 +184,7 @@ export {
   RunInUseError,
   type RunResults,
   type RunTarget,
+  type RunWait,
   range,
   readResults,
   readSerialized,
@@ -186,6 +195,7 @@ export {
   type StackedResults,
   shared,
   storedShellRun,
+  supervise,
   type TableFormat,
   type TaskContext,
   type TypedArray,
@@ -206,7 +216,7 @@ export {
   waitForRun,
   workingFolderOf,
 } from "./parallel-map/index.js";
-export type { CallNeeds, JobWish, KeptCluster, ProvideOptions } from "./provide-options.js";
+export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";
 export { calledFromShell } from "./python/shell-inputs.js";
 export { ReportError } from "./report.js";

@@ -285,9 +285,25 @@ export const tableLimits = Object.freeze({
 export const detachLimits = Object.freeze({
   /** Coordinator crashes in a row, without a call that ended, after which a run is given up. */
   crashes: 3,
-  /** Between two looks at the records of the run, and at most between two questions to the queue. */
+  /** Between two looks at the records of the run; for a launcher, of which each job has one, longer. */
   lookMs: 500,
+  launcherLookMs: 1_000,
+  /** Between two questions to the queue, at least and at most. */
+  soonMs: 2_000,
   queueMs: 60_000,
+  /** The heartbeat of a coordinator is overdue after this, and the queue is asked whether its job has ended. */
+  overdueMs: 5_000,
+  /** Each job waits a random time longer, up to this for every job of the run, so that few ask at once. */
+  spreadPerJobMs: 500,
+  /** A job is held at most this long by a coordinator without workers. */
+  idleCoordinatorMs: 30_000,
+  /** Outright refusals in a row after which a run without jobs is given up, and the longest pause between two. */
+  refusals: 14,
+  refusedMs: 600_000,
+  /** The peak memory of a launcher and its coordinator: at least, for each call, and for each byte of inputs. */
+  baseBytes: 300 * 2 ** 20,
+  bytesPerCall: 5_000,
+  inputCopies: 4,
   /** A coordinator has this long to end a cancelled run, before its job is cancelled. */
   cancelMs: 60_000,
   /** Of the coordinator's output, for the cause of a death. */

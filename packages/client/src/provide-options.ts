@@ -1,5 +1,6 @@
 // What is asked of a cluster that is started for somebody who names none.
 // Must not know which providers there are.
+import type { KeptCluster } from "./kept-cluster.js";
 import type { All } from "./known-options.js";
 
 /** The resources that one call requires. */
@@ -31,13 +32,6 @@ export interface JobWish {
   readonly prologue?: string | readonly string[] | undefined;
   /** Extra job directives, such as `"--constraint=avx512"`. */
   readonly jobOptions?: string | readonly string[] | undefined;
-}
-
-/** @internal A cluster whose jobs outlive this process, for the next one that starts it under this name. */
-export interface KeptCluster {
-  readonly name: string;
-  /** Where its jobs are recorded. */
-  readonly folder: string;
 }
 
 /** The request passed to {@link ClusterProvider.start}. */

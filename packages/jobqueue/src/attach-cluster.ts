@@ -21,7 +21,7 @@ import {
   systemAt,
 } from "./scheduler/detached-file.js";
 
-const classes = {
+export const clusterClasses = {
   slurm: SLURMCluster,
   pbs: PBSCluster,
   sge: SGECluster,
@@ -49,7 +49,7 @@ export function attachCluster(contact: ClusterContact | string): Promise<JobQueu
   if (system === "spark") {
     throw new DetachError("A cluster on Spark ends with its program: there is none to attach to");
   }
-  return classes[system].attach(contact);
+  return clusterClasses[system].attach(contact);
 }
 
 const systemOf = (name: string): BatchSystem =>

@@ -1,7 +1,10 @@
 // All that has to be there before a cluster of jobs can be, whether it was started or attached to.
 // Must not know how it came about.
+import type { JobKeeper } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { JobQueueOptions } from "./cluster-options.js";
+import type { Submission } from "./core/index.js";
+import type { Takeover } from "./detached/found-jobs.js";
 import type { BatchDriver, JobRef } from "./drivers/driver.js";
 import type { ResolvedJob } from "./options/job-options.js";
 import type { HeldScheduler } from "./scheduler/scheduler-option.js";
@@ -20,8 +23,16 @@ export interface ClusterPlace {
 export interface Adopted {
   readonly wantedJobs: number;
   readonly refs: readonly JobRef[];
-  /** How many of them have workers that are looking for this scheduler. */
-  readonly running?: number;
+}
+
+/** What only the clusters of a detached run have. */
+export interface KeptParts extends Takeover {
+  readonly keeper: JobKeeper;
+  /** Of the job that waits for the end of the keeper's. */
+  readonly standbyScript: string;
+  /** Records jobs for the processes that follow. */
+  submitted(refs: readonly JobRef[], submission: Submission): void;
+  cancelling(refs: readonly JobRef[]): void;
 }
 
 export interface ClusterParts {
@@ -39,4 +50,5 @@ export interface ClusterParts {
   readonly ownLogs: string | null;
   readonly options: JobQueueOptions;
   readonly adopted: Adopted | null;
+  readonly kept?: KeptParts | undefined;
 }

@@ -2,8 +2,8 @@
 // reachable from outside. Whoever imports it gets maps that find SLURM by themselves.
 import { registerClusterProvider } from "@acme/client";
 import { allocationProvider } from "./allocation/allocation-provider.js";
+import { continueCluster, isRecorded, type KeptSystem } from "./detached/kept-cluster.js";
 import { BatchRunJobs } from "./detached/run-jobs.js";
-import type { BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import { readWalltime } from "./options/walltime.js";
 import { batchProviders } from "./sites/batch-providers.js";
@@ -68,16 +68,18 @@ export { SparkCluster } from "./spark/spark-cluster.js";
 export type { SparkOptions } from "./spark/spark-options.js";
 
 for (const provider of [...batchProviders, slurmProvider]) {
-  const system = provider.name as BatchSystem;
+  const system = provider.name as KeptSystem;
   registerClusterProvider({
     ...provider,
+    isAvailable: (wish) => isRecorded(wish) || provider.isAvailable(wish),
     start(wish) {
+      if (isRecorded(wish)) return continueCluster(system, wish);
       // Checked now, and not when the first call has been killed.
       readWalltime(
         { name: "maxWalltime", value: wish.maxWalltime ?? null },
         drivers[system].timeForm,
       );
-      return provider.start(wish);
+      return provider.start({ ...wish, coordinatorBytes: wish.kept?.keeper?.coordinatorBytes });
     },
     detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },
   });

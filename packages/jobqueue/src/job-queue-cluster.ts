@@ -106,6 +106,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       commands,
       feed: this.#feed,
       watchdog: this.#watchdog,
+      kept: parts.kept,
       limits: {
         ...(startMs && { startMs }),
         ...(drainMs && { drainMs }),
@@ -121,7 +122,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onLog: (entry) => this.#log(entry),
     });
     scheduler.onSubmitted = (ref) => this.#reconciler.leaveAlone(ref);
-    if (parts.adopted !== null) this.#reconciler.adopt(parts.adopted);
+    const found = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
+    if (found !== undefined) this.#reconciler.adopt(found, parts.adopted?.wantedJobs);
     void scheduler.ended.then(({ reason, who = "the scheduler" }) => {
       if (this.#closing !== undefined) return;
       const message = `${who} ended: ${reason}`;
@@ -344,7 +346,15 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   /** @internal What closing takes; once. */
   protected async end(drain: boolean): Promise<void> {
     this.#awake.ref();
-    const { directory, ownLogs } = this.#parts;
+    const { directory, ownLogs, kept } = this.#parts;
+    kept?.keeper.exitIfDisplaced();
+    if (kept?.keeper.coordinates === false) {
+      // Its jobs stay for the coordinator.
+      this.#reconciler.stop();
+      await this.#feed.close();
+      this.#endEvents();
+      return;
+    }
     const { closeMs, closeExtraMs } = shellLimits;
     const drainMs = this.#reconciler.state.limits.drainMs + closeExtraMs;
     const late = new AbortController();
@@ -364,7 +374,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     this.#reconciler.stop();
     await this.#feed.close();
     await this.#tellFailedPrologue();
-    directory.remove();
+    // Those of a detached run go when it ends, since another coordinator may follow.
+    if (kept === undefined) directory.remove();
     this.#endEvents();
     if (ownLogs !== null && !this.#hasFailed) rmSync(ownLogs, { recursive: true, force: true });
   }
@@ -402,6 +413,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   #leaveToWatchdog(): void {
+    if (this.#parts.kept !== undefined) return;
     this.#watchdog.takeOver();
     const text = "the queue still has jobs of this cluster: a watchdog process will cancel them";
     this.#log({ level: "warn", text });

@@ -53,13 +53,16 @@ export class JobsOfMap implements BatchJobs {
   #bounds: AdaptOptions | undefined;
   /** The queue's default limit. The longest that was seen, since preemption moves a job's end forward. */
   #defaultMs = 0;
-  readonly #parts: Pick<ClusterParts, "driver" | "job">;
+  readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
   readonly #jobOfWorker = new Map<string, string>();
   /** Jobs that have lost a call to SIGKILL. */
   readonly #afterKill = new Set<string>();
   readonly #ends = new Map<string, Deferred<JobReport | undefined>>();
 
-  constructor(cluster: MapsCluster, parts: Pick<ClusterParts, "driver" | "job">) {
+  constructor(
+    cluster: MapsCluster,
+    parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">,
+  ) {
     this.#cluster = cluster;
     this.#parts = parts;
     const { memoryBytes, processes } = parts.job;
@@ -73,8 +76,11 @@ export class JobsOfMap implements BatchJobs {
   }
 
   releaseIdle(bounds: AdaptOptions = {}): void {
-    const { processes } = this.#parts.job;
-    this.#bounds = { maximum: Math.max(this.#cluster.nWorkers, 1), ...this.#bounds, ...bounds };
+    const { job, kept, options } = this.#parts;
+    const { processes } = job;
+    // A coordinator begins with the jobs that are left, which may be fewer than the run has asked for.
+    const asked = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
+    this.#bounds = { maximum: Math.max(asked, 1), ...this.#bounds, ...bounds };
     const { maximum: workers = 0 } = this.#bounds;
     // A job that fills a node is the least that there can be.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);

@@ -3,11 +3,11 @@
 import { warnInTask } from "@acme/cluster";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
+import { startKept } from "./detached/start-kept.js";
 import type { BatchSystem } from "./drivers/driver.js";
 import type { JobQueueCluster } from "./job-queue-cluster.js";
 import { checkClusterOptions } from "./options/check-cluster-options.js";
 import { type ClusterContact, expectContact } from "./scheduler/detached-file.js";
-import { shellLimits } from "./shell/limits.js";
 
 export async function startCluster<C extends JobQueueCluster>(
   system: BatchSystem,
@@ -21,11 +21,8 @@ export async function startCluster<C extends JobQueueCluster>(
   const parts = await startParts(system, options);
   const cluster = make(parts);
   try {
-    // Until they are back, the calls that they run would be started again elsewhere.
-    const { running } = parts.adopted ?? {};
-    const timeoutMs = shellLimits.comeBackMs;
-    if (running) await cluster.waitForWorkers(running, { timeoutMs }).catch(() => {});
-    if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
+    if (parts.kept !== undefined) await startKept(cluster, parts, options);
+    else if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
     return cluster;
   } catch (error) {
     await cluster.close();

@@ -2,14 +2,21 @@
 // scheduler that nodes can reach, the script. Submits no workers.
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import type { JobKeeper } from "@acme/client";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
 import { standardError } from "@acme/runtime";
 import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
-import type { Adopted, ClusterParts } from "./cluster-parts.js";
-import { slotName } from "./core/index.js";
-import { recordedJobs, recordingWatch } from "./detached/job-records.js";
+import type { ClusterParts } from "./cluster-parts.js";
+import { workersTag } from "./detached/found-jobs.js";
+import {
+  keptJob,
+  keptParts,
+  launcherCommand,
+  noScheduler,
+  noWatchdog,
+} from "./detached/kept-parts.js";
 import type { BatchDriver, BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
@@ -59,30 +66,34 @@ export async function startParts(
   const directory = ownDirectory(system, options);
   const security = options.security === false ? undefined : directory.security;
   const lasts = place.in === "job";
-  const tag = `acme:${directory.name}`;
-  const kept = keptBy(options);
-  let watchdog = kept && recordingWatch(kept.folder, tag);
+  const tag = workersTag(directory.name);
+  const run = keptBy(options);
+  const keeper = run?.keeper;
+  let watchdog = run && noWatchdog;
   try {
     const { job, ownLogs } = jobOf(system, options, directory.name);
     const driver = siteDriver(found, job);
     watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
+    const where = { tag, ...directory, address: null, launcher: keeper?.launcher };
+    const scriptWith = (more: readonly string[]) =>
+      scriptOf(
+        driver,
+        { ...(run ? keptJob(job) : job), directives: [...job.directives, ...more] },
+        where,
+      );
     // Some options make no sense to a system alone: that shows before there is a scheduler.
-    const workerExtraArgs = [...job.workerExtraArgs, ...(kept ? ["--finish-tasks"] : [])];
-    const script = scriptOf(
-      driver,
-      { ...job, workerExtraArgs },
-      { tag, ...directory, address: null },
-    );
-    const adopted = kept
-      ? await leftInQueue(new QueuePoll(driver, commands), kept.folder, tag)
-      : null;
-    const scheduler = await (place.in === "job" ? inJob(system, making, place) : inProcess(making));
-    return { ...making, job, ownLogs, scheduler, script, adopted };
+    const script = scriptWith([]);
+    const poll = new QueuePoll(driver, commands);
+    const kept = run && keeper && (await keptParts(run, keeper, { driver, poll }, scriptWith));
+    const scheduler = await (place.in === "job"
+      ? inJob(system, making, place)
+      : inProcess(making, keeper));
+    return { ...making, job, ownLogs, scheduler, script, adopted: null, kept };
   } catch (error) {
     // What was submitted so far is cancelled.
     watchdog?.takeOver();
-    if (kept === undefined) directory.remove();
+    if (run === undefined) directory.remove();
     throw error;
   }
 }
@@ -93,19 +104,12 @@ interface Making extends Pick<ClusterParts, "driver" | "security" | "tag" | "opt
   readonly watchdog: JobWatch;
 }
 
-/** The jobs of earlier coordinators. */
-async function leftInQueue(poll: QueuePoll, folder: string, tag: string): Promise<Adopted> {
-  const recorded = recordedJobs(folder).flatMap((job) => (job.tag === tag ? job.ref : []));
-  const names = new Set(recorded.map(slotName));
-  const left = (await poll.ask(recorded)).filter(
-    ({ ref, comment, state }) => state !== "ended" && (comment === tag || names.has(slotName(ref))),
-  );
-  const running = left.filter(({ state }) => state === "running").length;
-  return { wantedJobs: left.length, refs: left.map(({ ref }) => ref), running };
-}
-
-async function inProcess({ options, driver, commands, directory }: Making): Promise<HeldScheduler> {
-  return schedulerInProcess(await schedulerHost(options, driver, commands), options, directory);
+async function inProcess(making: Making, keeper: JobKeeper | undefined): Promise<HeldScheduler> {
+  const { options, driver, commands, directory } = making;
+  if (keeper?.coordinates === false) return noScheduler();
+  // A configured host is that of the login node.
+  const place = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
+  return schedulerInProcess(await schedulerHost(place, driver, commands), options, directory);
 }
 
 async function inJob(system: BatchSystem, making: Making, place: SchedulerInJob) {
@@ -154,17 +158,21 @@ interface ScriptPlace {
   readonly tag: string;
   readonly folder: string | null;
   readonly address: string | null;
+  /** Starts the worker, and may coordinate a detached run beside it. */
+  readonly launcher?: readonly string[] | undefined;
 }
 
 function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
-  const { name, tag, folder, address } = where;
+  const { name, tag, folder, address, launcher } = where;
   const { slotExpression } = driver;
   const entry = require.resolve("@acme/worker/cli");
   const place = { entry, clusterFolder: folder, address, slotExpression };
   const python = pythonCommand(job, place);
   const prologue = watchedPrologue(job.prologue, prologueNotes(name));
   if (python !== undefined) prologue.push(python);
-  return driver.script({ ...job, prologue }, { tag, workerCommand: workerCommand(job, place) });
+  const before = launcher === undefined ? "" : `${launcherCommand(launcher, job, driver)} `;
+  const command = before + workerCommand(job, place);
+  return driver.script({ ...job, prologue }, { tag, workerCommand: command });
 }
 
 export function jobOf(system: BatchSystem, options: JobQueueOptions, name: string) {

@@ -132,7 +132,15 @@ export {
   writeRunFile,
 } from "./records/run-description.js";
 export type { CodeVersion, KnownRun, RunFile, RunWarning } from "./records/run-file.js";
-export { FolderWatch, heartbeatOf, isOwned, type Ownership, OwnerToken, ownerOf, releaseDead } from "./records/run-owner.js";
+export {
+  FolderWatch,
+  heartbeatOf,
+  isOwned,
+  type Ownership,
+  OwnerToken,
+  ownerOf,
+  releaseDead,
+} from "./records/run-owner.js";
 export {
   codePath,
   discardRunFolder,

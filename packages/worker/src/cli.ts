@@ -30,12 +30,16 @@ async function main(): Promise<number> {
   if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
   const leave = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
+  let askedMs = 0;
   for (const [signal, exitCode] of Object.entries(signalExit)) {
     process.on(signal, () => {
       // A terminal that closes may send it twice.
       if (signal === "SIGHUP" && (ignoresHangup || leave.signal.aborted)) return;
+      // A batch system signals all processes of a job, and the launcher of a detached run passes that on.
+      const isEcho = signal !== "SIGINT" && performance.now() - askedMs < shellLimits.signalEchoMs;
       // Whoever asks a second time does not want to wait.
-      if (leave.signal.aborted) process.exit(exitCode);
+      if (leave.signal.aborted && !isEcho) process.exit(exitCode);
+      askedMs ||= performance.now();
       leave.abort(signal);
     });
   }

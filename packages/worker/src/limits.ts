@@ -257,6 +257,8 @@ export const shellLimits = Object.freeze({
   nannyExtraMs: 3_000,
   /** How often a contact file that is not there yet is looked for. */
   contactFilePollMs: 200,
+  /** A signal that follows the first one within this time is the same request. */
+  signalEchoMs: 1_000,
 });
 
 /** Of the nanny. */

@@ -30,8 +30,9 @@ export {
 } from "@acme/runs";
 export { mapLimits } from "../limits.js";
 export { getTaskContext, type TaskContext } from "../task-context.js";
-export { coordinate } from "./detached/coordinator.js";
+export { coordinate, listRunJobs } from "./detached/coordinator.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
+export { supervise } from "./detached/supervisor.js";
 export {
   CallKilledError,
   ClosedRunError,
@@ -75,6 +76,7 @@ export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { cancelRun, waitForRun } from "./status/end-run.js";
 export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-runs.js";
 export { type LiveRun, liveRuns } from "./status/live-runs.js";
+export type { RunWait } from "./status/outlook.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
 export { consolidate, tidy, updateContainer } from "./status/upkeep.js";

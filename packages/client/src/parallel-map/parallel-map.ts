@@ -334,7 +334,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const plan = this.#plan(options, { inAllocation: false });
     // Making one checks the options and the calls of a program.
     new MapRun(plan);
-    const run = await detachRun(plan, { thenCommand, coordinator, coordinatorOptions });
+    const run = await detachRun(
+      plan,
+      { thenCommand, coordinator, coordinatorOptions },
+      this.#earlier !== undefined,
+    );
     this.#resultsContainer = run.resultsContainer;
     return run;
   }

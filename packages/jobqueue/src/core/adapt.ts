@@ -2,6 +2,7 @@
 // the bounds, and how the queue behaves. Grows at once and shrinks late. What may go is named by
 // the scheduler; a job goes as a whole, after its workers have handed over what they hold.
 
+import { isOwn } from "./detached.js";
 import { cancel, drain, giveUp } from "./job-ends.js";
 import type { AdaptRules } from "./limits.js";
 import {
@@ -20,7 +21,15 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
   if (rules === null) return;
   const [wishes, surplus, asksWhoGoes] = [[], null, false];
   const grewMs = Number.NEGATIVE_INFINITY;
-  state.adapting = { rules, askAtMs: nowMs, wishes, grewMs, surplus, asksWhoGoes };
+  state.adapting = {
+    rules,
+    askAtMs: nowMs,
+    wishes,
+    unbounded: Number.POSITIVE_INFINITY,
+    grewMs,
+    surplus,
+    asksWhoGoes,
+  };
   state.isBroken = false;
   state.failures = [];
   state.submitAfterMs = 0;
@@ -49,6 +58,7 @@ export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): v
   const forPython = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
   const jobs = Math.ceil(Math.max(workers / state.processes, forPython));
   const wish = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
+  adapting.unbounded = jobs;
   wishes.push(wish);
   if (wishes.length > rules.waitCount) wishes.shift();
   // What is not submitted any more is not there.
@@ -61,8 +71,10 @@ function growTo(turn: Turn, adapting: Adapting, wish: number): void {
   const { state, nowMs } = turn;
   adapting.surplus = null;
   if (wish === state.wantedJobs || state.isBroken) return;
-  // More jobs in a long queue would only stand behind those that wait there already.
-  if (counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs) return;
+  // More jobs in a long queue would only stand behind those that wait there already. A detached run has
+  // the time, and after a change of coordinator it must get back to its size.
+  const isQueueLong = counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
+  if (isQueueLong && state.detached === null) return;
   adapting.grewMs = nowMs;
   want(turn, wish, "adapt");
 }
@@ -74,7 +86,10 @@ function shrinkTowards(turn: Turn, adapting: Adapting, wish: number): void {
   adapting.surplus.most = Math.max(adapting.surplus.most, wish);
   const { sinceMs, most } = adapting.surplus;
   // Who waits in the queue costs nothing, and loses its place by leaving.
-  if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, state.wantedJobs - most);
+  // A detached run keeps a waiting job for each call that is left, as an array would: a running one may be cut off.
+  const { live, up } = counts(turn);
+  const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
+  if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, unneeded);
   const isHasty = wishes.length < rules.waitCount || nowMs - adapting.grewMs < rules.cooldownMs;
   if (isHasty || adapting.asksWhoGoes) return;
   const excess = counts(turn).up - Math.max(...wishes);
@@ -106,7 +121,9 @@ export function whoGoes(turn: Turn, workers: readonly string[]): void {
   const free = [...state.slots.values()].filter(
     (slot) => isUp(slot) && slot.workers.every(({ address }) => order.has(address)),
   );
-  const first = ({ workers: [one] }: Slot): number => order.get(one?.address ?? "") ?? 0;
+  // When the coordinator's job goes, another one has to take over.
+  const first = (slot: Slot): number =>
+    isOwn(state, slot) ? order.size : (order.get(slot.workers[0]?.address ?? "") ?? 0);
   const leaving = free.sort((a, b) => first(a) - first(b)).slice(0, Math.max(0, excess));
   for (const slot of leaving) drain(turn, slot, "idle");
   want(turn, state.wantedJobs - leaving.length, "adapt");

@@ -7,6 +7,7 @@ import { jobs, newState } from "./state.js";
 import { step } from "./step.js";
 
 const refs = [0, 1].map((index) => ({ jobId: "7", index }));
+const found = refs.map((ref) => ({ ref }));
 const runs = (ref: JobStatus["ref"]): JobStatus => ({
   ref,
   state: "running",
@@ -38,7 +39,7 @@ function bench() {
 
 it("tells the scheduler anew what there is to say of workers", () => {
   const { at } = bench();
-  at(1_000, { type: "adopt", jobs: 1, refs: refs.slice(0, 1) });
+  at(1_000, { type: "adopt", jobs: 1, found: found.slice(0, 1) });
   const bySlot = new Map([["7_0", [sight]]]);
   const out = at(2_000, { type: "workers", bySlot });
   expect(out.forecast).toEqual({ coming: 0, why: "", never: false });
@@ -46,7 +47,7 @@ it("tells the scheduler anew what there is to say of workers", () => {
 
 it("asks the queue for adopted jobs, and replaces those that are over meanwhile", () => {
   const { at, phases } = bench();
-  const first = at(1_000, { type: "adopt", jobs: 2, refs });
+  const first = at(1_000, { type: "adopt", jobs: 2, found });
   expect([first.poll, first.submit]).toEqual([true, []]);
   const bySlot = new Map([["7_0", [sight]]]);
   const statuses = [runs(refs[0] as (typeof refs)[0])];
@@ -79,7 +80,7 @@ it("goes on as before when nobody waits for that any more", () => {
 
 it("is not left while it is being closed", () => {
   const { at } = bench();
-  at(1_000, { type: "adopt", jobs: 1, refs: refs.slice(0, 1) });
+  at(1_000, { type: "adopt", jobs: 1, found: found.slice(0, 1) });
   at(1_100, { type: "close", requestId: 1, drain: false });
   expect(at(1_200, { type: "detach", requestId: 2 }).replies).toEqual([
     { requestId: 2, type: "failed", code: "CLOSED", message: "the cluster is being closed" },

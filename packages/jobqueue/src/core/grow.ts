@@ -1,34 +1,58 @@
 // Submitting: how many jobs are missing, and what follows when a submission works or does not. A
 // scale request is answered when all that it needed is in the queue.
 import type { JobRef } from "../drivers/driver.js";
+import {
+  forgetPause,
+  inTheWay,
+  isOwn,
+  lacksStandby,
+  nextMark,
+  noteAccepted,
+  ownSlot,
+  retryLater,
+} from "./detached.js";
 import { cancel, drain, fail } from "./job-ends.js";
-import type { Phase, ReconcileEvent } from "./outbox.js";
-import { countSlots, enter, hasPlace, isLive, Slot, type Turn } from "./state.js";
+import type { Phase, ReconcileEvent, Submission } from "./outbox.js";
+import { countSlots, type Detached, enter, hasPlace, isLive, Slot, type Turn } from "./state.js";
 
 /** Asks for what is missing, and lets scale requests wait for it. */
 export function grow(turn: Turn): void {
   const { state } = turn;
-  const { limits, slots } = state;
+  const { limits, slots, detached } = state;
+  if (detached !== null)
+    for (const slot of inTheWay(state, detached)) cancel(turn, slot, "unwanted");
   const live = countSlots(slots, hasPlace);
   const room = limits.queuedJobs - slots.size;
   let missing = Math.min(state.wantedJobs - live, room);
   while (missing > 0 && maySubmit(turn)) {
     const count = Math.min(missing, state.jobsAtOnce);
-    submit(turn, count);
+    const mark = detached === null ? null : nextMark(turn, detached);
+    if (mark === undefined) break;
+    submit(turn, { count, ...(mark && { mark }) });
     missing -= count;
   }
   if (missing <= 0) state.isFull = false;
+  if (missing <= 0 && detached !== null) keepStandby(turn, detached);
   if (state.scaling.size === 0) return;
+  const { kind = "unanswered" } = detached?.obstacle ?? {};
+  const isHeldUp = state.isBroken || state.isFull || kind !== "unanswered";
   const open = new Set<number>();
   for (const { phase, submission } of slots.values())
     if (phase === "submitting") open.add(submission);
   for (const [requestId, waited] of state.scaling) {
     for (const submission of open) waited.add(submission);
     for (const submission of waited) if (!open.has(submission)) waited.delete(submission);
-    if (waited.size > 0 || (missing > 0 && !state.isBroken && !state.isFull)) continue;
+    if (waited.size > 0 || (missing > 0 && !isHeldUp)) continue;
     state.scaling.delete(requestId);
     turn.out.replies.push({ requestId, type: "done" });
   }
+}
+
+function keepStandby(turn: Turn, detached: Detached): void {
+  forgetPause(detached);
+  if (!lacksStandby(turn.state, detached) || !maySubmit(turn)) return;
+  const mark = nextMark(turn, detached, ownSlot(turn.state));
+  if (mark !== undefined) submit(turn, { count: 1, mark, isStandby: true });
 }
 
 function maySubmit({ state, nowMs }: Turn): boolean {
@@ -39,23 +63,26 @@ function maySubmit({ state, nowMs }: Turn): boolean {
   return countSlots(state.slots, ({ phase }) => phase === "submitting") === 0;
 }
 
-function submit(turn: Turn, count: number): void {
+function submit(turn: Turn, jobs: Omit<Submission, "submission">): void {
   const { state, out, nowMs } = turn;
   const submission = state.nextSubmission;
   state.nextSubmission += 1;
-  for (let i = 0; i < count; i++) {
+  for (let i = 0; i < jobs.count; i++) {
     const slot = new Slot(state.nextSlot, submission, nowMs);
+    slot.mark = jobs.mark ?? null;
+    slot.isStandby = jobs.isStandby === true;
     state.nextSlot += 1;
     state.slots.set(slot.id, slot);
     turn.touched.add(slot.id);
   }
-  out.submit.push({ submission, count });
+  out.submit.push({ submission, ...jobs });
 }
 
 export function submitted(turn: Turn, submission: number, refs: readonly JobRef[]): void {
   const { state, nowMs } = turn;
   const open = slotsOf(turn, submission);
   state.jobsAtOnce = Math.min(2 * state.jobsAtOnce, state.limits.arraySize);
+  if (state.detached !== null) noteAccepted(state.detached);
   for (const [i, slot] of open.entries()) {
     slot.ref = refs[i] ?? null;
     slot.namedMs = nowMs;
@@ -77,13 +104,27 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   const { state, out, nowMs } = turn;
   const refused = slotsOf(turn, submission);
   for (const slot of refused) state.slots.delete(slot.id);
-  if (why === "too-many" && makeDoWithFewer(turn, refused.length, message)) return;
   if (why === "busy") {
-    out.log.push({ level: "warn", text: `jobs could not be submitted yet: ${message}` });
-    state.submitAfterMs = nowMs + state.limits.submitBackoffMs;
+    state.doubted = refused[0] ?? null;
     state.doubtMs = nowMs + state.limits.catchUpMs;
     state.straysUntilMs = nowMs + state.limits.strayMs;
     state.pollAtMs = Math.min(state.pollAtMs, state.doubtMs + 1);
+  }
+  // A site allows a user so many jobs at once, or an array so many, and says it only by refusing more. So
+  // half of them are tried, down to one.
+  if (why === "too-many") state.jobsAtOnce = Math.max(1, Math.floor(refused.length / 2));
+  if (why === "too-many" && refused.length > 1) return;
+  const { detached } = state;
+  // Only the user, who is there at the first submission, can do something about a full quota.
+  const isFinal = detached?.isRefusalFinal && (why === "refused" || !detached.coordinates);
+  if (detached !== null && (why === "busy" || !isFinal)) {
+    retryLater(turn, detached, why, message);
+    return;
+  }
+  if (why === "too-many" && makeDoWithFewer(turn, message)) return;
+  if (why === "busy") {
+    out.log.push({ level: "warn", text: `jobs could not be submitted yet: ${message}` });
+    state.submitAfterMs = nowMs + state.limits.submitBackoffMs;
     return;
   }
   // The same request will be refused again.
@@ -98,15 +139,8 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   }
 }
 
-/**
- * A site allows a user so many jobs at once, or an array so many, and says it only by refusing more. So
- * half of them are tried, down to one.
- *
- * @returns false if there is none at all: then something else is wrong with the request
- */
-function makeDoWithFewer({ state, out, nowMs }: Turn, refused: number, message: string): boolean {
-  state.jobsAtOnce = Math.max(1, Math.floor(refused / 2));
-  if (refused > 1) return true;
+/** @returns false if there is no job at all: then something else is wrong with the request */
+function makeDoWithFewer({ state, out, nowMs }: Turn, message: string): boolean {
   const live = countSlots(state.slots, hasPlace);
   if (live === 0) return false;
   state.submitAfterMs = nowMs + state.limits.fullBackoffMs;
@@ -128,9 +162,10 @@ const order: readonly Phase[] = ["submitting", "queued", "starting", "silent", "
 export function shrink(turn: Turn): void {
   const { state } = turn;
   const excess = countSlots(state.slots, hasPlace) - state.wantedJobs;
-  if (excess <= 0) return;
+  if (excess <= 0 || state.detached?.coordinates === false) return;
   const live = [...state.slots.values()].filter((slot) => isLive(slot) && !slot.expiring);
-  for (const slot of live.sort(compare).slice(0, excess)) {
+  const ownLast = (a: Slot, b: Slot) => Number(isOwn(state, a)) - Number(isOwn(state, b));
+  for (const slot of live.sort((a, b) => ownLast(a, b) || compare(a, b)).slice(0, excess)) {
     if (slot.phase === "up") drain(turn, slot, "unwanted");
     else cancel(turn, slot, "unwanted");
   }

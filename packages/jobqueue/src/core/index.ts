@@ -1,17 +1,21 @@
 // The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
 
+export { laterMark } from "./detached.js";
 export { type AdaptRules, adaptDefaults, type ReconcileLimits, reconcileLimits } from "./limits.js";
 export {
+  type AdoptedJob,
   type Forecast,
+  type JobMark,
   type JobReport,
   type Notification,
   newOutbox,
   type ReconcileEvent,
   ReconcileOutbox,
+  type Submission,
   type SubmitFailure,
   type Untaken,
   type WorkerSight,
 } from "./outbox.js";
 export * as view from "./state.js";
-export { newState, type ReconcileState, slotName } from "./state.js";
+export { type DetachedOptions, newState, type ReconcileState, slotName } from "./state.js";
 export { step } from "./step.js";

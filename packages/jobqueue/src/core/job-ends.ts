@@ -1,6 +1,7 @@
 // How jobs come to their end: asked to leave, cancelled, failed; what that means for the next ones, and what
 // is said of it: two hundred that end in the same way are one line. Must not know who asked the queue.
 import { getOrInsert } from "@acme/runtime/values";
+import { isOwn } from "./detached.js";
 import type { ErrorCode } from "./outbox.js";
 import { type Ending, enter, type LeaveReason, type Slot, slotName, type Turn } from "./state.js";
 
@@ -37,7 +38,8 @@ export function fail(turn: Turn, slot: Slot | null, text: string): void {
     out.tail.push({ slot: slot.id, ref });
     state.tails.add(slot.id);
   }
-  if (count < limits.failures) return;
+  // A detached run gives up by rounds, which its coordinators count together.
+  if (count < limits.failures || state.detached !== null) return;
   const when = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
   giveUp(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
 }
@@ -65,6 +67,12 @@ export const nameOf = ({ ref }: Slot): string => (ref === null ? "?" : slotName(
 /** Ends a job for good. What is not submitted yet is cancelled as soon as it has a name. */
 export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const { state, out, nowMs } = turn;
+  const isInGoodOrder =
+    state.closing !== null || (slot.phase === "draining" && reason !== "failed");
+  if (isInGoodOrder && isOwn(state, slot)) {
+    leaveToItself(turn, slot);
+    return;
+  }
   slot.leaving = reason;
   turn.touched.add(slot.id);
   if (slot.ref === null) return;
@@ -72,6 +80,13 @@ export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
   slot.deadlineMs = nowMs + state.limits.cancelMs;
   out.cancel.push(slot.ref);
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+}
+
+/** The coordinator's job ends when the coordinator does, which may have a container to finish. */
+function leaveToItself({ state }: Turn, slot: Slot): void {
+  state.slots.delete(slot.id);
+  state.others = [...state.others, nameOf(slot)];
+  if (state.detached !== null) state.detached.keepsStandby = false;
 }
 
 /** Lets the workers of a job finish and hand over what they hold; then the job ends by itself. */

@@ -42,6 +42,16 @@ export const reconcileLimits = {
   strayMs: 600_000,
   /** Until another job is tried where the batch system takes no more of this user. */
   fullBackoffMs: 30_000,
+  /**
+   * Of a detached run: how long after a job that made no progress its replacement may be submitted, by round.
+   * After the last round none is.
+   */
+  roundPausesMs: [0, 15_000, 60_000, 240_000, 960_000] as readonly number[],
+  /** While each waiting task has a job in the queue, a job needs time for so many average tasks to begin one. */
+  safeTasks: 3,
+  /** Of a detached run: between two attempts to submit, at most; if they are refused outright, longer. */
+  retryPauseMaxMs: 120_000,
+  refusedPauseMaxMs: 600_000,
   /** Elements of one array. */
   arraySize: 1_000,
   /** Jobs of ours that may be in the queue at once. */

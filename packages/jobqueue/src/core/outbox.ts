@@ -1,5 +1,6 @@
 // All that can happen to a cluster of jobs. Every one is plain data; nothing else changes state.
 // Must not know where an event comes from.
+import type { JobDemand } from "@acme/client";
 import type { BatchOutcome, JobRef, JobStatus } from "../drivers/driver.js";
 import type { AdaptRules } from "./limits.js";
 
@@ -7,6 +8,32 @@ export type RequestId = number;
 
 /** It may work in a moment, with fewer jobs, or never. */
 export type SubmitFailure = "busy" | "too-many" | "refused";
+
+/** What a detached run knew when it submitted a job. */
+export interface JobMark {
+  /** How many jobs in a row came before it without progress. */
+  readonly round: number;
+  /** How many calls had ended. */
+  readonly endedCalls: number;
+  readonly atMs: number;
+}
+
+/** A job that was submitted by another process. */
+export interface AdoptedJob {
+  readonly ref: JobRef;
+  readonly mark?: JobMark | undefined;
+  /** It waits for the end of the job that this process runs in. */
+  readonly isStandby?: boolean | undefined;
+}
+
+/** Jobs to be submitted by one command. */
+export interface Submission {
+  readonly submission: number;
+  readonly count: number;
+  /** Only in a detached run. */
+  readonly mark?: JobMark | undefined;
+  readonly isStandby?: boolean | undefined;
+}
 
 export type ReconcileEvent =
   /** So many jobs are wanted; answered when they are submitted. */
@@ -45,7 +72,9 @@ export type ReconcileEvent =
   /** A job has our mark and is no workers'. */
   | { type: "other-job"; name: string }
   /** These jobs were there before us, and so many are wanted. */
-  | { type: "adopt"; jobs: number; refs: readonly JobRef[] }
+  | { type: "adopt"; jobs: number; found: readonly AdoptedJob[] }
+  /** So many calls of a detached run have ended. */
+  | { type: "progress"; endedCalls: number }
   /** Answered when nothing is under way, so that another process can take over. */
   | { type: "detach"; requestId: RequestId }
   | { type: "close"; requestId: RequestId; drain: boolean };
@@ -85,7 +114,7 @@ export interface Forecast {
 }
 
 export class ReconcileOutbox {
-  submit: { submission: number; count: number }[] = [];
+  submit: Submission[] = [];
   cancel: JobRef[] = [];
   retire: Retire[] = [];
   /** Asks for the end of a job's own output, for the error. */
@@ -97,6 +126,8 @@ export class ReconcileOutbox {
   whoGoes: number | null = null;
   /** Null: nothing new. */
   forecast: Forecast | null = null;
+  /** Of a detached run; null: nothing new. */
+  demand: JobDemand | null = null;
   replies: Reply[] = [];
   /** Jobs whose story has gone on, for who listens. */
   changed: JobReport[] = [];

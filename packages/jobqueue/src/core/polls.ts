@@ -1,9 +1,10 @@
 // What the batch system says, and when to ask it again: often while something is about to happen,
 // seldom when all is well, ever more seldom while it does not answer.
 import type { JobRef, JobStatus } from "../drivers/driver.js";
+import { noteAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";
 import type { ReconcileEvent } from "./outbox.js";
-import { enter, isFinishing, Slot, slotName, someSlot, type Turn } from "./state.js";
+import { enter, isUnsettled, Slot, slotName, someSlot, type Turn } from "./state.js";
 import { statusChanged, vanished } from "./watch.js";
 
 type Polled = Extract<ReconcileEvent, { type: "polled" }>;
@@ -51,7 +52,8 @@ export function planPoll(turn: Turn): void {
   const { state, out, nowMs } = turn;
   const { slots } = state;
   if (state.pollUnderWay) return;
-  if (state.doubtMs === null && !someSlot(slots, ({ ref }) => ref !== null)) {
+  const mayGetOthers = state.detached?.obstacle != null;
+  if (state.doubtMs === null && !mayGetOthers && !someSlot(slots, ({ ref }) => ref !== null)) {
     state.pollAtMs = Number.POSITIVE_INFINITY;
     return;
   }
@@ -72,19 +74,19 @@ function pauseMs({ state }: Turn): number {
   }
   // Somebody waits for the end of it.
   if (state.closing !== null) return limits.pollSoonMs;
-  const isUnsettled =
-    doubtMs !== null ||
-    someSlot(slots, (slot) => slot.phase !== "up" && slot.ref !== null && !isFinishing(slot));
-  return isUnsettled ? limits.pollWaitingMs : limits.pollSteadyMs;
+  const isBusy =
+    doubtMs !== null || someSlot(slots, (slot) => slot.ref !== null && isUnsettled(slot));
+  return isBusy ? limits.pollWaitingMs : limits.pollSteadyMs;
 }
 
 /**
  * Jobs with our mark that nobody here knows: the command that submitted them got no answer in time. They
- * count as those that were asked for; if others were submitted meanwhile, the last ones go.
+ * count as those that were asked for; if others were submitted meanwhile, the last ones go. In a detached
+ * run they may also come from its background process, at any time.
  */
 function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
   const { state, out, nowMs } = turn;
-  if (nowMs > state.straysUntilMs || state.tag === null) return;
+  if ((nowMs > state.straysUntilMs && state.detached === null) || state.tag === null) return;
   // They may be those of a command that is still under way.
   if (someSlot(state.slots, ({ phase }) => phase === "submitting")) return;
   const known = new Set(state.others);
@@ -96,11 +98,15 @@ function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
   if (strays.length === 0) return;
   for (const status of strays) {
     const slot = take(turn, status.ref);
+    slot.mark = state.doubted?.mark ?? null;
+    slot.isStandby = state.doubted?.isStandby === true;
     statusChanged(turn, slot, status);
     if (state.closing !== null) cancel(turn, slot, "unwanted");
   }
   state.nextSubmission += 1;
-  const text = `${strays.length} jobs are in the queue although submitting them seemed to fail`;
+  state.doubted = null;
+  if (state.detached !== null) noteAccepted(state.detached);
+  const text = `${strays.length} jobs are in the queue although this process saw none submitted`;
   out.log.push({ level: "info", text });
 }
 

@@ -1,9 +1,11 @@
 // All that is known of one group of equal jobs. Plain data; read from outside through view.ts.
 // Must not know commands, processes or the clock.
+import type { SubmitObstacle } from "@acme/client";
 import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { type AdaptRules, type ReconcileLimits, reconcileLimits } from "./limits.js";
 import type {
   Forecast,
+  JobMark,
   JobReport,
   Phase,
   ReconcileOutbox,
@@ -24,7 +26,33 @@ export interface Waiter {
   readonly deadlineMs: number;
 }
 
+/** The place of this process in a detached run. */
+export interface DetachedOptions {
+  /** False: it only submits what is missing, and knows nothing of workers. */
+  readonly coordinates: boolean;
+  /** Name of the job that it runs in. */
+  readonly ownJob: string | null;
+  /** This cluster has the job that waits for the end of that one. */
+  keepsStandby: boolean;
+  /** No job of this size was ever accepted, and it is known that this machine may submit. */
+  isRefusalFinal: boolean;
+  endedCalls: number;
+  /** The latest mark among the jobs that are over, and how that job ended. */
+  spent: JobMark | null;
+  lastEnd: string;
+}
+
+export interface Detached extends DetachedOptions {
+  obstacle: SubmitObstacle | null;
+  /** Submissions in a row that failed in the same way. */
+  refusals: number;
+  /** The demand that was last told, as JSON. */
+  told: string;
+}
+
 export class ReconcileState {
+  /** Null unless its jobs belong to a detached run. */
+  readonly detached: Detached | null;
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
   readonly processes: number;
@@ -56,6 +84,8 @@ export class ReconcileState {
    * there is none.
    */
   doubtMs: number | null = null;
+  /** What jobs of such a submission were meant to be. */
+  doubted: Pick<Slot, "mark" | "isStandby"> | null = null;
   /** Jobs of such a submission may turn up until then. */
   straysUntilMs = Number.NEGATIVE_INFINITY;
   /** Recent ones, the newest last. */
@@ -91,6 +121,8 @@ export class ReconcileState {
     this.others = options.others ?? [];
     this.walltimeMs = options.walltimeMs ?? null;
     this.jobsAtOnce = this.limits.arraySize;
+    const { detached } = options;
+    this.detached = detached ? { ...detached, obstacle: null, refusals: 0, told: "" } : null;
   }
 }
 
@@ -104,6 +136,7 @@ export interface ReconcileOptions {
   others?: readonly string[];
   walltimeMs?: number | null;
   limits?: Partial<ReconcileLimits>;
+  detached?: DetachedOptions | undefined;
 }
 
 export const pastJobs = 200;
@@ -143,6 +176,10 @@ export class Slot {
   hasWork = false;
   /** The batch system takes its place away, and will start it again. */
   isPreempted = false;
+  /** Only in a detached run. */
+  mark: JobMark | null = null;
+  /** It waits for the end of the coordinator's job, and is not among those that are wanted. */
+  isStandby = false;
   /** When what it is doing has to be over. */
   deadlineMs = Number.POSITIVE_INFINITY;
 
@@ -165,7 +202,10 @@ export function enter(slot: Slot, phase: Phase, nowMs: number): void {
 
 /** Counts towards what is wanted. */
 export const isLive = (slot: Slot): boolean =>
-  slot.leaving === null && slot.phase !== "draining" && slot.phase !== "cancelling";
+  slot.leaving === null &&
+  !slot.isStandby &&
+  slot.phase !== "draining" &&
+  slot.phase !== "cancelling";
 
 /** Its workers end what they have begun, since there is no time for more; that may take long. */
 export const isFinishing = (slot: Slot): boolean =>
@@ -230,8 +270,12 @@ export const mayHaveStrays = ({ straysUntilMs }: ReconcileState, nowMs: number):
 /** Somebody waits for workers, or some are about to come or to go. */
 export function isExpecting(state: ReconcileState): boolean {
   if (state.waiters.length > 0) return true;
-  return someSlot(state.slots, (slot) => slot.phase !== "up" && !isFinishing(slot));
+  return someSlot(state.slots, isUnsettled);
 }
+
+/** It is about to change, so it is worth looking at often. */
+export const isUnsettled = (slot: Slot): boolean =>
+  slot.phase !== "up" && !isFinishing(slot) && !(slot.isStandby && slot.phase === "queued");
 
 /** Some workers end what they have begun, and can be replaced when they have. */
 export const isAnyFinishing = (state: ReconcileState): boolean =>
@@ -243,6 +287,8 @@ export interface Adapting {
   askAtMs: number;
   /** What it wished lately, in jobs, the newest last. */
   wishes: number[];
+  /** Its last wish before the bounds were applied. */
+  unbounded: number;
   grewMs: number;
   /** Since then fewer jobs are wished for than there are, and at most so many. */
   surplus: { sinceMs: number; most: number } | null;

@@ -2,11 +2,11 @@
 // there is, once per batch of events. It decides; commands and rpcs are the shell's.
 
 import { assertNever } from "@acme/protocol";
-import type { JobRef } from "../drivers/driver.js";
 import { askWish, beginAdapting, whoGoes, wished } from "./adapt.js";
+import { tellDemand } from "./detached.js";
 import { grow, shrink, submitFailed, submitted } from "./grow.js";
 import { cancel, drain, sayEnds, tailed } from "./job-ends.js";
-import type { Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
+import type { AdoptedJob, Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
 import { planPoll, polled, pollFailed, take } from "./polls.js";
 import { type ReconcileState, reportOf, type Turn, want } from "./state.js";
 import { answerWaiters, forgetRequest, tellForecast } from "./waiters.js";
@@ -27,6 +27,7 @@ export function step(
     shrink(turn);
     grow(turn);
   }
+  if (state.detached !== null && state.closing === null) tellDemand(turn, state.detached);
   answerWaiters(turn);
   // Looking at every job for it is worth while only after a change.
   if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
@@ -101,7 +102,10 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       turn.state.others = [...turn.state.others, event.name];
       return;
     case "adopt":
-      adopt(turn, event.jobs, event.refs);
+      adopt(turn, event.jobs, event.found);
+      return;
+    case "progress":
+      if (turn.state.detached !== null) turn.state.detached.endedCalls = event.endedCalls;
       return;
     case "detach":
       beginDetaching(turn, event.requestId);
@@ -120,6 +124,8 @@ function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
   for (const { deadlineMs } of state.waiters) next = Math.min(next, deadlineMs);
   if (state.adapting !== null) next = Math.min(next, state.adapting.askAtMs);
   if (state.submitAfterMs > nowMs) next = Math.min(next, state.submitAfterMs);
+  const retryAtMs = state.detached?.obstacle?.retryAtMs ?? 0;
+  if (retryAtMs > nowMs) next = Math.min(next, retryAtMs);
   return Number.isFinite(next) ? Math.max(next, nowMs) : null;
 }
 
@@ -156,10 +162,12 @@ function endClosing({ state, out }: Turn): void {
   out.finished = true;
 }
 
-function adopt(turn: Turn, jobs: number, refs: readonly JobRef[]): void {
+function adopt(turn: Turn, jobs: number, found: readonly AdoptedJob[]): void {
   const { state, nowMs } = turn;
   state.wantedJobs = jobs;
-  for (const ref of refs) take(turn, ref);
+  for (const { ref, mark = null, isStandby = false } of found) {
+    Object.assign(take(turn, ref), { mark, isStandby });
+  }
   state.nextSubmission += 1;
   // What the queue says of them is needed before anything is decided.
   state.pollAtMs = nowMs;

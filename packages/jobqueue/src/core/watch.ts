@@ -3,6 +3,7 @@
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
+import { hasJobForEachTask, noteSpent } from "./detached.js";
 import { cancel, drain, fail, nameOf, noteEnd } from "./job-ends.js";
 import type { JobReport, WorkerSight } from "./outbox.js";
 import {
@@ -17,7 +18,9 @@ import {
 } from "./state.js";
 
 export function watchSlots(turn: Turn): void {
+  const seesWorkers = turn.state.detached?.coordinates !== false;
   for (const slot of turn.state.slots.values()) {
+    if (!seesWorkers) slot.deadlineMs = Number.POSITIVE_INFINITY;
     if (turn.nowMs >= slot.deadlineMs) overdue(turn, slot);
   }
 }
@@ -113,6 +116,7 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
   if (status.isHopeless) hopeless(turn, slot);
   const hasChanged = before?.word !== status.word || before.reason !== status.reason;
   if (hasChanged) turn.touched.add(slot.id);
+  if (status.state === "running") slot.isStandby = false;
   if (status.state === "running" && slot.phase === "queued") {
     enter(slot, slot.workers.length > 0 ? "up" : "starting", turn.nowMs);
     slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
@@ -183,6 +187,7 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   state.past.push(report);
   if (state.past.length > pastJobs) state.past.shift();
   if (state.closing !== null) return;
+  noteSpent(turn, slot, `job ${nameOf(slot)} ended: ${story(slot, outcome)}`);
   // Workers also leave on the signal that announces the limit; their job then looks completed.
   const isCutOff = outcome === "timeout" || (slot.leaving === "expired" && slot.hasWork);
   if (isCutOff && (slot.leaving ?? "expired") === "expired") {
@@ -280,6 +285,8 @@ export function replaceExpiring(turn: Turn): void {
   const { state, nowMs } = turn;
   const { limits } = state;
   if (state.closing !== null || state.detaching !== null) return;
+  // A task that is cut off loses its work, and may have to wait in the queue again.
+  const margin = hasJobForEachTask(state) ? limits.safeTasks : 1;
   for (const slot of state.slots.values()) {
     if (slot.status?.state === "ending") {
       // Whatever ends it, another one can be on its way, unless it may come back itself.
@@ -292,7 +299,7 @@ export function replaceExpiring(turn: Turn): void {
     const { endMs = null, startMs = null } = slot.status ?? {};
     const isUp = isLive(slot) && slot.phase === "up";
     if (endMs === null || !(isUp || isFinishing(slot))) continue;
-    const leads = leadsOf(turn, endMs - (startMs ?? endMs));
+    const leads = leadsOf(turn, endMs - (startMs ?? endMs), margin);
     if ((slot.isDone || nowMs >= endMs - leads.replaceMs) && !slot.expiring) {
       slot.expiring = true;
       turn.touched.add(slot.id);
@@ -318,12 +325,12 @@ interface Leads {
   readonly taskMs: number;
 }
 
-function leadsOf(turn: Turn, totalMs: number): Leads {
+function leadsOf(turn: Turn, totalMs: number, margin: number): Leads {
   const { limits, nextTaskMs } = turn.state;
   // Of a very short job the leads may not be all.
   const replaceMs = Math.min(limits.replaceLeadMs, totalMs / 2);
   const drainMs = Math.min(limits.drainLeadMs, totalMs / 3);
-  if (nextTaskMs < totalMs - drainMs) return { replaceMs, drainMs, taskMs: nextTaskMs };
+  if (nextTaskMs < totalMs - drainMs) return { replaceMs, drainMs, taskMs: margin * nextTaskMs };
   // What takes longer than any job may run is tried all the same.
   warnOfLength(turn, totalMs);
   return { replaceMs, drainMs, taskMs: 0 };

@@ -1,36 +1,80 @@
-// The jobs that a detached run has submitted, a file per submission in its private folder: several
-// machines write there, and appending to one file is not safe on NFS.
+// What a detached run records of its clusters and jobs in its private folder. Each submission has a file of its
+// own: several machines write there, and appending to one file is not safe on NFS.
+import { randomUUID } from "node:crypto";
 import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { slotName } from "../core/index.js";
+import type { KeptCluster } from "@acme/client";
+import type { JobQueueOptions } from "../cluster-options.js";
+import { type JobMark, slotName } from "../core/index.js";
 import type { JobRef } from "../drivers/driver.js";
-import type { JobWatch } from "../shell/watchdog.js";
 
+/** Version 0.2.0 has written only `ref` and `tag`. */
 export interface RecordedJob {
   readonly ref: JobRef;
   /** What marks it in the queue. */
   readonly tag: string;
+  readonly mark?: JobMark | undefined;
+  readonly mayCoordinate?: boolean | undefined;
+  /** The job whose end it waits for. */
+  readonly after?: string | undefined;
+  /** It was submitted on a compute node. */
+  readonly isFromJob?: boolean | undefined;
 }
 
-/** In place of a watchdog: these jobs are to outlive the process that submits them. */
-export function recordingWatch(folder: string, tag: string): JobWatch {
-  const nothing = () => {};
-  const submitted = (refs: readonly JobRef[]) => {
-    if (refs[0] === undefined) return;
-    const path = join(folder, `jobs-${slotName(refs[0])}`);
-    writeFileSync(path, JSON.stringify(refs.map((ref) => ({ ref, tag }))));
-    renameSync(path, `${path}.json`);
-  };
-  return { submitted, submitting: nothing, detach: nothing, dismiss: nothing, takeOver: nothing };
+/** @param facts - what the jobs of one submission have in common */
+export function recordJobs(
+  folder: string,
+  refs: readonly JobRef[],
+  facts: Omit<RecordedJob, "ref">,
+): void {
+  if (refs[0] === undefined) return;
+  const jobs = refs.map((ref) => ({ ref, ...facts }));
+  write(folder, `jobs-${slotName(refs[0])}`, jobs);
 }
 
 /** None once the run has ended and its folder is gone. */
-export function recordedJobs(folder: string): RecordedJob[] {
+export const recordedJobs = (folder: string): RecordedJob[] => readAll(folder, "jobs-");
+
+/** So that nobody takes these jobs for ones that the user has cancelled. */
+export function recordCancelled(folder: string, refs: readonly JobRef[]): void {
+  if (refs[0] !== undefined) write(folder, `cancelled-${slotName(refs[0])}`, refs.map(slotName));
+}
+
+export const cancelledByRun = (folder: string): string[] => readAll(folder, "cancelled-");
+
+/** Every later process starts the cluster from these, and so submits the same jobs without asking the site. */
+export function recordOptions({ folder, name }: KeptCluster, options: JobQueueOptions): void {
+  const { scheduler: _, ...plain } = options;
+  write(folder, `cluster-${name}`, plain);
+}
+
+/** Undefined if the cluster was never started. */
+export function recordedOptions({ folder, name }: KeptCluster): JobQueueOptions | undefined {
+  return unlessGone(() => read(join(folder, `cluster-${name}.json`)));
+}
+
+function write(folder: string, name: string, value: unknown): void {
+  const temporary = join(folder, `.${randomUUID()}.tmp`);
+  unlessGone(() => {
+    writeFileSync(temporary, JSON.stringify(value));
+    renameSync(temporary, join(folder, `${name}.json`));
+  });
+}
+
+const read = <T>(path: string): T => JSON.parse(readFileSync(path, "utf8"));
+
+function readAll<T>(folder: string, prefix: string): T[] {
+  const isRecord = (name: string) => name.startsWith(prefix) && name.endsWith(".json");
+  const names = unlessGone(() => readdirSync(folder).filter(isRecord)) ?? [];
+  return names.flatMap((name) => unlessGone(() => read<T[]>(join(folder, name))) ?? []);
+}
+
+/** The folder is removed when the run ends, which another process may do at any time. */
+function unlessGone<T>(use: () => T): T | undefined {
   try {
-    const files = readdirSync(folder).filter((name) => /^jobs-.*\.json$/.test(name));
-    return files.flatMap((name) => JSON.parse(readFileSync(join(folder, name), "utf8")));
+    return use();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
   }
 }

@@ -1,91 +1,133 @@
-// The batch system as a detached run sees it: submits its coordinators, lists all its jobs, and cancels
+// The batch system as a detached run sees it: lists all its jobs, submits those that are missing, and cancels
 // them. When that is done is decided by the client package.
 import { setTimeout as sleep } from "node:timers/promises";
-import type { KeptCluster, RunJob, RunJobs } from "@acme/client";
-import { shellQuote } from "@acme/runtime/text";
+import type { CandidateJob, JobKeeper, KeptCluster, RunJob, RunJobs } from "@acme/client";
 import { definedOnly } from "@acme/runtime/values";
 import { slotName } from "../core/index.js";
-import type { BatchSystem, JobRef } from "../drivers/driver.js";
+import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
 import { JobClusterError, SubmitError } from "../errors.js";
+import { limitReached } from "../jobs-of-map.js";
 import { schedulerJobOptions } from "../scheduler/scheduler-command.js";
 import { Commands } from "../shell/commands.js";
+import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { localDriver, siteDriver } from "../shell/local-driver.js";
 import { QueuePoll } from "../shell/queue-poll.js";
-import { recordedJobs, recordingWatch } from "./job-records.js";
+import { candidateTag, type RunRecords, runJobOf } from "./found-jobs.js";
+import {
+  cancelledByRun,
+  type RecordedJob,
+  recordCancelled,
+  recordedJobs,
+  recordedOptions,
+  recordJobs,
+} from "./job-records.js";
+import { type KeptSystem, startRecorded } from "./kept-cluster.js";
+import { launcherCommand } from "./kept-parts.js";
 
 export class BatchRunJobs implements RunJobs {
-  readonly hasSuccessors: boolean;
-  readonly #system: BatchSystem;
+  readonly mayCoordinate: boolean;
+  readonly #system: KeptSystem;
   readonly #run: KeptCluster;
-  /** Differs from the workers' tag, so that a coordinator is not taken for a stray worker job. */
-  readonly #tag: string;
   readonly #commands = new Commands();
   /** Remembered, since the records go when the run ends, and its last job a moment later. */
-  readonly #known = new Map<string, { readonly ref: JobRef; readonly tag: string }>();
+  readonly #known = new Map<string, RecordedJob>();
 
-  constructor(system: BatchSystem, run: KeptCluster) {
-    this.hasSuccessors = drivers[system].after !== undefined;
+  constructor(system: KeptSystem, run: KeptCluster) {
+    this.mayCoordinate = drivers[system].after !== undefined;
     this.#system = system;
     this.#run = run;
-    this.#tag = `acme-coordinator:${run.name}`;
   }
 
-  async submit({ argv, log, wish, after }: Parameters<RunJobs["submit"]>[0]): Promise<string> {
-    const found = await localDriver(drivers[this.#system], this.#commands);
+  async submitCandidate(wish: CandidateJob): Promise<string> {
+    const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = wish;
     const { jobOf } = await import("../start-parts.js");
-    const { partition, walltime, account, jobOptions } = wish;
     const queue = partition === "auto" ? undefined : partition;
-    const own = { in: "job", jobName: "acme-coordinator", logDirectory: false } as const;
+    const own = { in: "job", jobName: "acme-coordinator", memory } as const;
     const options = schedulerJobOptions(definedOnly({ queue, walltime, account }), own);
     const { job } = jobOf(this.#system, options, this.#run.name);
-    const driver = siteDriver(found, job);
-    const first = after && { jobId: after.replace(/_\d+$/, ""), index: null };
-    const waits = first ? [driver.after?.(first) ?? ""] : [];
-    const directives = [...job.directives, ...[jobOptions ?? []].flat(), ...waits];
+    const driver = siteDriver(await this.#driver(), job);
+    const directives = [...job.directives, ...[jobOptions ?? []].flat()];
     const small = { ...job, jobMemory: null, directives, epilogue: [] };
-    const words = [job.nodePath, ...argv].map(shellQuote).join(" ");
-    const workerCommand = `${words} "${driver.slotExpression}" >>${shellQuote(log)} 2>&1`;
-    const script = driver.script(small, { tag: this.#tag, workerCommand });
+    const tag = candidateTag(this.#run.name);
+    const workerCommand = launcherCommand(launcher, job, driver);
+    const script = driver.script(small, { tag, workerCommand });
     const printed = await this.#commands.run(driver.submit(script, 1, small)).catch((error) => {
       throw new SubmitError((error as Error).message, script, error);
     });
     const refs = driver.parseSubmit(printed, 1);
-    recordingWatch(this.#run.folder, this.#tag).submitted(refs);
+    recordJobs(this.#run.folder, refs, {
+      tag,
+      mark: { round: 0, endedCalls: 0, atMs: Date.now() },
+    });
     return slotName(refs[0] as JobRef);
   }
 
-  async list(): Promise<(RunJob & { readonly ref: JobRef })[]> {
-    for (const job of recordedJobs(this.#run.folder)) this.#known.set(slotName(job.ref), job);
-    const driver = await localDriver(drivers[this.#system], this.#commands);
+  async replenish(name: string, jobs: number, keeper: JobKeeper): Promise<void> {
+    const kept = { name, folder: this.#run.folder, keeper };
+    const options = recordedOptions(kept);
+    if (options === undefined) return;
+    const nWorkers = jobs * (options.processes ?? 1);
+    const cluster = await startRecorded(this.#system, kept, { ...options, nWorkers });
+    await cluster.close();
+  }
+
+  async list(): Promise<RunJob[]> {
+    return (await this.#ask()).map(({ job }) => job);
+  }
+
+  async #ask(): Promise<{ readonly job: RunJob; readonly status: JobStatus }[]> {
+    const { name: run, folder } = this.#run;
+    for (const job of recordedJobs(folder)) this.#known.set(slotName(job.ref), job);
     const refs = [...this.#known.values()].map(({ ref }) => ref);
-    const statuses = await new QueuePoll(driver, this.#commands).ask(refs);
-    return statuses.flatMap(({ ref, comment, state, word, reason, isHopeless }) => {
-      const name = slotName(ref);
-      // A job has only its mark if the coordinator was killed while submitting it.
-      const tag = this.#known.get(name)?.tag ?? comment;
-      if (!tag.includes(this.#run.name)) return [];
-      const text = reason === "" ? word : `${word} (${reason})`;
-      const [isOver, isWaiting] = [state === "ended", state === "pending" || state === "held"];
-      return { name, ref, isCoordinator: tag === this.#tag, isOver, isWaiting, isHopeless, text };
+    const statuses = await new QueuePoll(await this.#driver(), this.#commands).ask(refs);
+    const records: RunRecords = {
+      run,
+      jobs: this.#known,
+      cancelled: new Set(cancelledByRun(folder)),
+    };
+    return statuses.flatMap((status) => {
+      const job = runJobOf(status, records);
+      return job === undefined ? [] : { job, status };
     });
   }
 
   async cancel(which: (job: RunJob) => boolean): Promise<void> {
-    const driver = await localDriver(drivers[this.#system], this.#commands);
+    const driver = await this.#driver();
     const untilMs = performance.now() + shellLimits.closeMs;
-    for (; ; await sleep(shellLimits.schedulerPollMs)) {
-      const left = (await this.list()).filter((job) => !job.isOver && which(job));
+    for (; ; await sleep(shellLimits.commandSpacingMs)) {
+      const left = (await this.#ask()).filter(({ job }) => job.state !== "ended" && which(job));
       if (left.length === 0) return;
       if (performance.now() > untilMs) {
-        const names = left.map(({ name }) => name).join(", ");
+        const names = left.map(({ job }) => job.name).join(", ");
         throw new JobClusterError(`jobs ${names} were cancelled, but are still in the queue`);
       }
+      const refs = left.map(({ status }) => status.ref);
+      recordCancelled(this.#run.folder, refs);
       // Whether it worked is seen in the queue.
-      for (const command of driver.cancel(left.map(({ ref }) => ref))) {
-        await this.#commands.run(command).catch(() => {});
-      }
+      for (const command of driver.cancel(refs)) await this.#commands.run(command).catch(() => {});
+      if (left.some(({ job }) => job.state === "running")) await sleep(shellLimits.schedulerPollMs);
     }
   }
+
+  async killedForMemory(name: string): Promise<string | undefined> {
+    const status = (await this.#ask()).find(({ job }) => job.name === name)?.status;
+    const { ref, tag } = this.#known.get(name) ?? {};
+    const cluster = tag?.split(":")[1] ?? "";
+    const options = recordedOptions({ ...this.#run, name: cluster });
+    if (ref === undefined || options === undefined) return undefined;
+    const { jobOf } = await import("../start-parts.js");
+    const { job } = jobOf(this.#system, options, cluster);
+    const log = siteDriver(await this.#driver(), job).logFile(job, ref);
+    const output = await readTail(log, shellLimits.tailBytes);
+    const outcome = status?.outcome ?? null;
+    const end = { outcome, ...(outcome === "timeout" && { isExpired: true as const }) };
+    return limitReached(end, output, false) === "memory" ? cluster : undefined;
+  }
+
+  #driver() {
+    return localDriver(drivers[this.#system], this.#commands);
+  }
 }
+

@@ -37,6 +37,8 @@ export interface Command {
   readonly forgives?: RegExp | undefined;
   /** Where the jobs go that inherit its environment; undefined: it starts none. */
   readonly submitsTo?: "queue" | "this-machine" | undefined;
+  /** Called when its turn has come; it does not run if this throws. */
+  readonly onStart?: (() => void) | undefined;
   /** What follows from a failure that will not pass by itself, given all that the command printed. */
   readonly onRefusal?: ((complaint: string) => AfterRefusal) | undefined;
 }

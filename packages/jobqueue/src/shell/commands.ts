@@ -35,6 +35,7 @@ export class Commands implements CommandRunner {
   async run(command: Command, timeoutMs: number = shellLimits.commandTimeoutMs): Promise<string> {
     await this.#turn();
     try {
+      command.onStart?.();
       const output = await execute(command, timeoutMs);
       this.#spacingMs = shellLimits.commandSpacingMs;
       return output;

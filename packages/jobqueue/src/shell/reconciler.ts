@@ -4,9 +4,10 @@
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
-import type { Adopted } from "../cluster-parts.js";
+import type { KeptParts } from "../cluster-parts.js";
 import {
   type AdaptRules,
+  type AdoptedJob,
   type JobReport,
   type Notification,
   newOutbox,
@@ -15,6 +16,7 @@ import {
   type ReconcileLimits,
   type ReconcileOutbox,
   type ReconcileState,
+  type Submission,
   type SubmitFailure,
   slotName,
   step,
@@ -51,6 +53,7 @@ export interface ReconcilerOptions {
   readonly commands: CommandRunner;
   readonly feed: WorkerFeed;
   readonly watchdog: JobWatch;
+  readonly kept?: KeptParts | undefined;
   readonly limits: Partial<ReconcileLimits>;
   readonly onChanged: (report: JobReport) => void;
   readonly onNotification: (notification: Notification) => void;
@@ -86,16 +89,20 @@ export class Reconciler {
     this.#options = options;
     this.#poll = new QueuePoll(options.driver, options.commands);
     const { processes, requeue: requeues, walltimeMs } = options.job;
-    const { tag, others, limits } = options;
+    const { tag, others, limits, kept } = options;
     const shape = { processes, pythonProcesses: expectedPython(options.job)?.workers };
-    this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits });
+    const detached = kept?.detached;
+    this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits, detached });
     const { name: cluster, job, feed } = options;
     const jobs = () => view.jobs(this.#state);
     this.#reporter = new JobReporter(feed, { cluster, jobName: job.jobName, jobs });
     this.#loop = new TurnLoop({
       step: (events, now) => {
         const out = newOutbox();
-        step(this.#state, events, now, out);
+        const endedCalls = kept?.keeper.endedCalls();
+        const progress =
+          endedCalls === undefined ? [] : [{ type: "progress", endedCalls } as const];
+        step(this.#state, [...progress, ...events], now, out);
         return out;
       },
       act: (out) => this.#act(out),
@@ -143,9 +150,9 @@ export class Reconciler {
     if (!this.#stopped) this.#loop.post({ type: "adapt", rules });
   }
 
-  /** Takes jobs over that another process has left. */
-  adopt({ wantedJobs: jobs, refs }: Adopted): void {
-    this.#loop.post({ type: "adopt", jobs, refs });
+  /** Takes jobs over that another process has left. @param jobs - how many are wanted; default: those there are */
+  adopt(found: readonly AdoptedJob[], jobs = found.filter((job) => !job.isStandby).length): void {
+    this.#loop.post({ type: "adopt", jobs, found });
   }
 
   /** It has our mark and is no workers'. */
@@ -165,7 +172,9 @@ export class Reconciler {
   }
 
   #act(out: ReconcileOutbox): void {
-    for (const { submission, count } of out.submit) void this.#submit(submission, count);
+    const { kept, name } = this.#options;
+    if (out.demand !== null) kept?.keeper.onDemand(name, out.demand);
+    for (const jobs of out.submit) void this.#submit(jobs);
     if (out.cancel.length > 0) void this.#cancel(out.cancel);
     for (const untaken of new Set(out.retire.map((one) => one.untaken))) {
       const together = out.retire.filter((one) => one.untaken === untaken);
@@ -184,13 +193,21 @@ export class Reconciler {
     this.#lookSoon();
   }
 
-  async #submit(submission: number, count: number): Promise<void> {
-    const { driver, job, commands, script, watchdog } = this.#options;
+  async #submit(jobs: Submission): Promise<void> {
+    const { driver, job, commands, watchdog, kept } = this.#options;
+    const { submission, count, isStandby } = jobs;
+    const script = (isStandby && kept?.standbyScript) || this.#options.script;
+    // Commands wait for their turn, and the run may have ended or changed hands by then.
+    const onStart = () => {
+      kept?.keeper.exitIfDisplaced();
+      if (kept?.keeper.maySubmit() === false) throw new ClusterClosedError("the run is ending");
+    };
     watchdog.submitting();
     try {
-      const stdout = await commands.run(driver.submit(script, count, job));
+      const stdout = await commands.run({ ...driver.submit(script, count, job), onStart });
       const refs = driver.parseSubmit(stdout, count);
       watchdog.submitted(refs);
+      kept?.submitted(refs, jobs);
       this.#loop.post({ type: "submitted", submission, refs });
     } catch (error) {
       const why = failureOf(error);
@@ -204,10 +221,14 @@ export class Reconciler {
 
   /** A failure shows when the jobs are still there at their deadline, and is mended then. */
   async #cancel(refs: readonly JobRef[]): Promise<void> {
-    const { driver, commands, onLog } = this.#options;
+    const { driver, commands, onLog, kept } = this.#options;
+    const onStart = () => {
+      kept?.keeper.exitIfDisplaced();
+      kept?.cancelling(refs);
+    };
     for (const command of driver.cancel(refs)) {
       try {
-        await commands.run(command);
+        await commands.run({ ...command, onStart });
       } catch (error) {
         onLog({ level: "warn", text: `jobs were not cancelled: ${(error as Error).message}` });
       }
@@ -288,6 +309,7 @@ export class Reconciler {
   /** The scheduler is asked for its workers as long as there are jobs that could have some. */
   #lookSoon(): void {
     if (this.#looking !== undefined || this.#stopped || this.#state.slots.size === 0) return;
+    if (this.#state.detached?.coordinates === false) return;
     const { lookWaitingMs, lookSteadyMs } = shellLimits;
     const pauseMs = view.isExpecting(this.#state) ? lookWaitingMs : lookSteadyMs;
     this.#looking = setTimeout(() => void this.#look(), pauseMs).unref();

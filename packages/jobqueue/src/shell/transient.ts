@@ -42,5 +42,9 @@ const tooMany = [
   /job with more than \d+ tasks/i,
 ];
 
+// SLURM speaks of the job submit limit also when it is one on the size or time of a job, which it names first.
+const otherLimit = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
+
 /** True if the same request may do with fewer jobs, now or always. */
-export const isTooMany = (stderr: string): boolean => tooMany.some((text) => text.test(stderr));
+export const isTooMany = (stderr: string): boolean =>
+  tooMany.some((text) => text.test(stderr)) && !otherLimit.test(stderr);

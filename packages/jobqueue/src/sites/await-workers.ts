@@ -38,6 +38,7 @@ export async function awaitWorkers(
   line: StatusLine,
   options: AwaitOptions,
 ): Promise<boolean> {
+  if (options.atLeast === 0) return true;
   const startMs = performance.now();
   let timeoutMs = options.timeoutMs;
   const stop = new AbortController();

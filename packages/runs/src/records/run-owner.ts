@@ -119,7 +119,7 @@ export class OwnerToken {
       return "held";
     } catch (error) {
       // A server that is away for a moment says nothing about the owner.
-      if (!["ENOENT", "ESTALE"].includes(systemCodeOf(error) ?? "")) return "held";
+      if (!["ENOENT", "ESTALE"].includes(String(systemCodeOf(error)))) return "held";
       return existsSync(this.#folder) ? "taken" : "gone";
     }
   }

@@ -1,156 +1,240 @@
-// The processes that keep a detached run going. A `job` queues its successor and resumes the run. The
-// `supervisor` stays on the submitting machine until a job has done so; where none can, it starts a
-// `process` that resumes the run, and another one after each crash.
-import { spawn } from "node:child_process";
-import { once } from "node:events";
-import { existsSync } from "node:fs";
+// The process that owns a detached run for a while: it resumes the run, and either ends it or leaves it to the
+// next one. It runs beside the worker of a job, or on the submitting machine.
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isAcmeError } from "@acme/protocol";
-import { OwnerToken, recordLimits, releaseDead } from "@acme/runs";
-import { standardError } from "@acme/runtime";
+import { type Ownership, recordLimits } from "@acme/runs";
+import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
 import { takeInputs } from "../inputs/inputs.js";
 import type { Coordinator } from "../options/coordinator-facts.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
-import { countEnded } from "../status/describe-run.js";
-import { endRun, removePrivateFiles, watchUntil } from "../status/end-run.js";
+import { dueEnd, endRun } from "../status/end-run.js";
+import { FolderHandle } from "../status/folder-handle.js";
 import {
   type CoordinatorState,
-  coordinatorProgram,
   dashboardPath,
+  progressOf,
   type Request,
   type RunEnd,
   read,
   write,
   writeJson,
 } from "../status/records.js";
-import { lastWords } from "../status/status.js";
-import { submitCoordinator } from "./submit.js";
+import { jobsOf, lastWords } from "../status/status.js";
+import { exitCodes, type JobPlace } from "./claim-run.js";
+import { causeOfGivingUp, shouldLeave } from "./core/handover.js";
+import { jobFacts, say } from "./keepers.js";
+import { ProgressRecord } from "./progress-record.js";
 
 /** @internal */
-export function coordinate(run: Request, role: string, job: string | undefined): Promise<void> {
-  if (role === "supervisor") return supervise(run);
-  return job === undefined ? resume(run) : inJob(run, job);
-}
+export const listRunJobs = async (run: Request): Promise<readonly RunJob[]> =>
+  (await jobsOf(run)?.list()) ?? [];
 
-const stateOf = (run: Request): CoordinatorState => read(run, "-state") ?? {};
-const isUnwanted = (run: Request) => read(run, "-cancel") === true || !existsSync(run.records);
-const say = (text: string) => standardError.write(`acme: ${new Date().toISOString()} ${text}\n`);
+/** @internal Returns when the run has ended; exits if it leaves the run to another process. */
+export const coordinate = (run: Request, owner: Ownership, place: JobPlace): Promise<void> =>
+  new RunCoordinator(run, owner, place).coordinate();
 
-async function record(run: Request, change: CoordinatorState): Promise<void> {
-  await write(run, "-state", { ...stateOf(run), ...change });
-}
+class RunCoordinator {
+  readonly #run: Request;
+  readonly #owner: Ownership;
+  readonly #place: JobPlace;
+  readonly #handle: FolderHandle;
+  readonly #progress: ProgressRecord;
+  /** What the coordinator before has left; empty for the first. */
+  readonly #before: CoordinatorState;
+  #state: CoordinatorState;
+  /** Aborted with the end of the run. */
+  readonly #stop = new AbortController();
+  #isLeaving = false;
+  #hasEnded = false;
 
-/** Counts the crash of the coordinator before. @returns the end of the run, if no other is to follow */
-async function countCrashes(run: Request): Promise<RunEnd | undefined> {
-  if (isUnwanted(run)) return { state: "cancelled" };
-  const state = stateOf(run);
-  const { done = 0, failed = 0, calls } = (await countEnded(run.folder, run.name)) ?? {};
-  const ended = done + failed;
-  // A time limit is no crash, unless it keeps cutting short the writing of the container.
-  const hasCrashed = !state.wasSignalled || done === calls;
-  const crashes = state.ended === ended ? (state.crashes ?? 0) + Number(hasCrashed) : 0;
-  if (crashes >= detachLimits.crashes) {
-    const cause = `its coordinator crashed ${crashes} times without a finished call`;
-    return { state: "died", cause: cause + (await lastWords(run, state)) };
+  constructor(run: Request, owner: Ownership, place: JobPlace) {
+    this.#run = run;
+    this.#owner = owner;
+    this.#place = place;
+    this.#handle = new FolderHandle(run);
+    this.#progress = new ProgressRecord(run, () => this.#exitIfDisplaced());
+    this.#before = read(run, "-state") ?? {};
+    this.#state = this.#before;
   }
-  await releaseDead(run.records, state);
-  await record(run, { ended, crashes, wasSignalled: false, error: undefined });
-  return undefined;
-}
 
-async function supervise(run: Request): Promise<void> {
-  const { folder } = run.kept;
-  // Its heartbeat tells others that this process lives.
-  await OwnerToken.claim(folder);
-  process.disconnect?.();
-  if (run.inJob) {
-    await watchUntil(run, () => Boolean(stateOf(run).successor ?? stateOf(run).cannotSubmit));
-    if (stateOf(run).cannotSubmit === undefined) return;
+  async coordinate(): Promise<void> {
+    const run = this.#run;
+    const { job } = this.#place;
+    this.#watch();
+    const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
+    if (this.#isLeaving) await new Promise(() => {});
+    this.#hasEnded = true;
+    // Whoever finds the run without a job from now on finishes this.
+    await this.#record({ ending: end }).catch(() => {});
+    await this.#progress.flush();
+    const release = () => this.#owner.release();
+    await endRun(run, end, { job: job?.name, release, handle: this.#handle });
   }
-  while (existsSync(folder) && read(run, "-end") === undefined) {
-    const end = await countCrashes(run);
-    if (end !== undefined) return endRun(run, end);
-    const argv = [coordinatorProgram(), folder, "process"];
-    const [code, signal] = await once(spawn(process.execPath, argv, { stdio: "inherit" }), "exit");
-    if (code !== 0) say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
-  }
-  // The coordinator may have been killed right after it recorded the end.
-  await removePrivateFiles(run);
-}
 
-async function inJob(run: Request, job: string): Promise<void> {
-  const end = await countCrashes(run);
-  if (end !== undefined) return endRun(run, end, job);
-  const queueSuccessor = async () => record(run, { successor: await submitCoordinator(run, job) });
-  try {
-    await queueSuccessor();
-  } catch (error) {
-    const cannotSubmit = (error as Error).message;
-    say(`no successor could be submitted: ${cannotSubmit}`);
-    if (stateOf(run).successor === undefined)
-      return record(run, { cannotSubmit, ended: undefined });
-    // Nodes may submit, so the queue is full or away for a while.
-    const again = (): unknown => sleep(detachLimits.queueMs).then(queueSuccessor).catch(again);
-    again();
+  /** @returns the end of the run, if its coordinators keep crashing */
+  async #begin(): Promise<RunEnd | undefined> {
+    const { job, cause } = this.#place;
+    const { done, failed } = progressOf(this.#run);
+    const ended = done + failed;
+    const { crashes: before = 0, ended: endedBefore } = this.#before;
+    // The end of a job is no crash; how often jobs are replaced is bounded by their clusters.
+    const crashes = endedBefore === ended ? before + Number(cause === "crashed") : 0;
+    if (crashes >= detachLimits.crashes) {
+      const text = `its coordinator crashed ${crashes} times without a finished call`;
+      return { state: "died", cause: text + (await lastWords(this.#run, this.#before)) };
+    }
+    say(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job.name}`}`);
+    this.#state = {};
+    await this.#record({ host: hostname(), pid: process.pid, job: job?.name, ended, crashes });
+    return undefined;
   }
-  await resume(run, job);
-}
 
-async function resume(run: Request, job?: string): Promise<void> {
-  say(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job}`}`);
-  await record(run, { host: hostname(), pid: process.pid });
-  // Workers go on with their calls, and the successor takes them over as it does after a crash.
-  for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
-    process.on(signal, async () => {
-      say(`${signal}: leaving the run to the next coordinator`);
-      const journalWritten = sleep(2 * recordLimits.manifestBatchMs);
-      await Promise.allSettled([record(run, { wasSignalled: true }), journalWritten]);
-      process.exit(0);
-    });
+  async #record(change: CoordinatorState): Promise<void> {
+    this.#exitIfDisplaced();
+    this.#state = { ...this.#state, ...change };
+    if (read(this.#run, "")?.id === this.#run.id) await write(this.#run, "-state", this.#state);
   }
-  const cancelled = new AbortController();
-  setInterval(() => isUnwanted(run) && cancelled.abort(), detachLimits.lookMs).unref();
-  const end = await compute(run, cancelled.signal).catch(async (error): Promise<RunEnd> => {
-    if (isUnwanted(run)) return { state: "cancelled" };
-    const { message, stack = message } = error as Error;
-    say(isAcmeError(error) ? message : stack);
-    if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
-    // A batch system or file system may be back for the next coordinator; edited code stays edited.
-    if (isAcmeError(error) && error.code !== "NO_CLUSTER") return { state: "died", cause: message };
-    await record(run, { error: message });
-    return process.exit(1);
-  });
-  await endRun(run, end, job);
-}
 
-async function compute(run: Request, signal: AbortSignal): Promise<RunEnd> {
-  process.chdir(run.cwd);
-  const { fn, inputs, cwd, options: stored } = await restoreSubmitted(run.folder, run);
-  const { output, outputDir, resultShape, resultDtype } = stored;
-  const options = { ...run.options, output, outputDir, resultShape, resultDtype };
-  const onBegin: Coordinator["onBegin"] = async (dashboard) => {
-    if (dashboard !== null) await writeJson(dashboardPath(run), dashboard);
-    const { ended = 0, pace = { sinceMs: Date.now(), ended } } = stateOf(run);
-    await record(run, { pace });
-  };
-  for (; ; await sleep(detachLimits.lookMs, undefined, { signal })) {
+  /** Nothing may be tidied up on the way out: the jobs and files are those of the new owner now. */
+  #exitIfDisplaced(): void {
+    if (this.#hasEnded || this.#owner.check() !== "taken") return;
+    say(`the coordinator on ${hostname()} was silent for too long, and another has taken over`);
+    process.exit(exitCodes["not-owner"]);
+  }
+
+  get #isFinishing(): boolean {
+    return this.#hasEnded || this.#stop.signal.aborted || this.#progress.isComplete;
+  }
+
+  #watch(): void {
+    for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
+      // The warning of a time limit may leave enough time to finish the container.
+      process.on(signal, () => this.#isFinishing || this.#leave(signal));
+    }
+    const look = async () => {
+      this.#exitIfDisplaced();
+      const due = dueEnd(this.#run);
+      if (due !== undefined) this.#stop.abort(due);
+    };
+    // A file server that is away for a moment ends no run.
+    setInterval(() => look().catch(() => {}), detachLimits.lookMs);
+    const { job } = this.#place;
+    if (job?.hasWorker) process.stdin.on("close", () => void this.#leaveWhenIdle(job)).resume();
+    else if (job !== undefined) void this.#leaveWhenIdle(job);
+  }
+
+  async #leaveWhenIdle({ name, hasWorker }: NonNullable<JobPlace["job"]>): Promise<void> {
+    for (let sinceMs = performance.now(); ; await sleep(detachLimits.soonMs)) {
+      if (!hasWorker && this.#progress.hasWorkers) sinceMs = performance.now();
+      const asks = hasWorker && !this.#isFinishing;
+      const jobs = asks ? await listRunJobs(this.#run).catch(() => undefined) : undefined;
+      const idleMs = performance.now() - sinceMs;
+      if (
+        shouldLeave({
+          job: name,
+          hadWorker: hasWorker,
+          idleMs,
+          isFinishing: this.#isFinishing,
+          jobs,
+        })
+      ) {
+        return this.#leave(hasWorker ? "the worker of this job has ended" : "no worker is running");
+      }
+    }
+  }
+
+  /** Workers go on with their calls, and the next coordinator takes them over as it does after a crash. */
+  async #leave(why: string): Promise<void> {
+    if (this.#isLeaving) return;
+    this.#isLeaving = true;
+    say(`${why}: leaving the run to the next coordinator`);
+    const journalWritten = sleep(2 * recordLimits.manifestBatchMs);
+    await Promise.allSettled([this.#progress.flush(), journalWritten]);
+    process.exit(exitCodes.left);
+  }
+
+  async #computeToEnd(): Promise<RunEnd> {
+    try {
+      return await this.#compute();
+    } catch (error) {
+      this.#exitIfDisplaced();
+      const stopped = this.#stop.signal.reason ?? dueEnd(this.#run);
+      if (stopped !== undefined) return stopped;
+      const { message, stack = message } = error as Error;
+      say(isAcmeError(error) ? message : stack);
+      if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
+      // A network or file system may be back for the next coordinator; edited code stays edited.
+      if (isAcmeError(error) && error.code !== "NO_CLUSTER")
+        return { state: "died", cause: message };
+      await this.#record({ error: message });
+      return process.exit(1);
+    }
+  }
+
+  async #compute(): Promise<RunEnd> {
+    const run = this.#run;
+    process.chdir(run.cwd);
+    const { fn, inputs, cwd, options: stored } = await restoreSubmitted(run.folder, run);
+    const { output, outputDir, resultShape, resultDtype } = stored;
     const map = new MapRun({
       fn,
       cwd,
       inputs: takeInputs(fn, inputs),
-      coordinator: { ...run, onBegin },
-      options: { ...options, signal, handleSignals: false, progress: true },
+      coordinator: this.#facts(),
+      options: {
+        ...{ ...run.options, output, outputDir, resultShape, resultDtype },
+        ...{ signal: this.#stop.signal, handleSignals: false, progress: true },
+        // A job must never wait for another.
+        ...(run.inJob && { setupTimeout: undefined }),
+        onProgress: (progress) => this.#progress.count(progress),
+      },
       estimateMemory: async () => run.memoryEstimate,
     });
-    try {
-      for await (const _ of map);
-      return { state: map.report.failed > 0 ? "failed" : "done" };
-    } catch (error) {
-      // Somebody is bringing the container up to date.
-      if (!isAcmeError(error, "RUN_IN_USE")) throw error;
-    }
+    for await (const _ of map);
+    return { state: map.report.failed > 0 ? "failed" : "done" };
+  }
+
+  #facts(): Coordinator {
+    const run = this.#run;
+    const owner = this.#owner;
+    // The run stays in its hands until its jobs are gone, or another job would take it over.
+    const keep = async () => {};
+    return {
+      ...run,
+      kept: { ...run.kept, keeper: this.#keeper() },
+      owner: {
+        hasDisplaced: owner.hasDisplaced,
+        check: () => owner.check(),
+        refresh: () => owner.refresh(),
+        release: keep,
+        abandon: keep,
+      },
+      onBegin: async (dashboard) => {
+        if (dashboard !== null) await writeJson(dashboardPath(run), dashboard);
+        if (run.batchSystem === undefined) this.#progress.startPace();
+      },
+    };
+  }
+
+  #keeper(): JobKeeper {
+    const { pid, job } = this.#before;
+    return {
+      ...jobFacts(this.#run),
+      coordinates: true,
+      ownJob: this.#place.job,
+      predecessor: pid === undefined ? undefined : { job },
+      endedCalls: () => this.#progress.ended,
+      exitIfDisplaced: () => this.#exitIfDisplaced(),
+      maySubmit: () => !this.#isLeaving && dueEnd(this.#run) === undefined,
+      onDemand: (cluster, demand) => this.#noteDemand(cluster, demand),
+    };
+  }
+
+  #noteDemand(cluster: string, demand: JobDemand): void {
+    const cause = causeOfGivingUp(this.#progress.noteDemand(cluster, demand));
+    if (cause !== undefined) this.#stop.abort({ state: "died", cause } satisfies RunEnd);
   }
 }

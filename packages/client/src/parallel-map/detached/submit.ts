@@ -1,20 +1,22 @@
-// Detaches a map: stores its run, checks all that can be checked here, and starts its first coordinator,
-// as a batch job or a background process. No call is made here.
+// Detaches a map: stores its run, checks all that can be checked here, submits its first jobs and starts its
+// background process. No call is made here.
 
 import { spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { once } from "node:events";
-import { mkdir, open, rm } from "node:fs/promises";
+import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
-import { nameText } from "@acme/runs";
+import { nameText, OwnerToken } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { shellQuote } from "@acme/runtime/text";
-import { provideCluster, providerNamed, startLocalCluster } from "../../cluster-provider.js";
+import { counted, shellQuote } from "@acme/runtime/text";
+import { providerFor, startLocalCluster } from "../../cluster-provider.js";
 import { commandNotes } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
+import type { RunJob } from "../../kept-cluster.js";
+import { jobGroups } from "../dispatch/job-groups.js";
 import { interpreterOf } from "../dispatch/python-route.js";
 import { RunDetachedError } from "../errors/map-errors.js";
-import { clusterNotes, clusterWish } from "../options/cluster-options.js";
+import { clusterNotes } from "../options/cluster-options.js";
 import {
   type ComputeMapOptions,
   leavesFiles,
@@ -24,31 +26,27 @@ import {
 import { asTyped, existingText, storedFunctionText } from "../report/advice.js";
 import { isRestored } from "../rerun/stored-code.js";
 import { RunFolder } from "../session/run-folder.js";
+import { removePrivateFiles } from "../status/end-run.js";
 import {
   coordinatorProgram,
-  forgetDetached,
   logOf,
+  progressPath,
   type Request,
+  type RunProgress,
   requestPath,
+  type Submission,
   write,
   writeJson,
 } from "../status/records.js";
 import { jobsOf } from "../status/status.js";
 import { keptOf } from "../status/submission.js";
+import { type OwnDetachOptions, storeDetachOptions, withEarlierOptions } from "./detach-options.js";
+import { coordinatorBytes, submitFirstJobs } from "./submit-jobs.js";
 
 /** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
 export interface DetachOptions
-  extends Omit<ComputeMapOptions, "client" | "signal" | "onProgress" | "stopClient"> {
-  /**
-   * Shell command to run once when the run ends, whatever the outcome. It receives a summary on stdin and the variables
-   * `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE` and `ACME_FAILED`.
-   */
-  readonly thenCommand?: string | undefined;
-  /** Where the coordinator runs: as a batch job if possible (default), or as a local background process (`"here"`). */
-  readonly coordinator?: "job" | "here" | undefined;
-  /** Directives that replace `jobOptions` for the coordinator's jobs, such as `"--partition=cpu"`. */
-  readonly coordinatorOptions?: string | readonly string[] | undefined;
-}
+  extends Omit<ComputeMapOptions, "client" | "signal" | "onProgress" | "stopClient">,
+    OwnDetachOptions {}
 
 /** A run that continues independently of the process that submitted it. */
 export interface DetachedRun {
@@ -56,44 +54,65 @@ export interface DetachedRun {
   readonly folder: string;
   /** Path of the HDF5 container, once there are results; undefined with `output: "serialized"`. */
   readonly resultsContainer: string | undefined;
-  /** Id of the first coordinator job; undefined for a background process. */
+  /** Id of the first job that may coordinate; undefined if a background process does. */
   readonly job: string | undefined;
 }
 
-type OwnOptions = Pick<DetachOptions, "thenCommand" | "coordinator" | "coordinatorOptions">;
+type Say = (text: string) => unknown;
 
-/** @param given - with options that have been checked */
-export async function detachRun(given: MapPlan, own: OwnOptions): Promise<DetachedRun> {
-  refuseUndetachable(given, own);
-  const plan = { ...given, options: { ...given.options, python: given.options.python ?? true } };
-  const options = { ...given.options, python: await interpreterOf(plan) };
-  const say = (text: string) =>
-    options.progress === false || standardError.write(`acme: ${text}\n`);
-  const folder = await RunFolder.open({ ...given, options });
-  let request: Request;
+/**
+ * @param given - with options that have been checked
+ * @param isResumed - it keeps the options of its last submission
+ */
+export async function detachRun(
+  given: MapPlan,
+  asked: OwnDetachOptions,
+  isResumed: boolean,
+): Promise<DetachedRun> {
+  refuseUndetachable(given, asked);
+  const withPython = { ...given.options, python: given.options.python ?? true };
+  const options = {
+    ...given.options,
+    python: await interpreterOf({ ...given, options: withPython }),
+  };
+  const plan = { ...given, options };
+  const say: Say = (text) => options.progress === false || standardError.write(`acme: ${text}\n`);
+  const folder = await RunFolder.open(plan);
+  let submitted: Submitted;
   try {
-    for (const text of startLines({ ...given, options }, folder)) say(text);
+    const { options: own, note } = isResumed
+      ? withEarlierOptions(folder.paths, asked, options.advice)
+      : { options: asked, note: undefined };
+    for (const text of [...startLines(plan, folder), ...(note ? [note] : [])]) say(text);
     await folder.checkRestorable();
-    request = await checkedRequest({ ...given, options }, folder, own, say);
+    submitted = await submit(plan, folder, own, say);
   } catch (error) {
     await folder.discard();
     throw error;
   }
+  // Jobs that have started meanwhile are waiting for this.
   await folder.handOver();
-  const job = await start(request);
-  const { advice } = options;
+  const { request, jobs } = submitted;
+  await startSupervisor(request);
   const which = folder.nameInFolder === undefined ? "" : ` ${nameText(request.name, "shell")}`;
-  const run = `${advice === "shell" ? asTyped(request.folder) : shellQuote(request.folder)}${which}`;
-  const where = job
-    ? `is queued as job ${job}`
-    : `runs as a background process on ${request.host}, which survives logout`;
-  say(
-    `${given.inputs.count - folder.found} calls of ${request.name} are submitted; the coordinator ${where}`,
-  );
+  const run = `${options.advice === "shell" ? asTyped(request.folder) : shellQuote(request.folder)}${which}`;
+  const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
+  say(`submitted ${calls}${placeText(submitted)}`);
   say(`state and progress: npx @acme/acme results ${run}`);
   say(`wait until it ends: npx @acme/acme results ${run} --wait`);
   say(`cancel it:          npx @acme/acme cancel ${run}`);
+  const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
+}
+
+function placeText({ request: { inJob, host }, jobs }: Submitted): string {
+  const [first, second] = jobs;
+  const names =
+    second === undefined ? `job ${first?.name}` : `${jobs.length} jobs (${first?.name}, …)`;
+  const queued = first === undefined ? "" : ` as ${names}`;
+  if (!inJob)
+    return `${queued}; the coordinator runs as a background process on ${host}, which survives logout`;
+  return `${queued}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
 }
 
 /** What an attached run would say before its first call. */
@@ -113,7 +132,7 @@ function startLines({ fn, inputs, options, note }: MapPlan, folder: RunFolder): 
   ];
 }
 
-function refuseUndetachable({ inputs, options }: MapPlan, own: OwnOptions): void {
+function refuseUndetachable({ inputs, options }: MapPlan, own: OwnDetachOptions): void {
   const { client, signal, onProgress, stopClient, output = "files", resume } = options;
   const { coordinator = "job", thenCommand = "" } = own;
   const problems = [
@@ -129,45 +148,86 @@ function refuseUndetachable({ inputs, options }: MapPlan, own: OwnOptions): void
   if (why !== undefined) throw new ArgumentError(`a detached run ${why}`);
 }
 
-/** Submits one worker job and cancels it, since only the queue knows what it accepts. */
-async function checkedRequest(
-  { options, inputs, estimateMemory, cwd = process.cwd() }: MapPlan,
-  { paths, session }: RunFolder,
-  own: OwnOptions,
-  say: (text: string) => unknown,
-): Promise<Request> {
-  let memoryEstimate: number | undefined;
-  const estimate = async () => {
-    say("running a few calls locally to estimate their memory use");
-    memoryEstimate = await estimateMemory?.().catch(() => undefined);
+interface Submitted {
+  readonly request: Request;
+  readonly jobs: readonly RunJob[];
+}
+
+/** The plan is accepted only once the batch system has taken the jobs, so that a refused update costs nothing. */
+async function submit(
+  plan: MapPlan,
+  folder: RunFolder,
+  own: OwnDetachOptions,
+  say: Say,
+): Promise<Submitted> {
+  let memoryEstimate: Promise<number | undefined> | undefined;
+  const groups = jobGroups(plan, folder.done, async () => {
+    if (memoryEstimate === undefined)
+      say("running a few calls locally to estimate their memory use");
+    memoryEstimate ??= plan.estimateMemory?.().catch(() => undefined);
     return memoryEstimate;
-  };
-  const wish = { ...clusterWish(options, inputs.count, estimate), workers: 1, isTrial: true };
-  const { cluster, name: batchSystem } = options.local
-    ? { cluster: await startLocalCluster(wish), name: undefined }
-    : await provideCluster({ ...wish, isQuiet: true });
-  await cluster.close();
-  for (const note of clusterNotes(options, cluster)) say(note);
-  const module = batchSystem && providerNamed(batchSystem)?.detaching?.module;
-  if (batchSystem !== undefined && module === undefined) {
-    throw new NoClusterError(`a run on ${batchSystem} cannot be detached: use compute() instead`);
+  });
+  const [{ wish }] = groups;
+  const provider = plan.options.local ? undefined : await providerFor(wish);
+  if (provider !== undefined && provider.detaching === undefined) {
+    throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
+  // Only a start shows whether the calls fit this machine.
+  const trial = provider
+    ? undefined
+    : await startLocalCluster({ ...(wish.withoutJobs ?? wish), workers: 1 });
+  await trial?.close();
+  for (const note of clusterNotes(plan.options, trial)) say(note);
+  const run = submissionOf(folder, provider?.name, own);
+  const request = { ...requestOf(run, plan, folder, own), module: provider?.detaching?.module };
+  await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
+  // Without an owner, another map would take the private folder for that of an abandoned run.
+  const token = await OwnerToken.claim(run.kept.folder);
+  const queue = jobsOf(run);
+  const counts = { calls: plan.inputs.count, done: folder.found };
+  try {
+    await writeJson(requestPath(run.kept.folder), request);
+    await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
+    const jobs = queue ? await submitFirstJobs(request, queue, { groups, ...counts, say }) : [];
+    const facts = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
+    await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
+    await folder.accept();
+    await storeDetachOptions(folder.paths, own);
+    if (!(await write(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
+    await token.release();
+    return { request, jobs };
+  } catch (error) {
+    await token.abandon();
+    await queue?.cancel(() => true).catch(() => {});
+    await removePrivateFiles(run);
+    throw error;
+  }
+}
+
+function submissionOf(
+  { paths: { folder, records, name } }: RunFolder,
+  batchSystem: string | undefined,
+  { coordinator }: OwnDetachOptions,
+): Submission {
   const id = randomUUID();
-  const kept = keptOf(id);
-  const { folder, records } = paths;
-  const run = { id, kept, folder, records, name: paths.name, batchSystem, host: hostname() };
-  const inJob =
-    own.coordinator !== "here" && jobsOf({ ...run, inJob: false })?.hasSuccessors === true;
+  const run = { id, kept: keptOf(id), folder, records, name, batchSystem, host: hostname() };
+  const inJob = coordinator !== "here" && jobsOf({ ...run, inJob: false })?.mayCoordinate === true;
+  return { ...run, inJob, inAnyJob: inJob };
+}
+
+function requestOf(
+  run: Submission,
+  { options, inputs, cwd = process.cwd() }: MapPlan,
+  { session, inputBytes }: RunFolder,
+  { thenCommand, coordinatorOptions }: OwnDetachOptions,
+): Omit<Request, "module"> {
   // These have done their work, or are stored with the run.
   const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
-  const { thenCommand, coordinatorOptions } = own;
   return {
     ...run,
-    inJob,
-    module,
-    memoryEstimate,
     thenCommand,
     coordinatorOptions,
+    coordinatorBytes: coordinatorBytes(inputs.count, inputBytes),
     session,
     cwd,
     options: { ...rest, interactive: false },
@@ -176,39 +236,13 @@ async function checkedRequest(
   };
 }
 
-/** @param after - the coordinator that it follows */
-export async function submitCoordinator(request: Request, after?: string): Promise<string> {
-  const { options, coordinatorOptions: jobOptions = options.jobOptions, kept } = request;
-  const argv = [coordinatorProgram(), kept.folder, "job"];
-  const job = { argv, log: logOf(request), wish: { ...options, jobOptions }, after };
-  return (await jobsOf(request)?.submit(job)) as string;
-}
-
-/** @returns the coordinator's job, if it has one */
-async function start(request: Request): Promise<string | undefined> {
-  const { id, kept, folder, records, name, batchSystem, inJob, host } = request;
-  const run = { id, kept, folder, records, name, batchSystem, inJob, host };
-  if (!(await write(run, "", run))) throw new RunDetachedError(folder, "waiting");
-  try {
-    await mkdir(kept.folder, { recursive: true, mode: 0o700 });
-    await writeJson(requestPath(kept.folder), request);
-    const job = inJob ? await submitCoordinator(request) : undefined;
-    const never = (await jobsOf(run)?.list())?.find(({ isHopeless }) => isHopeless);
-    if (never !== undefined) {
-      await jobsOf(run)?.cancel(() => true);
-      throw new NoClusterError(`the coordinator's job can never run: ${never.text}`);
-    }
-    const log = await open(logOf(request), "a");
-    const child = spawn(process.execPath, [coordinatorProgram(), kept.folder, "supervisor"], {
-      detached: true,
-      stdio: ["ignore", log.fd, log.fd, "ipc"],
-    });
-    await once(child, "disconnect").finally(() => log.close());
-    child.unref();
-    return job;
-  } catch (error) {
-    await forgetDetached(request);
-    await rm(kept.folder, { recursive: true, force: true });
-    throw error;
-  }
+async function startSupervisor(request: Request): Promise<void> {
+  const log = await open(logOf(request), "a");
+  const argv = [coordinatorProgram(), request.kept.folder, "supervisor"];
+  const child = spawn(process.execPath, argv, {
+    detached: true,
+    stdio: ["ignore", log.fd, log.fd, "ipc"],
+  });
+  await once(child, "disconnect").finally(() => log.close());
+  child.unref();
 }

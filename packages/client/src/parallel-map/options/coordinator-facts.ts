@@ -1,12 +1,15 @@
 // What a map must know when it is one of the coordinators of a detached run, which follow each other.
 // Only types, since both the map and the detached run need them.
 import type { Dashboard } from "@acme/credentials/dashboard-link";
-import type { KeptCluster } from "../../provide-options.js";
+import type { Ownership } from "@acme/runs";
+import type { KeptCluster } from "../../kept-cluster.js";
 
 export interface Coordinator {
   /** The same for all of them. */
   readonly id: string;
   readonly kept: KeptCluster;
+  /** It has claimed the run folder, and releases it itself. */
+  readonly owner: Ownership;
   /** As it was found at the submission; undefined: this machine. */
   readonly batchSystem: string | undefined;
   /** The session that submitted the run, and its command line. */

@@ -205,6 +205,11 @@ export class RunFolder {
     if (planned !== undefined) await checkRestorable(planned, known);
   }
 
+  /** The size of its inputs as they are stored; 0 for a coordinator. */
+  get inputBytes(): number {
+    return (this.#run.planned?.inputs.frames ?? []).reduce((sum, one) => sum + one.byteLength, 0);
+  }
+
   /** The plan in words, if an update was asked for. */
   get planLines(): readonly string[] {
     const { map, run } = this.#opened;

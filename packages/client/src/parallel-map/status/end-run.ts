@@ -5,6 +5,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, existsSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
+import { devNull, homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { clustersFolder } from "@acme/credentials";
@@ -27,8 +28,10 @@ import { give } from "../../command/start-program.js";
 import { detachLimits } from "../../limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { describeRun, type RunDescription } from "./describe-run.js";
+import type { FolderHandle } from "./folder-handle.js";
 import {
   logOf,
+  progressOf,
   type Request,
   type RunEnd,
   read,
@@ -36,47 +39,72 @@ import {
   requestPath,
   type Submission,
   write,
+  writeJson,
 } from "./records.js";
 import { otherAuthorOf } from "./run-author.js";
-import { type DetachedStatus, hasEnded, jobsOf, statusOf } from "./status.js";
+import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "./status.js";
 import { type FoundSubmission, submissionIn } from "./submission.js";
 
-/**
- * @param run - from `submissionIn` or the private folder, never straight from a run folder
- * @param ownJob - the job in which this process runs, which ends by itself
- */
-export async function endRun(run: Submission, end: RunEnd, ownJob?: string): Promise<void> {
-  const jobs = jobsOf(run);
-  // Until the end is recorded, a successor can finish this if the time is up.
-  await jobs?.cancel(({ isCoordinator }) => !isCoordinator);
-  const isThere = isInItsFolder(run);
-  if (isThere && read(run, "-end") === undefined) {
-    // A full disk or a command that cannot start must not keep the run from ending.
-    await conclude(run, end).catch((error: Error) => {
-      standardError.write(
-        `acme: WARNING: while ending the run in ${run.folder}: ${error.message}\n`,
-      );
-    });
+/** What the process has that ends a run. */
+interface Ender {
+  /** The job in which it runs, which ends by itself. */
+  readonly job?: string | undefined;
+  /** Lets go of the run folder, if it is the owner. */
+  readonly release?: () => Promise<void>;
+  readonly handle?: FolderHandle;
+}
+
+/** The end that a run is due for: it was moved or cancelled, or its coordinator had begun to end it. */
+export function dueEnd(run: Submission): RunEnd | undefined {
+  if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
+  return read(run, "-state")?.ending ?? (read(run, "-cancel") ? { state: "cancelled" } : undefined);
+}
+
+/** @param given - from `submissionIn` or the private folder, never straight from a run folder */
+export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}): Promise<void> {
+  const { job, release, handle } = ender;
+  const cancelled = jobsOf(given)?.cancel(({ name }) => name !== job);
+  // Where nodes cannot cancel, the other jobs end by themselves, and the background process sees to the rest.
+  await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
+  await release?.().catch(() => {});
+  const run = isInItsFolder(given) ? given : handle?.moved();
+  const place = run ?? handle?.place;
+  // A full disk or a command that cannot start must not keep the run from ending.
+  if (run === undefined || read(run, "-end") === undefined) {
+    await conclude(given, run, end).catch((error: Error) => warn(given, error));
   }
-  await jobs?.cancel(({ name }) => name !== ownJob);
   try {
-    if (isThere) await write(run, "-end", end);
+    if (place !== undefined && read(place, "")?.id === given.id) await write(place, "-end", end);
   } finally {
-    await removePrivateFiles(run);
+    await removePrivateFiles(given);
   }
+}
+
+function warn({ folder }: Submission, { message }: Error): void {
+  standardError.write(`acme: WARNING: while ending the run in ${folder}: ${message}\n`);
 }
 
 /** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
 const isInItsFolder = (run: Submission): boolean =>
   ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
 
-async function conclude(run: Submission, end: RunEnd): Promise<void> {
-  const request = readJson<Request>(requestPath(run.kept.folder));
-  await releaseDead(run.records, read(run, "-state") ?? {});
-  await findRun(run.folder, run)
-    .then(refreshContainer)
-    .catch(() => {});
-  if (request?.thenCommand && (await write(run, "-then", true))) await runThen(request, end);
+/** @param found - the run where its folder is now; undefined if that is gone */
+async function conclude(
+  given: Submission,
+  found: Submission | undefined,
+  end: RunEnd,
+): Promise<void> {
+  const request = readJson<Request>(requestPath(given.kept.folder));
+  if (found !== undefined) {
+    await releaseDead(found.records, read(found, "-state") ?? {});
+    await findRun(found.folder, found)
+      .then(refreshContainer)
+      .catch(() => {});
+  }
+  // Version 0.2.0 has noted the start of the command in the run folder.
+  if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return;
+  const isFirst = await writeJson(join(given.kept.folder, "then.json"), true, false);
+  if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
 }
 
 /** Removes the stored environment of a run and the credentials of its clusters. */
@@ -89,8 +117,10 @@ export async function removePrivateFiles({ kept }: Submission): Promise<void> {
 
 const remove = (folder: string) => rm(folder, { recursive: true, force: true });
 
-async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
-  const { calls, done, failed, container, advice, warnings } = await describeRun(run.folder, run);
+async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolean): Promise<void> {
+  const { calls, done, failed, container, advice, warnings } = hasFolder
+    ? await describeRun(run.folder, run)
+    : { ...progressOf(run), container: null, advice: null, warnings: [] };
   const env = {
     ...run.env,
     ACME_RUN_FOLDER: run.folder,
@@ -102,10 +132,13 @@ async function runThen(run: Request, { state, cause }: RunEnd): Promise<void> {
   };
   const head = `${run.folder}: ${state}, ${done} of ${calls} calls done, ${failed} failed`;
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
-  const log = await open(logOf(run), O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW);
+  const log = await open(
+    hasFolder ? logOf(run) : devNull,
+    O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW,
+  );
   const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
     env,
-    cwd: existsSync(run.cwd) ? run.cwd : run.folder,
+    cwd: [run.cwd, run.folder].find((path) => existsSync(path)) ?? homedir(),
     stdio: ["pipe", log.fd, log.fd],
   });
   const others = warnings.filter((text) => text !== cause);
@@ -151,7 +184,7 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
     return describeRun(dir, which);
   }
   refuseLinks(paths);
-  // First, so that a successor that starts now obeys it.
+  // First, so that nothing more is submitted, and a job that starts now obeys it.
   await write(run, "-cancel", true);
   const jobs = jobsOf(run);
   await jobs?.list();
@@ -179,18 +212,19 @@ export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<
   const { paths } = await findRun(folderOf(dir), which);
   const run = submissionIn(paths);
   if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.lookMs);
-  else await watchUntil(run, () => false);
+  else await watchUntilEnd(run);
   return describeRun(dir, which);
 }
 
 export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
 
-/** Returns when the run has ended or `isEnough` says so. It ends a run that has died unnoticed. */
-export async function watchUntil(run: FoundSubmission, isEnough: () => boolean): Promise<void> {
+/** Ends a run that has died unnoticed. */
+async function watchUntilEnd(run: FoundSubmission): Promise<void> {
   const { lookMs, queueMs } = detachLimits;
   const startMs = performance.now();
-  for (let askAtMs = 0; !read(run, "-end") && !isEnough(); await sleep(lookMs)) {
+  for (let askAtMs = 0; !read(run, "-end"); await sleep(lookMs)) {
     const nowMs = performance.now();
+    if (read(run, "") === undefined) return;
     if (nowMs < askAtMs) continue;
     askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
     const status = await statusOf(run);

@@ -1,12 +1,12 @@
 // What the processes of a detached run leave for each other. Each file has one writer at a time. The run
 // folder has what anybody may see; the environment and the jobs are in a private folder below ACME_HOME.
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { systemCodeOf } from "@acme/runs";
-import type { KeptCluster } from "../../provide-options.js";
+import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
 /** `detached.json` in the records of the run, written once by the submitter. */
@@ -21,8 +21,10 @@ export interface Submission {
   readonly name: string;
   /** Undefined: the workers are processes of the submitting machine. */
   readonly batchSystem: string | undefined;
-  /** The coordinator is a batch job, unless that turns out to be impossible. */
+  /** The coordinator runs in a batch job. */
   readonly inJob: boolean;
+  /** In any of them; version 0.2.0 has submitted jobs of its own for it. */
+  readonly inAnyJob?: boolean | undefined;
   readonly host: string;
 }
 
@@ -39,24 +41,39 @@ export interface Request extends Submission {
   /** URL of the module that registers the batch system. */
   readonly module: string | undefined;
   /** For `partition: "auto"`, measured on the submitting machine. */
-  readonly memoryEstimate: number | undefined;
+  readonly memoryEstimate?: number | undefined;
+  /** What each job has besides the memory of its worker. */
+  readonly coordinatorBytes?: number | undefined;
+  /** How many were submitted at first. */
+  readonly jobs?: number | undefined;
 }
 
 /** `detached-state.json`, of the coordinator that runs or ran last. */
 export interface CoordinatorState {
   readonly host?: string;
   readonly pid?: number;
-  readonly successor?: string | undefined;
-  /** Why the first coordinator job could not submit; the submitting machine coordinates then. */
+  readonly job?: string | undefined;
+  /** Written by version 0.2.0 when its background process has replaced its coordinator jobs. */
   readonly cannotSubmit?: string | undefined;
   /** Calls that had ended when it started. */
   readonly ended?: number | undefined;
   /** Of its predecessors in a row, without a call that ended. */
   readonly crashes?: number;
-  /** It left on a signal, as at its time limit. */
-  readonly wasSignalled?: boolean;
   readonly error?: string | undefined;
-  /** When calls were first sent, and how many had ended by then. */
+  /** It has begun to end the run in this way. */
+  readonly ending?: RunEnd | undefined;
+}
+
+/** `progress.json` in the private folder, written by the submitter and then by each coordinator. */
+export interface RunProgress {
+  readonly calls: number;
+  readonly done: number;
+  readonly failed: number;
+  /** By cluster. */
+  readonly demands: Readonly<Record<string, JobDemand>>;
+  /** When the run was last known to have a worker. */
+  readonly workedMs?: number | undefined;
+  /** Since when this coordinator has had workers, and how many calls had ended by then. */
   readonly pace?: { readonly sinceMs: number; readonly ended: number } | undefined;
 }
 
@@ -72,7 +89,7 @@ interface Contents {
   readonly "-end": RunEnd;
   /** The marker of `acme cancel`. */
   readonly "-cancel": true;
-  /** Somebody has started the `thenCommand`. */
+  /** Version 0.2.0 has started the `thenCommand`. */
   readonly "-then": true;
 }
 
@@ -90,6 +107,15 @@ export function readJson<T>(path: string): T | undefined {
   } catch (error) {
     if (systemCodeOf(error) === "ENOENT") return undefined;
     throw error;
+  }
+}
+
+/** True only if the file system says so, and not if it fails to answer. */
+export function isMissing(path: string): boolean {
+  try {
+    return statSync(path, { throwIfNoEntry: false }) === undefined;
+  } catch {
+    return false;
   }
 }
 
@@ -121,6 +147,13 @@ export async function forgetDetached(place: Place): Promise<void> {
 
 export const requestPath = (folder: string): string => join(folder, "request.json");
 export const dashboardPath = ({ kept }: Submission): string => join(kept.folder, "dashboard.json");
+
+export const progressPath = ({ kept }: Submission): string => join(kept.folder, "progress.json");
+/** What keeps the background process from submitting. */
+export const obstaclePath = ({ kept }: Submission): string => join(kept.folder, "obstacle.json");
+
+export const progressOf = (run: Submission): RunProgress =>
+  readJson(progressPath(run)) ?? { calls: 0, done: 0, failed: 0, demands: {} };
 
 /** The coordinator's program, which runs compiled also when this package runs from its sources. */
 export function coordinatorProgram(): string {

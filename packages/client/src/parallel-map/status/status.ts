@@ -2,14 +2,19 @@
 // Changes nothing.
 import { readFile } from "node:fs/promises";
 import { isOwned } from "@acme/runs";
-import { providerNamed, type RunJob, type RunJobs } from "../../cluster-provider.js";
+import { providerNamed } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
+import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
+import { causeOfDeath, isAlive, type RunWait, waitOf } from "./outlook.js";
 import {
   type CoordinatorState,
   dashboardPath,
   logOf,
+  obstaclePath,
+  progressOf,
   type RunEnd,
+  type RunProgress,
   read,
   readJson,
   type Submission,
@@ -19,17 +24,19 @@ import type { FoundSubmission } from "./submission.js";
 /** The status of a detached run, as reported by {@link describeRun}. */
 export interface DetachedStatus {
   /**
-   * State of the run. `waiting`: its coordinator job is pending. `failed`: all calls ended and some failed. `died`: it
-   * stopped early. `unknown`: the batch system does not respond, or the run belongs to another user.
+   * State of the run. `waiting`: no job that can coordinate it is running yet. `failed`: all calls ended and some
+   * failed. `died`: it stopped early. `unknown`: the batch system does not respond, or the run is another user's.
    */
   readonly state: "waiting" | "running" | "unknown" | RunEnd["state"];
-  /** Why the run died, or why its state is unknown. */
+  /** Why the run died or was cancelled, or why its state is unknown. */
   readonly cause?: string | undefined;
+  /** What the run is waiting for; undefined while its calls can run, and once it has ended. */
+  readonly waitingFor?: RunWait | undefined;
   /** Description of where the coordinator runs. */
   readonly coordinator?: string | undefined;
   /** State of each worker job, with its pending reason. */
   readonly jobs?: readonly string[] | undefined;
-  /** Estimated seconds remaining; undefined until a call has finished. */
+  /** Estimated seconds remaining; undefined until a call has finished, and if the queue has a say in it. */
   readonly secondsLeft?: number | undefined;
   /** Dashboard link, and the machine on which it works. */
   readonly dashboard?: { readonly link: string; readonly machine: string } | undefined;
@@ -63,55 +70,130 @@ export async function statusOf(
   }
 }
 
-async function lookAt(
-  run: FoundSubmission,
-  { ended, missing }: { ended: number; missing: number },
-) {
+export const movedEnd = (folder: string): RunEnd => ({
+  state: "cancelled",
+  cause: `its folder ${folder} was moved or deleted while it ran`,
+});
+
+interface Counts {
+  readonly ended: number;
+  readonly missing: number;
+}
+
+async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<DetachedStatus, "log">> {
   if (run.otherOwner !== undefined) {
     const cause = `it has not recorded an end, and only ${run.otherOwner} can ask about its jobs`;
-    return { state: "unknown", cause } as const;
+    return { state: "unknown", cause };
   }
-  const dashboard = readJson<DetachedStatus["dashboard"]>(dashboardPath(run));
+  if (run.movedFrom !== undefined) return movedEnd(run.movedFrom);
   const all = (await jobsOf(run)?.list()) ?? [];
   const state = read(run, "-state") ?? {};
   const isProcess = !run.inJob || state.cannotSubmit !== undefined;
-  const own = all.filter(({ isCoordinator }) => isCoordinator);
-  const alive = own.filter(({ isOver, isHopeless }) => !isOver && !isHopeless);
-  const job = alive.find(({ isWaiting }) => !isWaiting) ?? alive[0];
-  const lives = isProcess ? await hasProcess(run) : job;
-  if (!lives) {
-    const cause = await causeOf(run, state, isProcess ? undefined : own);
-    return { state: read(run, "-cancel") ? "cancelled" : "died", cause } as const;
+  const able = isProcess ? [] : all.filter((job) => run.inAnyJob || job.mayCoordinate);
+  const isSupervised = await hasSupervisor(run);
+  const hasOwner = await isOwned(run.records, { mayWrite: false });
+  const isRunning = isProcess ? isSupervised || hasOwner : able.some(isAtWork);
+  const verdict = isProcess ? undefined : causeOfDeath(able);
+  if (!isRunning && !able.some(isAlive) && (verdict !== undefined || !isSupervised)) {
+    if (read(run, "-cancel")) return { state: "cancelled" };
+    const cause = verdict ?? (await causeOf(run, state, isProcess ? undefined : able));
+    return state.ending ?? { state: "died", cause };
   }
-  const jobs = all.filter((one) => !one.isCoordinator && !one.isOver).map(({ text }) => text);
-  const since = state.cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
-  const coordinator = isProcess
-    ? `background process on ${run.host}${since}`
-    : `job ${job?.name}, ${job?.text}`;
-  if (!isProcess && job?.isWaiting) return { state: "waiting", coordinator, jobs } as const;
-  const { pace } = state;
-  const perCallMs =
-    pace && ended > pace.ended && (Date.now() - pace.sinceMs) / (ended - pace.ended);
-  const secondsLeft = perCallMs ? Math.round((missing * perCallMs) / 1_000) : undefined;
-  return { state: "running", coordinator, jobs, secondsLeft, dashboard } as const;
+  const own = hasOwner ? able.find((job) => job.name === state.job && isAtWork(job)) : undefined;
+  // Version 0.2.0 has not recorded which of its jobs coordinates.
+  const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
+  const progress = progressOf(run);
+  const obstacle = obstacleOf(run, hasCoordinator ? progress : undefined);
+  const facts = {
+    jobs: all,
+    hasCoordinator,
+    obstacle,
+    workedMs: progress.workedMs,
+    nowMs: Date.now(),
+  };
+  const isFinishing = hasCoordinator && counts.missing === 0;
+  const waitingFor = run.batchSystem === undefined || isFinishing ? undefined : waitOf(facts);
+  const workers = all.filter((job) => job.cluster !== undefined && job.state !== "ended");
+  const isStandby = ({ after }: RunJob) => all.some((job) => job.name === after && isAlive(job));
+  return {
+    state: isRunning ? "running" : "waiting",
+    waitingFor,
+    coordinator: isProcess
+      ? processText(run, state)
+      : jobText(run, own ?? able.find(isAlive), state, progress),
+    jobs: workers.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
+    secondsLeft: waitingFor ? undefined : secondsLeftOf(progress, counts, workers),
+    dashboard: hasCoordinator
+      ? readJson<DetachedStatus["dashboard"]>(dashboardPath(run))
+      : undefined,
+  };
 }
 
-async function hasProcess({ kept, keptElsewhere, records }: FoundSubmission): Promise<boolean> {
-  if ((await isOwned(kept.folder)) || (await isOwned(records))) return true;
+const isAtWork = ({ state }: RunJob): boolean => state === "running";
+
+async function hasSupervisor({ kept, keptElsewhere }: FoundSubmission): Promise<boolean> {
+  if (await isOwned(kept.folder)) return true;
   if (keptElsewhere === undefined) return false;
   return isOwned(keptElsewhere, { mayWrite: false }).catch(() => false);
 }
 
-/** @param jobs - its coordinator jobs that the queue still knows; undefined: it had a process */
+/** The background process submits where the coordinator cannot, so its word counts first. */
+function obstacleOf(
+  run: Submission,
+  progress: RunProgress | undefined,
+): SubmitObstacle | null | undefined {
+  const demands = Object.values(progress?.demands ?? {});
+  return (
+    readJson<SubmitObstacle | null>(obstaclePath(run)) ??
+    demands.find((one) => one.obstacle)?.obstacle
+  );
+}
+
+function processText({ host }: Submission, { cannotSubmit }: CoordinatorState): string {
+  const since = cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
+  return `background process on ${host}${since}`;
+}
+
+function jobText(
+  run: Submission,
+  job: RunJob | undefined,
+  state: CoordinatorState,
+  { demands }: RunProgress,
+): string {
+  if (job !== undefined && !run.inAnyJob) return `job ${job.name}, ${job.text}`;
+  if (job === undefined || job.name !== state.job || !isAtWork(job))
+    return "the next job that runs";
+  const isRefused = Object.values(demands).some(({ obstacle }) => obstacle?.kind === "refused");
+  const help = isRefused
+    ? `; it may not submit jobs, so a background process on ${run.host} does`
+    : "";
+  return `job ${job.name} on ${state.host}${help}`;
+}
+
+/** Undefined if the jobs that are running end sooner: nobody knows how long the next ones will wait. */
+function secondsLeftOf(
+  { pace }: RunProgress,
+  { ended, missing }: Counts,
+  workers: readonly RunJob[],
+): number | undefined {
+  if (pace === undefined || ended <= pace.ended) return undefined;
+  const leftMs = (missing * (Date.now() - pace.sinceMs)) / (ended - pace.ended);
+  const ends = workers.filter(isAtWork).map(({ endMs }) => endMs ?? Number.POSITIVE_INFINITY);
+  return ends.length > 0 && Date.now() + leftMs > Math.max(...ends)
+    ? undefined
+    : Math.round(leftMs / 1_000);
+}
+
+/** @param jobs - those that could coordinate and that the queue still knows; undefined: it had a process */
 async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
-  const last = jobs?.find(({ name }) => name === state.successor) ?? jobs?.at(-1);
+  const last = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
+  const process = `its background process on ${run.host} is gone`;
   const gone = last
-    ? `its coordinator, job ${last.name}, is ${last.text}`
+    ? `its last job, ${last.name}, is ${last.text}`
     : "its jobs have left the queue";
-  const how = jobs ? gone : `its background process on ${run.host} is gone`;
-  const unseen = jobs && state.host === undefined && last?.isOver && /FAILED/.test(last.text);
+  const unseen = state.host === undefined && last !== undefined && /FAILED/.test(last.text);
   const advice = unseen ? ": compute nodes must see Node, the run folder and ACME_HOME" : "";
-  return `${how}${advice}${await lastWords(run, state)}`;
+  return `${jobs ? `${gone}, and ` : ""}${process}${advice}${await lastWords(run, state)}`;
 }
 
 /** The coordinator's last error, or else the end of its output. */

@@ -4,7 +4,7 @@ import { realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import type { RunPaths } from "@acme/runs";
-import type { KeptCluster } from "../../provide-options.js";
+import type { KeptCluster } from "../../kept-cluster.js";
 import { pathOf, type Request, read, readJson, requestPath, type Submission } from "./records.js";
 import { otherOwnerOf } from "./run-author.js";
 
@@ -14,6 +14,8 @@ export interface FoundSubmission extends Submission {
   readonly otherOwner?: string | undefined;
   /** The private folder that the record names, if it is not in this ACME_HOME. Only to be read. */
   readonly keptElsewhere?: string | undefined;
+  /** Where its folder was when it was submitted, if it was moved before the run ended. */
+  readonly movedFrom?: string | undefined;
 }
 
 /** Holds the private folder of each detached run of this user. */
@@ -36,10 +38,14 @@ export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   const kept = keptOf(told.id);
   const request = readJson<Request>(requestPath(kept.folder));
   // The private record decides, or a folder could claim the jobs and files of another run of this user.
-  const { id, batchSystem, inJob, host, records: place } = request ?? told;
+  const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? told;
   const isHere = isSamePlace(place, records);
-  if (!isHere && (request !== undefined || read(paths, "-end") === undefined)) return undefined;
-  const run = { id, kept, folder, records, name, batchSystem, inJob, host };
+  const run = { id, kept, folder, records, name, batchSystem, inJob, inAnyJob, host };
+  if (!isHere && request !== undefined) {
+    // A copy leaves the original where it was.
+    return read(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };
+  }
+  if (!isHere && read(paths, "-end") === undefined) return undefined;
   // Some file systems show even a user's own files as those of another.
   if (request !== undefined) return run;
   const named: unknown = told.kept?.folder;

@@ -1,0 +1,39 @@
+// How a process that was started to coordinate becomes the owner of the run folder. Loads little, since
+// many jobs try at once.
+import { isAcmeError } from "@acme/protocol";
+import { heartbeatOf, OwnerToken } from "@acme/runs";
+import type { RunJob } from "../../kept-cluster.js";
+import type { Request } from "../status/records.js";
+import { hasStopped } from "./core/handover.js";
+import type { StartCause } from "./core/launcher.js";
+
+/** What a coordinator is told by the process that starts it. */
+export interface JobPlace {
+  /** Undefined on the submitting machine. */
+  readonly job?: { readonly name: string; readonly hasWorker: boolean } | undefined;
+  readonly cause?: StartCause | undefined;
+}
+
+/** Every other exit code means a crash. */
+export const exitCodes = { left: 0, "not-owner": 75 } as const;
+
+/** @returns undefined if its owner lives, or may */
+export async function claimRun(
+  run: Request,
+  { job, cause }: JobPlace,
+  listJobs: () => Promise<readonly RunJob[]>,
+): Promise<OwnerToken | undefined> {
+  const claim = (endedJob?: string) =>
+    OwnerToken.claim(run.records, { job: job?.name, endedJob }).catch((error: unknown) => {
+      if (isAcmeError(error, "RUN_IN_USE")) return undefined;
+      throw error;
+    });
+  const owner = await claim();
+  if (owner !== undefined || job === undefined || cause === "released") return owner;
+  const silent = await heartbeatOf(run.records);
+  if (silent?.job === undefined) return undefined;
+  const jobs = await listJobs().catch(() => []);
+  // A job that was requeued may have become the owner again under its old name.
+  const isSame = (await heartbeatOf(run.records))?.beat === silent.beat;
+  return isSame && hasStopped(silent.job, job.name, jobs) ? claim(silent.job) : undefined;
+}

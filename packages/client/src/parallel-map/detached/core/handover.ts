@@ -1,0 +1,54 @@
+// When a job may take a detached run over, and when its coordinator leaves it or gives it up.
+// Pure: no files, no clock.
+import type { JobDemand, RunJob } from "../../../kept-cluster.js";
+import { detachLimits } from "../../../limits.js";
+import { isAlive } from "../../status/outlook.js";
+
+/**
+ * Whether the batch system confirms that the job of a silent owner has no processes any more. One that is
+ * suspended or completing may still write; one that is pending again was requeued.
+ */
+export function hasStopped(job: string, ownJob: string, jobs: readonly RunJob[]): boolean {
+  const find = (name: string) => jobs.find((one) => one.name === name);
+  // An answer without the job that asks says nothing about others.
+  if (find(ownJob) === undefined) return false;
+  const state = find(job)?.state ?? "ended";
+  return job === ownJob || state === "ended" || state === "pending";
+}
+
+/** What a coordinator knows whose own job computes nothing. */
+export interface IdleCoordinator {
+  readonly job: string;
+  /** False for the job of `coordinatorOptions`; true if its worker has ended. */
+  readonly hadWorker: boolean;
+  /** Since its worker ended, or since it last saw a worker of another job. */
+  readonly idleMs: number;
+  /** Every call has ended. */
+  readonly isFinishing: boolean;
+  /** Undefined if the queue does not answer. */
+  readonly jobs: readonly RunJob[] | undefined;
+}
+
+/** It does not hold a job that others may be waiting for, but first gives its clusters time to queue one. */
+export function shouldLeave({
+  job,
+  hadWorker,
+  idleMs,
+  isFinishing,
+  jobs,
+}: IdleCoordinator): boolean {
+  if (isFinishing) return false;
+  if (idleMs >= detachLimits.idleCoordinatorMs) return true;
+  return hadWorker && (jobs ?? []).some((one) => one.name !== job && isAlive(one));
+}
+
+/** @returns the cause of death, if some cluster submits no more jobs and none has a job left */
+export function causeOfGivingUp(demands: readonly JobDemand[]): string | undefined {
+  if (demands.some(({ live, obstacle }) => live > 0 || obstacle?.kind === "failing"))
+    return undefined;
+  const { text } = demands.find(({ obstacle }) => obstacle?.kind === "given-up")?.obstacle ?? {};
+  return text === undefined ? undefined : givenUpText(text);
+}
+
+export const givenUpText = (lastEnd: string): string =>
+  `its jobs kept ending without a finished call, and no more are submitted; ${lastEnd}`;

@@ -1,0 +1,189 @@
+// The decisions of the background process of a run whose jobs coordinate. It submits the jobs that no coordinator
+// can, and ends a run that has no job left to do so. Pure: no files, no clock.
+import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js";
+import { detachLimits } from "../../../limits.js";
+import { causeOfDeath, isAlive } from "../../status/outlook.js";
+import type { RunEnd } from "../../status/records.js";
+import { givenUpText } from "./handover.js";
+
+/** What the files of the run say. */
+export interface RunSight {
+  /** Changes while the owner of the run lives; null: the run has been released. */
+  readonly beat: string | null;
+  /** The end that the run is due for: it was cancelled or moved, or its coordinator had begun to end it. */
+  readonly due: RunEnd | undefined;
+  /** As the last coordinator has left them, by cluster; the run's first cluster comes first. */
+  readonly demands: Readonly<Record<string, JobDemand>>;
+}
+
+export type SupervisorEvent =
+  | ({ readonly type: "looked" } & RunSight)
+  /** Undefined: the queue does not answer. */
+  | { readonly type: "listed"; readonly jobs: readonly RunJob[] | undefined }
+  | {
+      readonly type: "replenished";
+      readonly cluster: string;
+      readonly obstacle: SubmitObstacle | null;
+    };
+
+export class SupervisorOutbox {
+  list = false;
+  replenish: { readonly cluster: string; readonly jobs: number } | null = null;
+  /** What keeps it from submitting, for those who ask; undefined: nothing new. */
+  obstacle: SubmitObstacle | null | undefined = undefined;
+  end: RunEnd | null = null;
+}
+
+/** What became of the last attempts to submit jobs of one cluster. */
+interface Attempts {
+  readonly obstacle: SubmitObstacle;
+  /** With the same kind of obstacle, in a row. */
+  readonly count: number;
+}
+
+export class SupervisorState {
+  sight: RunSight = { beat: null, due: undefined, demands: {} };
+  /** When something last happened. The longer ago, the more seldom the queue is asked. */
+  changedMs: number;
+  beatMs = Number.NEGATIVE_INFINITY;
+  askedMs = Number.NEGATIVE_INFINITY;
+  /** A question to the queue or a submission is under way. */
+  isBusy = false;
+  readonly attempts = new Map<string, Attempts>();
+
+  constructor(nowMs: number) {
+    this.changedMs = nowMs;
+  }
+}
+
+export function stepSupervisor(
+  state: SupervisorState,
+  events: readonly SupervisorEvent[],
+  nowMs: number,
+  out: SupervisorOutbox,
+): void {
+  for (const event of events) {
+    if (event.type === "looked") looked(state, event, nowMs, out);
+    else if (event.type === "replenished") replenished(state, event, nowMs, out);
+    else {
+      state.isBusy = false;
+      if (event.jobs !== undefined) listed(state, event.jobs, nowMs, out);
+    }
+  }
+  if (state.isBusy || out.end !== null || nowMs < nextQuestionMs(state, nowMs)) return;
+  state.isBusy = true;
+  state.askedMs = nowMs;
+  out.list = true;
+}
+
+function looked(
+  state: SupervisorState,
+  sight: RunSight,
+  nowMs: number,
+  out: SupervisorOutbox,
+): void {
+  const before = state.sight;
+  state.sight = sight;
+  if (sight.due?.state !== before.due?.state) state.changedMs = nowMs;
+  if (sight.beat === before.beat) return;
+  state.beatMs = sight.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
+  if (needsHelp(sight)) return;
+  state.changedMs = nowMs;
+  // A coordinator is submitting, and may have made progress.
+  if (state.attempts.size > 0) out.obstacle = null;
+  state.attempts.clear();
+}
+
+const cannotSubmit = ({ obstacle }: JobDemand): boolean =>
+  obstacle?.kind === "refused" || obstacle?.kind === "unanswered";
+
+const needsHelp = ({ demands }: RunSight): boolean =>
+  Object.values(demands).some((demand) => cannotSubmit(demand) && demand.live < demand.wanted);
+
+function nextQuestionMs(state: SupervisorState, nowMs: number): number {
+  const { overdueMs, queueMs, soonMs } = detachLimits;
+  if (nowMs - state.beatMs < overdueMs && !needsHelp(state.sight)) return Number.POSITIVE_INFINITY;
+  const pauseMs = Math.min(Math.max((state.askedMs - state.changedMs) / 2, soonMs), queueMs);
+  const retries = [...state.attempts.values()].map(({ obstacle }) => obstacle.retryAtMs ?? 0);
+  return Math.min(state.askedMs + pauseMs, ...retries.filter((atMs) => atMs > state.askedMs));
+}
+
+function listed(
+  state: SupervisorState,
+  jobs: readonly RunJob[],
+  nowMs: number,
+  out: SupervisorOutbox,
+): void {
+  const { due, demands } = state.sight;
+  const alive = jobs.filter(isAlive);
+  const isAnyRunning = alive.some((job) => job.state === "running");
+  if (due !== undefined) {
+    // A coordinator that lives ends the run itself, with all results in the container.
+    if (
+      nowMs - state.beatMs >= detachLimits.overdueMs &&
+      !(isAnyRunning && due.state !== "cancelled")
+    ) {
+      out.end = due;
+    }
+    return;
+  }
+  const lacking = Object.entries(demands).flatMap(([cluster, demand]) => {
+    const live = alive.filter((job) => job.cluster === cluster).length;
+    const isOurs = !isAnyRunning || cannotSubmit(demand);
+    return isOurs && live < demand.wanted ? { cluster, jobs: demand.wanted } : [];
+  });
+  // All calls have ended, and the container is left to write.
+  const [first] = Object.keys(demands);
+  if (alive.length + lacking.length === 0 && first !== undefined)
+    lacking.push({ cluster: first, jobs: 1 });
+  const causes = lacking.map(({ cluster }) => causeOfGivingUp(state.attempts.get(cluster)));
+  const cause = causeOfDeath(jobs) ?? (causes.includes(undefined) ? undefined : causes[0]);
+  if (alive.length === 0 && cause !== undefined) {
+    out.end = { state: "died", cause };
+    return;
+  }
+  const isDue = (cluster: string) => {
+    const attempts = state.attempts.get(cluster);
+    return (
+      attempts === undefined || nowMs >= (attempts.obstacle.retryAtMs ?? Number.POSITIVE_INFINITY)
+    );
+  };
+  out.replenish = lacking.find(({ cluster }) => isDue(cluster)) ?? null;
+  state.isBusy = out.replenish !== null;
+}
+
+function causeOfGivingUp(attempts: Attempts | undefined): string | undefined {
+  if (attempts?.obstacle.kind === "given-up") return givenUpText(attempts.obstacle.text);
+  const isRefused =
+    attempts?.obstacle.kind === "refused" && attempts.count >= detachLimits.refusals;
+  return isRefused
+    ? `the batch system kept refusing its jobs: ${attempts.obstacle.text}`
+    : undefined;
+}
+
+function replenished(
+  state: SupervisorState,
+  { cluster, obstacle }: Extract<SupervisorEvent, { type: "replenished" }>,
+  nowMs: number,
+  out: SupervisorOutbox,
+): void {
+  state.isBusy = false;
+  const before = state.attempts.get(cluster);
+  const isSame = before !== undefined && before.obstacle.kind === obstacle?.kind;
+  if (!isSame) state.changedMs = nowMs;
+  if (obstacle === null) {
+    state.attempts.delete(cluster);
+    out.obstacle = null;
+    return;
+  }
+  const count = isSame ? before.count + 1 : 1;
+  const longestMs = obstacle.kind === "refused" ? detachLimits.refusedMs : detachLimits.queueMs;
+  const pauseMs = Math.min(detachLimits.overdueMs * 2 ** (count - 1), longestMs);
+  const isRound = obstacle.kind === "failing" || obstacle.kind === "given-up";
+  out.obstacle = {
+    ...obstacle,
+    sinceMs: isSame ? before.obstacle.sinceMs : nowMs,
+    retryAtMs: isRound ? obstacle.retryAtMs : nowMs + pauseMs,
+  };
+  state.attempts.set(cluster, { obstacle: out.obstacle, count });
+}

@@ -1,0 +1,55 @@
+// The options that only a detached run has. They are stored with the run, so that a resumed one keeps them
+// as it keeps its resources.
+import { join } from "node:path";
+import { inspect } from "node:util";
+import type { RunPaths } from "@acme/runs";
+import { type Reader, spellingFor } from "@acme/runtime/text";
+import { definedOnly } from "@acme/runtime/values";
+import { readJson, writeJson } from "../status/records.js";
+import { otherOwnerOf } from "../status/run-author.js";
+
+/** Those options of {@link ParallelMap.detach} that `compute()` does not have. */
+export interface OwnDetachOptions {
+  /**
+   * Shell command to run once when the run ends, whatever the outcome. It receives a summary on stdin and the variables
+   * `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE` and `ACME_FAILED`.
+   */
+  readonly thenCommand?: string | undefined;
+  /** Where the coordinator runs: in one of the batch jobs if possible (default), or as a local background process (`"here"`). */
+  readonly coordinator?: "job" | "here" | undefined;
+  /** Adds a job without a worker that may coordinate, with these directives in place of `jobOptions`. */
+  readonly coordinatorOptions?: string | readonly string[] | undefined;
+}
+
+const flags = {
+  thenCommand: "--then",
+  coordinator: "--coordinator",
+  coordinatorOptions: "--coordinator-option",
+} as const;
+
+const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.json");
+
+export const storeDetachOptions = (paths: RunPaths, options: OwnDetachOptions): Promise<unknown> =>
+  writeJson(pathOf(paths), options);
+
+/** @returns the given options with those of the last submission, and a sentence about the latter */
+export function withEarlierOptions(
+  paths: RunPaths,
+  given: OwnDetachOptions,
+  reader: Reader,
+): { readonly options: OwnDetachOptions; readonly note: string | undefined } {
+  const earlier = readJson<OwnDetachOptions>(pathOf(paths)) ?? {};
+  const names = (Object.keys(flags) as (keyof typeof flags)[]).filter(
+    (name) => given[name] === undefined && Boolean(earlier[name]),
+  );
+  if (names.length === 0) return { options: given, note: undefined };
+  const spell = spellingFor(reader);
+  const text = names
+    .map((name) => `${spell(name, flags[name])} ${inspect(earlier[name])}`)
+    .join(", ");
+  // Their command would mail them, or worse, in this user's name.
+  const owner = otherOwnerOf([pathOf(paths)]);
+  if (owner !== undefined) return { options: given, note: `not taken over from ${owner}: ${text}` };
+  const kept = Object.fromEntries(names.map((name) => [name, earlier[name]]));
+  return { options: { ...kept, ...definedOnly(given) }, note: `as before: ${text}` };
+}

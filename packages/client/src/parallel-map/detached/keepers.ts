@@ -1,0 +1,40 @@
+// What all processes of a detached run that submit jobs tell its clusters, and how they write to its log.
+// Starts nothing.
+import { standardError } from "@acme/runtime";
+import type { JobKeeper } from "../../kept-cluster.js";
+import { coordinatorProgram, type Request } from "../status/records.js";
+
+export function say(text: string): void {
+  standardError.write(`acme: ${new Date().toISOString()} ${text}\n`);
+}
+
+/** Arguments of Node that make it the launcher of a job. */
+export const launcherOf = ({ kept }: Request): string[] => [
+  coordinatorProgram(),
+  kept.folder,
+  "job",
+];
+
+/** What makes the jobs of a run alike, whoever submits them. */
+export const jobFacts = (
+  run: Request,
+): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes"> => ({
+  runName: run.kept.name,
+  launcher: run.inJob ? launcherOf(run) : undefined,
+  coordinatorBytes: run.inJob ? run.coordinatorBytes : undefined,
+});
+
+/** For the process that detaches the run, and for its background process. */
+export const submittingKeeper = (
+  run: Request,
+  {
+    endedCalls,
+    ...rest
+  }: Pick<JobKeeper, "maySubmit" | "onDemand"> & { readonly endedCalls: number },
+): JobKeeper => ({
+  ...jobFacts(run),
+  ...rest,
+  coordinates: false,
+  endedCalls: () => endedCalls,
+  exitIfDisplaced: () => {},
+});

@@ -1,0 +1,149 @@
+// The first process of each job of a detached run: starts the job's worker, watches the owner of the run, and
+// starts a coordinator when the core says so. It stays small, since every job has one.
+import { type ChildProcess, spawn } from "node:child_process";
+import { closeSync, openSync } from "node:fs";
+import { constants, hostname } from "node:os";
+import { heartbeatOf, releaseDead, systemCodeOf } from "@acme/runs";
+import { detachLimits } from "../../limits.js";
+import {
+  coordinatorProgram,
+  isMissing,
+  logOf,
+  type Request,
+  requestPath,
+} from "../status/records.js";
+import { exitCodes, type JobPlace } from "./claim-run.js";
+import {
+  type CoordinatorExit,
+  type LauncherEvent,
+  LauncherOutbox,
+  LauncherState,
+  type StartCause,
+  stepLauncher,
+} from "./core/launcher.js";
+
+/** Those with which batch systems announce the end or the suspension of a job. */
+const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGXCPU"] as const;
+
+/**
+ * @param command - of the worker; empty for a job that may only coordinate
+ * @returns the exit code of the job, which is that of its worker
+ */
+export function launch(run: Request, job: string, command: readonly string[]): Promise<number> {
+  return new Promise((resolve) => new Launcher(run, job, command, resolve).start());
+}
+
+class Launcher {
+  readonly #run: Request;
+  readonly #job: string;
+  readonly #command: readonly string[];
+  readonly #onExit: (code: number) => void;
+  readonly #state: LauncherState;
+  #worker: ChildProcess | undefined;
+  #coordinator: ChildProcess | undefined;
+  #exitCode = 0;
+  /** The release of the run, which has to be through before the job ends. */
+  #releasing: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    run: Request,
+    job: string,
+    command: readonly string[],
+    onExit: (code: number) => void,
+  ) {
+    this.#run = run;
+    this.#job = job;
+    this.#command = command;
+    this.#onExit = onExit;
+    const spreadMs = Math.min((run.jobs ?? 1) * detachLimits.spreadPerJobMs, detachLimits.queueMs);
+    this.#state = new LauncherState(command.length > 0, Math.random() * spreadMs);
+  }
+
+  start(): void {
+    for (const signal of signals) {
+      process.on(signal, () => {
+        this.#worker?.kill(signal);
+        this.#coordinator?.kill(signal);
+        if (signal !== "SIGHUP") this.#post({ type: "signal" });
+      });
+    }
+    const [program, ...words] = this.#command;
+    if (program !== undefined) {
+      this.#worker = spawn(program, words, { stdio: "inherit" });
+      onEnd(this.#worker, (code) => {
+        this.#exitCode ||= code;
+        this.#post({ type: "worker-ended" });
+      });
+    }
+    void this.#look();
+  }
+
+  async #look(): Promise<void> {
+    const { records, kept, folder } = this.#run;
+    try {
+      const owner = await heartbeatOf(records);
+      const hasEnded = isMissing(requestPath(kept.folder));
+      this.#post(hasEnded ? { type: "run-gone" } : { type: "looked", beat: owner?.beat ?? null });
+    } catch (error) {
+      // Other errors pass, as when a file server restarts.
+      if (systemCodeOf(error) === "ENOENT") {
+        const text = `acme: ${folder} was moved or deleted, or cannot be seen on ${hostname()}\n`;
+        if (this.#exitCode === 0) process.stderr.write(text);
+        this.#exitCode = 1;
+        this.#post({ type: "run-gone" });
+      }
+    }
+    setTimeout(() => void this.#look(), detachLimits.launcherLookMs);
+  }
+
+  #post(event: LauncherEvent): void {
+    const out = new LauncherOutbox();
+    stepLauncher(this.#state, [event], performance.now(), out);
+    if (out.releaseRun) {
+      const owner = { host: hostname(), pid: this.#coordinator?.pid as number };
+      this.#releasing = releaseDead(this.#run.records, owner).catch(() => {});
+    }
+    if (out.stopWorker) this.#worker?.kill("SIGTERM");
+    if (out.tellWorkerEnded) this.#coordinator?.stdin?.end();
+    if (out.startCoordinator !== null) this.#startCoordinator(out.startCoordinator);
+    if (out.exit) void this.#releasing.then(() => this.#onExit(this.#exitCode));
+  }
+
+  #startCoordinator(cause: StartCause): void {
+    const place: JobPlace = { job: { name: this.#job, hasWorker: this.#state.hasWorker }, cause };
+    const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(place)];
+    const log = openLog(logOf(this.#run));
+    // The end of its input tells it that the worker has ended, or this process.
+    this.#coordinator = spawn(process.execPath, argv, { stdio: ["pipe", log ?? 2, log ?? 2] });
+    if (log !== undefined) closeSync(log);
+    this.#coordinator.stdin?.on("error", () => {});
+    onEnd(this.#coordinator, (code) =>
+      this.#post({ type: "coordinator-ended", how: exitOf(code) }),
+    );
+  }
+}
+
+/** Tells the exit code as a shell would, also of a process that could not start. */
+function onEnd(child: ChildProcess, listener: (code: number) => void): void {
+  child.once("exit", (code, signal) =>
+    listener(code ?? 128 + constants.signals[signal ?? "SIGKILL"]),
+  );
+  child.on("error", (error) => {
+    process.stderr.write(`acme: ${error.message}\n`);
+    if (child.pid === undefined) listener(127);
+  });
+}
+
+function exitOf(code: number): CoordinatorExit {
+  if (code === exitCodes.left) return "left";
+  return code === exitCodes["not-owner"] ? "not-owner" : "crashed";
+}
+
+/** Undefined on a full disk, where the job's own output has to do. */
+function openLog(path: string): number | undefined {
+  try {
+    return openSync(path, "a");
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,76 @@
+// Keeps `progress.json` in the private folder up to date while a process coordinates: how many calls have
+// ended, and which jobs the clusters need. The background process and `acme results` read it.
+import type { JobDemand } from "../../kept-cluster.js";
+import { detachLimits } from "../../limits.js";
+import {
+  progressOf,
+  progressPath,
+  type RunProgress,
+  type Submission,
+  writeJson,
+} from "../status/records.js";
+
+export class ProgressRecord {
+  /** Every call has ended. */
+  isComplete = false;
+  readonly #run: Submission;
+  readonly #beforeWrite: () => void;
+  /** Of the clusters that this process has started. */
+  readonly #demands = new Map<string, JobDemand>();
+  #progress: RunProgress;
+  #timer: NodeJS.Timeout | undefined;
+  #writing: Promise<unknown> = Promise.resolve();
+
+  constructor(run: Submission, beforeWrite: () => void) {
+    this.#run = run;
+    this.#beforeWrite = beforeWrite;
+    this.#progress = { ...progressOf(run), pace: undefined };
+  }
+
+  get ended(): number {
+    return this.#progress.done + this.#progress.failed;
+  }
+
+  get hasWorkers(): boolean {
+    return [...this.#demands.values()].some(({ working }) => working > 0);
+  }
+
+  /** @param progress - `done` includes the failed calls, and starts from 0 with each coordinator */
+  count({ done, failed, total }: { done: number; failed: number; total: number }): void {
+    this.isComplete = done >= total;
+    if (done > this.ended) this.#change({ done: done - failed, failed });
+  }
+
+  /** Calls can run from now on; how long the run has waited says nothing about how long they take. */
+  startPace(): void {
+    this.#change({ pace: { sinceMs: Date.now(), ended: this.ended } });
+  }
+
+  /** @returns the demands of all clusters that this process has started */
+  noteDemand(cluster: string, demand: JobDemand): JobDemand[] {
+    const hadWorkers = this.hasWorkers;
+    this.#demands.set(cluster, demand);
+    if (this.hasWorkers && !hadWorkers) this.startPace();
+    const workedMs = hadWorkers || this.hasWorkers ? Date.now() : this.#progress.workedMs;
+    this.#change({ demands: { ...this.#progress.demands, [cluster]: demand }, workedMs });
+    return [...this.#demands.values()];
+  }
+
+  #change(change: Partial<RunProgress>): void {
+    this.#progress = { ...this.#progress, ...change };
+    this.#timer ??= setTimeout(() => void this.flush(), detachLimits.soonMs).unref();
+  }
+
+  /** Never fails: on a full disk the figures of a moment ago will do. */
+  async flush(): Promise<void> {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    const write = () => {
+      this.#beforeWrite();
+      if (this.hasWorkers) this.#progress = { ...this.#progress, workedMs: Date.now() };
+      return writeJson(progressPath(this.#run), this.#progress);
+    };
+    this.#writing = this.#writing.then(write).catch(() => {});
+    await this.#writing;
+  }
+}

@@ -1,0 +1,62 @@
+// Submits the first jobs of a detached run, of all sizes that its calls need. Whoever asks for
+// that cancels them if it fails.
+import { formatBytes } from "@acme/runtime/text";
+import { provideCluster } from "../../cluster-provider.js";
+import { NoClusterError } from "../../errors.js";
+import type { JobDemand, RunJob, RunJobs } from "../../kept-cluster.js";
+import { detachLimits } from "../../limits.js";
+import type { JobGroup } from "../dispatch/job-groups.js";
+import { progressPath, type Request, type RunProgress, writeJson } from "../status/records.js";
+import { launcherOf, submittingKeeper } from "./keepers.js";
+
+/** What a job needs for its launcher and a coordinator, from measurements of their peak memory. */
+export function coordinatorBytes(calls: number, inputBytes: number): number {
+  const { baseBytes, bytesPerCall, inputCopies } = detachLimits;
+  return baseBytes + calls * bytesPerCall + inputCopies * inputBytes;
+}
+
+interface FirstJobs {
+  readonly groups: readonly JobGroup[];
+  /** Of all calls, and of those that have a result. */
+  readonly calls: number;
+  readonly done: number;
+  readonly say: (text: string) => unknown;
+}
+
+/** @returns the jobs that are in the queue @throws NoClusterError, SubmitError */
+export async function submitFirstJobs(
+  run: Request,
+  jobs: RunJobs,
+  { groups, calls, done, say }: FirstJobs,
+): Promise<readonly RunJob[]> {
+  const demands: Record<string, JobDemand> = {};
+  const keeper = submittingKeeper(run, {
+    endedCalls: done,
+    maySubmit: () => true,
+    onDemand: (cluster, demand) => {
+      demands[cluster] = demand;
+    },
+  });
+  for (const { suffix, wish } of groups) {
+    const kept = { name: run.kept.name + suffix, folder: run.kept.folder, keeper };
+    const given = { ...wish, kept, batchSystem: run.batchSystem, isTrial: true };
+    await (await provideCluster(given)).cluster.close();
+  }
+  if (run.inJob && run.coordinatorOptions !== undefined) await submitCandidate(run, jobs, say);
+  await writeJson(progressPath(run), { calls, done, failed: 0, demands } satisfies RunProgress);
+  for (const { live, wanted, obstacle } of Object.values(demands)) {
+    if (obstacle === null) continue;
+    say(`only ${live} of ${wanted} jobs were accepted; the others follow when there is room`);
+  }
+  return jobs.list().catch(() => []);
+}
+
+async function submitCandidate(run: Request, jobs: RunJobs, say: FirstJobs["say"]): Promise<void> {
+  const { options, coordinatorOptions: jobOptions, coordinatorBytes: memoryBytes = 0 } = run;
+  const { partition, walltime, account } = options;
+  const wish = { launcher: launcherOf(run), memoryBytes, partition, walltime, account, jobOptions };
+  const name = await jobs.submitCandidate(wish);
+  const job = (await jobs.list().catch(() => [])).find((one) => one.name === name);
+  if (job?.isHopeless) throw new NoClusterError(`the coordinator's job can never run: ${job.text}`);
+  say(`job ${name} has no worker and may coordinate: 1 core, ${formatBytes(memoryBytes)}`);
+}

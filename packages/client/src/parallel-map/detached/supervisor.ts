@@ -1,0 +1,138 @@
+// The background process that a detached run leaves on the submitting machine. Where jobs coordinate, it only
+// submits those that no coordinator can. Elsewhere it starts the coordinator, and another one after each crash.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { heartbeatOf, OwnerToken } from "@acme/runs";
+import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
+import { detachLimits } from "../../limits.js";
+import { dueEnd, endRun, removePrivateFiles } from "../status/end-run.js";
+import { FolderHandle } from "../status/folder-handle.js";
+import {
+  coordinatorProgram,
+  isMissing,
+  obstaclePath,
+  progressOf,
+  type Request,
+  read,
+  requestPath,
+  writeJson,
+} from "../status/records.js";
+import { jobsOf } from "../status/status.js";
+import { exitCodes, type JobPlace } from "./claim-run.js";
+import {
+  type SupervisorEvent,
+  SupervisorOutbox,
+  SupervisorState,
+  stepSupervisor,
+} from "./core/supervisor.js";
+import { say, submittingKeeper } from "./keepers.js";
+
+/** @internal */
+export async function supervise(run: Request): Promise<void> {
+  // Its heartbeat tells others that this process lives.
+  await OwnerToken.claim(run.kept.folder);
+  const handle = new FolderHandle(run);
+  process.disconnect?.();
+  if (run.inJob) await backUpJobs(run, jobsOf(run) as RunJobs, handle);
+  else await restartCoordinators(run, handle);
+  // Whoever has recorded the end may have been killed right afterwards.
+  await removePrivateFiles(run);
+}
+
+const isOver = (run: Request): boolean =>
+  isMissing(requestPath(run.kept.folder)) ||
+  (read(run, "")?.id === run.id && read(run, "-end") !== undefined);
+
+async function restartCoordinators(run: Request, handle: FolderHandle): Promise<void> {
+  for (let place: JobPlace = {}, crashes = 0; !isOver(run); await sleep(detachLimits.lookMs)) {
+    const due = dueEnd(run);
+    if (due !== undefined) return endRun(run, due, { handle });
+    const before = await heartbeatOf(run.records);
+    const argv = [coordinatorProgram(), run.kept.folder, "process", JSON.stringify(place)];
+    const [code, signal] = await once(spawn(process.execPath, argv, { stdio: "inherit" }), "exit");
+    if (code === exitCodes["not-owner"]) continue;
+    place = code === exitCodes.left ? {} : { cause: "crashed" };
+    if (code === exitCodes.left) continue;
+    say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
+    // One that crashes before it owns the run cannot count that itself.
+    const after = await heartbeatOf(run.records).catch(() => undefined);
+    crashes = after?.beat === before?.beat ? crashes + 1 : 0;
+    if (crashes < detachLimits.crashes) continue;
+    return endRun(
+      run,
+      { state: "died", cause: "its coordinator cannot start: see its log" },
+      { handle },
+    );
+  }
+}
+
+async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Promise<void> {
+  const state = new SupervisorState(Date.now());
+  const events: SupervisorEvent[] = [];
+  let underWay: Promise<unknown> = Promise.resolve();
+  // From now on it knows the jobs, even when their records are gone.
+  await jobs.list().catch(() => {});
+  for (; !orUndefined(() => isOver(run)); await sleep(detachLimits.lookMs)) {
+    const sight = await look(run).catch(() => undefined);
+    const out = new SupervisorOutbox();
+    stepSupervisor(state, [...(sight ? [sight] : []), ...events.splice(0)], Date.now(), out);
+    if (out.obstacle !== undefined)
+      await writeJson(obstaclePath(run), out.obstacle).catch(() => {});
+    if (out.list) {
+      const listed = jobs.list().catch(() => undefined);
+      underWay = listed.then((all) => events.push({ type: "listed", jobs: all }));
+    }
+    if (out.replenish !== null) {
+      underWay = replenish(run, jobs, out.replenish).then((event) => events.push(event));
+    }
+    if (out.end !== null)
+      await endRun(run, out.end, { handle }).catch((error: Error) => say(error.message));
+  }
+  await underWay;
+  // Left by nodes that may not cancel, or submitted while the run ended. Running jobs end by themselves.
+  await jobs.cancel((job) => job.state !== "running").catch((error: Error) => say(error.message));
+}
+
+/** A file server that is away for a while must not end the process that would outlast it. */
+function orUndefined<T>(read: () => T): T | undefined {
+  try {
+    return read();
+  } catch {
+    return undefined;
+  }
+}
+
+async function look(run: Request): Promise<SupervisorEvent> {
+  const due = dueEnd(run);
+  const owner = await heartbeatOf(run.records).catch(() => undefined);
+  return { type: "looked", beat: owner?.beat ?? null, due, demands: progressOf(run).demands };
+}
+
+async function replenish(
+  run: Request,
+  jobs: RunJobs,
+  { cluster, jobs: wanted }: NonNullable<SupervisorOutbox["replenish"]>,
+): Promise<SupervisorEvent> {
+  let obstacle: SubmitObstacle | null = null;
+  try {
+    const { done, failed } = progressOf(run);
+    const keeper = submittingKeeper(run, {
+      endedCalls: done + failed,
+      maySubmit: () => !isOver(run) && dueEnd(run) === undefined,
+      onDemand: (_, demand) => {
+        obstacle = demand.obstacle;
+      },
+    });
+    await jobs.replenish(cluster, wanted, keeper);
+    if (obstacle === null) say("the background process has submitted the jobs that were missing");
+  } catch (error) {
+    obstacle = {
+      kind: "unanswered",
+      text: (error as Error).message,
+      sinceMs: Date.now(),
+      retryAtMs: null,
+    };
+  }
+  return { type: "replenished", cluster, obstacle };
+}

@@ -1,0 +1,135 @@
+// What the jobs of a detached run say about its future: whether it can go on, and what it waits for.
+// Pure: reads no file and asks no batch system.
+import { counted, formatClock } from "@acme/runtime/text";
+import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
+
+/** What a detached run is waiting for while none of its calls can run. */
+export interface RunWait {
+  /**
+   * `queue`: its jobs are pending. `quota`: the user may submit no more jobs. `batch-system`: it refuses jobs or does
+   * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: a job is taking the run over.
+   */
+  readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator";
+  /** The same in words, with what the batch system said. */
+  readonly text: string;
+  /** Since when, in ISO 8601 format; null if that is not known. */
+  readonly since: string | null;
+  /** What would help. */
+  readonly advice: string;
+}
+
+export const isAlive = ({ state, isHopeless }: RunJob): boolean => state !== "ended" && !isHopeless;
+
+/** @returns why jobs must not be submitted again, if none is left: they can never run, or the user has cancelled them */
+export function causeOfDeath(jobs: readonly RunJob[]): string | undefined {
+  if (jobs.some(isAlive)) return undefined;
+  const hopeless = jobs.find(({ state, isHopeless }) => state !== "ended" && isHopeless);
+  if (hopeless !== undefined) return `job ${hopeless.name} can never run: it is ${hopeless.text}`;
+  const newestMs = Math.max(...jobs.map(({ submittedMs = 0 }) => submittedMs));
+  const last = jobs.find(
+    ({ submittedMs = 0, wasCancelled }) => wasCancelled && submittedMs === newestMs,
+  );
+  return (
+    last && `its jobs were cancelled, but not with acme cancel: job ${last.name} is ${last.text}`
+  );
+}
+
+/** What is known of a run that has not ended. */
+export interface RunFacts {
+  readonly jobs: readonly RunJob[];
+  readonly hasCoordinator: boolean;
+  /** Of the process that submits its jobs at present. */
+  readonly obstacle: SubmitObstacle | null | undefined;
+  /** When it last had a worker, as far as is known. */
+  readonly workedMs: number | undefined;
+  readonly nowMs: number;
+}
+
+/** @returns undefined while calls can run */
+export function waitOf(facts: RunFacts): RunWait | undefined {
+  const { jobs, hasCoordinator, obstacle, workedMs } = facts;
+  const workers = jobs.filter((job) => isAlive(job) && job.cluster !== undefined);
+  if (workers.some(({ state }) => state === "running")) {
+    if (hasCoordinator) return undefined;
+    const advice = "nothing: that takes seconds, or two minutes after a node was lost";
+    return {
+      reason: "coordinator",
+      text: "one of its jobs to take over",
+      since: iso(workedMs),
+      advice,
+    };
+  }
+  if (workers.length > 0) return queueWait(workers, workedMs);
+  if (obstacle) return obstacleWait(obstacle, facts.nowMs);
+  const advice = "nothing: new jobs are submitted within a minute";
+  return {
+    reason: "retry",
+    text: "new jobs, since its last ones have ended",
+    since: iso(workedMs),
+    advice,
+  };
+}
+
+const iso = (ms: number | undefined): string | null =>
+  ms === undefined || !Number.isFinite(ms) ? null : new Date(ms).toISOString();
+
+const otherRequest = "cancel the run and resume it with";
+
+/** By the reasons that batch systems give; the first that matches counts. */
+const queueAdvice: readonly (readonly [RegExp, string])[] = [
+  [/held|hold/i, "release the jobs, as with scontrol release"],
+  [/suspend/i, "nothing: the calls go on when the batch system resumes the jobs"],
+  [
+    /limit|QOS|Assoc/,
+    "your other jobs or your group's fill a limit: wait for them to end, or cancel some",
+  ],
+  [
+    /maint|reserv|NotAvail|down/i,
+    `nodes are down or reserved: ${otherRequest} a shorter --walltime or another --partition`,
+  ],
+  [
+    /BeginTime|Dependency/,
+    "nothing: the jobs start when the time or the job that they wait for has come",
+  ],
+];
+
+function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWait {
+  const states = [...new Set(jobs.map(({ text }) => text))].join(", ");
+  const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
+  const [
+    ,
+    advice = `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory or another --partition`,
+  ] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
+  const text = `${counted(jobs.length, "job")} to start: ${states}`;
+  return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
+}
+
+function obstacleWait({ kind, text, sinceMs, retryAtMs }: SubmitObstacle, nowMs: number): RunWait {
+  const seconds = Math.max(0, Math.round(((retryAtMs ?? 0) - nowMs) / 1_000));
+  const again = retryAtMs === null ? "" : `, trying again in ${formatClock(seconds)}`;
+  const wait = (reason: RunWait["reason"], what: string, advice: string): RunWait => {
+    return { reason, text: `${what}${again}: ${text}`, since: iso(sinceMs), advice };
+  };
+  switch (kind) {
+    case "quota":
+      return wait(
+        "quota",
+        "room for a job in your quota",
+        "wait for your other jobs to end, or cancel some",
+      );
+    case "unanswered":
+      return wait("batch-system", "the batch system to answer", "nothing: it is busy or down");
+    case "refused":
+      return wait(
+        "batch-system",
+        "the batch system to accept a job",
+        `if the refusal stays, ${otherRequest} other options`,
+      );
+    default:
+      return wait(
+        "retry",
+        "new jobs, since the last ones failed",
+        "remove the cause, which the output of the jobs shows",
+      );
+  }
+}

@@ -1,0 +1,116 @@
+// What a process of a detached run concludes from the records of its jobs and the answer of the queue.
+// Pure: reads no file and runs no command.
+import type { JobKeeper, RunJob } from "@acme/client";
+import { type AdoptedJob, type DetachedOptions, laterMark, slotName } from "../core/index.js";
+import type { JobStatus } from "../drivers/driver.js";
+import type { RecordedJob } from "./job-records.js";
+
+export const workersTag = (cluster: string): string => `acme:${cluster}`;
+
+/** Differs from the workers' tag, so that a job without a worker is not taken for one that has lost it. */
+export const candidateTag = (run: string): string => `acme-coordinator:${run}`;
+
+/** How one cluster goes on from where earlier processes have left it. */
+export interface Takeover {
+  readonly detached: DetachedOptions;
+  readonly found: readonly AdoptedJob[];
+  /** Jobs whose workers may be in the middle of calls, and are looking for the new scheduler. */
+  readonly returning: readonly string[];
+}
+
+/**
+ * @param records - of all jobs of the run
+ * @param statuses - undefined if the queue does not answer: every recorded job may still be there
+ */
+export function takeoverOf(
+  cluster: string,
+  keeper: JobKeeper,
+  records: readonly RecordedJob[],
+  statuses: readonly JobStatus[] | undefined,
+): Takeover {
+  const { coordinates, ownJob, predecessor, runName } = keeper;
+  const tag = workersTag(cluster);
+  const ours = new Map(
+    records.filter((job) => job.tag === tag).map((job) => [slotName(job.ref), job]),
+  );
+  const left = statuses?.filter(
+    ({ ref, comment, state }) => state !== "ended" && (comment === tag || ours.has(slotName(ref))),
+  );
+  const found = (left ?? [...ours.values()]).map(({ ref }): AdoptedJob => {
+    const { mark, after } = ours.get(slotName(ref)) ?? {};
+    return { ref, mark, isStandby: after !== undefined && after === ownJob?.name };
+  });
+  const names = new Set(found.map(({ ref }) => slotName(ref)));
+  const over = [...ours].flatMap(([name, { mark }]) => (names.has(name) ? [] : (mark ?? [])));
+  const isProven = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
+  const running = (left ?? []).filter(({ state }) => state === "running");
+  const mayReturn = (name: string) => name !== predecessor?.job || name === ownJob?.name;
+  return {
+    found,
+    returning: predecessor ? running.map(({ ref }) => slotName(ref)).filter(mayReturn) : [],
+    detached: {
+      coordinates,
+      ownJob: ownJob?.name ?? null,
+      keepsStandby:
+        ownJob !== undefined && (ownJob.hasWorker ? names.has(ownJob.name) : cluster === runName),
+      isRefusalFinal: isProven && ours.size === 0 && found.length === 0,
+      endedCalls: keeper.endedCalls(),
+      spent: over.reduce<DetachedOptions["spent"]>(laterMark, null),
+      lastEnd: lastEndOf(ours, statuses ?? []),
+    },
+  };
+}
+
+function lastEndOf(ours: ReadonlyMap<string, RecordedJob>, statuses: readonly JobStatus[]): string {
+  const submittedMs = ({ ref }: JobStatus) => ours.get(slotName(ref))?.mark?.atMs ?? 0;
+  const ended = statuses.filter(({ ref, state }) => state === "ended" && ours.has(slotName(ref)));
+  const last = ended.sort((a, b) => submittedMs(a) - submittedMs(b)).at(-1);
+  if (last === undefined) return "the last job has left the queue";
+  const code = last.exitCode ? `, exit code ${last.exitCode}` : "";
+  return `job ${slotName(last.ref)} ended: ${textOf(last)}${code}`;
+}
+
+const textOf = ({ word, reason }: JobStatus): string =>
+  reason === "" ? word : `${word} (${reason})`;
+
+const states = {
+  pending: "pending",
+  held: "held",
+  starting: "running",
+  running: "running",
+  ending: "running",
+  ended: "ended",
+} as const;
+
+/** What is known of a run's jobs besides their states. */
+export interface RunRecords {
+  readonly run: string;
+  readonly jobs: ReadonlyMap<string, RecordedJob>;
+  readonly cancelled: ReadonlySet<string>;
+}
+
+/** @returns undefined if it is no job of this run */
+export function runJobOf(
+  status: JobStatus,
+  { run, jobs, cancelled }: RunRecords,
+): RunJob | undefined {
+  const name = slotName(status.ref);
+  const record = jobs.get(name);
+  // A job has only its tag if the process was killed while submitting it, or got no answer.
+  const tag = record?.tag ?? status.comment;
+  if (!tag.includes(run)) return undefined;
+  const hasWorker = tag !== candidateTag(run);
+  const alike = record ?? [...jobs.values()].find((job) => job.tag === tag);
+  return {
+    name,
+    cluster: hasWorker ? tag.slice(workersTag("").length) : undefined,
+    mayCoordinate: !hasWorker || alike?.mayCoordinate === true,
+    state: states[status.state],
+    isHopeless: status.isHopeless,
+    after: record?.after,
+    wasCancelled: status.outcome === "cancelled" && !cancelled.has(name),
+    submittedMs: record?.mark?.atMs,
+    endMs: status.endMs ?? undefined,
+    text: textOf(status),
+  };
+}

@@ -1,0 +1,84 @@
+// What a cluster of a detached run has in place of a watchdog: records of its jobs, and the jobs that earlier
+// processes have left. Submits nothing.
+import type { JobKeeper, KeptCluster } from "@acme/client";
+import { shellQuote } from "@acme/runtime/text";
+import type { KeptParts } from "../cluster-parts.js";
+import { slotName } from "../core/index.js";
+import type { BatchDriver } from "../drivers/driver.js";
+import type { ResolvedJob } from "../options/job-options.js";
+import type { HeldScheduler } from "../scheduler/scheduler-option.js";
+import { shellLimits } from "../shell/limits.js";
+import type { QueuePoll } from "../shell/queue-poll.js";
+import type { JobWatch } from "../shell/watchdog.js";
+import { takeoverOf, workersTag } from "./found-jobs.js";
+import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
+
+const nothing = () => {};
+
+/** These jobs are to outlive the process that submits them. */
+export const noWatchdog: JobWatch = {
+  submitted: nothing,
+  submitting: nothing,
+  detach: nothing,
+  dismiss: nothing,
+  takeOver: nothing,
+};
+
+/** Of a process that only submits. It writes no contact file, so workers wait for the first coordinator. */
+export const noScheduler = (): HeldScheduler => ({
+  place: "elsewhere",
+  address: "",
+  dashboardLink: null,
+  ref: null,
+  ended: new Promise(nothing),
+  unref: nothing,
+  close: async () => {},
+  release: async () => {},
+});
+
+/** Its workers finish their calls when the scheduler goes, and outwait the timeout of a silent coordinator. */
+export const keptJob = (job: ResolvedJob): ResolvedJob => ({
+  ...job,
+  workerExtraArgs: [...job.workerExtraArgs, "--finish-tasks"],
+  deathTimeoutMs: Math.max(job.deathTimeoutMs, shellLimits.nextCoordinatorMs),
+});
+
+/** The start of the line that runs a job's launcher; the command of its worker may follow. */
+export const launcherCommand = (
+  launcher: readonly string[],
+  { nodePath }: ResolvedJob,
+  { slotExpression }: BatchDriver,
+): string => `${[nodePath, ...launcher].map(shellQuote).join(" ")} "${slotExpression}"`;
+
+/** @param scriptWith - the script of its jobs, with further directives */
+export async function keptParts(
+  { name, folder }: KeptCluster,
+  keeper: JobKeeper,
+  { driver, poll }: { readonly driver: BatchDriver; readonly poll: QueuePoll },
+  scriptWith: (directives: readonly string[]) => string,
+): Promise<KeptParts> {
+  const records = recordedJobs(folder);
+  const refs = records.map(({ ref }) => ref);
+  const asked = records.length === 0 ? Promise.resolve([]) : poll.ask(refs);
+  // A coordinator must work with the jobs that are there even where nodes cannot ask the queue.
+  const statuses = await (keeper.coordinates ? asked.catch(() => undefined) : asked);
+  const takeover = takeoverOf(name, keeper, records, statuses);
+  const ownName = keeper.ownJob?.name;
+  const own = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
+    (ref) => slotName(ref) === ownName,
+  );
+  const waits = own && driver.after?.(own);
+  const facts = {
+    tag: workersTag(name),
+    mayCoordinate: keeper.launcher !== undefined,
+    isFromJob: ownName !== undefined,
+  };
+  return {
+    ...takeover,
+    keeper,
+    standbyScript: scriptWith(waits ? [waits] : []),
+    submitted: (jobs, { mark, isStandby }) =>
+      recordJobs(folder, jobs, { ...facts, mark, after: isStandby ? ownName : undefined }),
+    cancelling: (jobs) => recordCancelled(folder, jobs),
+  };
+}
