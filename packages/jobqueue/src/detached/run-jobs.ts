@@ -130,4 +130,3 @@ export class BatchRunJobs implements RunJobs {
     return localDriver(drivers[this.#system], this.#commands);
   }
 }
-
