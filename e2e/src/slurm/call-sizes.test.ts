@@ -82,8 +82,8 @@ it("keeps the sizes of a detached run", { timeout }, async () => {
 });
 
 it.each([
-  ["1,900GB,1,0", /row 2 \(1 CPU, 900 GB\)/],
-  ["1,200MB,64,0", /row 2 \(64 CPUs, 200 MB\)/],
+  ["1,900GB,1,0", /row 2 \(900 GB\)/],
+  ["1,200MB,64,0", /row 2 \(64 CPUs\)/],
 ])("names the row of a call that fits no node: %s", { timeout }, async (row, message) => {
   const { exitCode, stderr } = await map(["1,200MB,1,0", row]);
   expect([exitCode !== 0, stderr]).toEqual([true, expect.stringMatching(message)]);

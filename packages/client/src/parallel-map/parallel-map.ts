@@ -29,6 +29,7 @@ import {
 } from "./options/compute-options.js";
 import { type ResumePlace, resumedOptions } from "./options/earlier-options.js";
 import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
+import { adviseReader } from "./report/advice.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
@@ -384,7 +385,13 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const taken = takeInputs(fn, this.#inputs);
     const resumed =
       this.#earlier && resumedOptions(this.#earlier.options, given, place, taken.requests);
-    const { options, requests } = splitPerCall(resumed?.options ?? given, taken);
+    let split: ReturnType<typeof splitPerCall>;
+    try {
+      split = splitPerCall(resumed?.options ?? given, taken);
+    } catch (error) {
+      throw adviseReader(error, given.advice);
+    }
+    const { options, requests } = split;
     const inputs = { ...taken, requests };
     const { client, signal, onProgress, ...data } = options;
     // Each size of job may ask for it.

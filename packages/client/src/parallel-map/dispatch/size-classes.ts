@@ -87,7 +87,11 @@ function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [Siz
 export function neededBy(requests: CallRequests, indexes: readonly number[]): string {
   const largest = largestOf(requests, indexes);
   const amounts = new Map<string, string[]>();
-  for (const name of sizeNames) {
+  // An amount that every call needs tells none of them apart.
+  const telling = sizeNames.filter((name) =>
+    requests[name]?.values.some((value) => value < (largest[name] as number)),
+  );
+  for (const name of telling.length > 0 ? telling : sizeNames) {
     const [given, most] = [requests[name], largest[name]];
     if (given === undefined || !most) continue;
     const origin = originOf(given, indexes.find((at) => given.values[at] === most) as number);

@@ -1,14 +1,15 @@
 // Keeps the resources and time limits of calls that differ in them with their run: a function cannot be
 // recorded as an option, and a column that no call uses is not among the stored inputs.
+import { existsSync, readFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import { publishBytes } from "@acme/hdf5";
 import { type KnownRun, NoRunError } from "@acme/runs";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { earlierOptions } from "../options/earlier-options.js";
 import type { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
-import { readJson, writeJson } from "../status/records.js";
 
 interface StoredRequests {
   /** The checksum of the inputs whose positions the values have. */
@@ -22,7 +23,7 @@ const pathOf = ({ paths }: KnownRun): string => join(paths.records, "requests.js
 export async function storeRequests(known: KnownRun, requests?: CallRequests): Promise<void> {
   if (requests === undefined) return rm(pathOf(known), { force: true });
   const stored: StoredRequests = { inputs: known.run.inputs.sha256, requests };
-  await writeJson(pathOf(known), stored);
+  await publishBytes(pathOf(known), [Buffer.from(JSON.stringify(stored))], { replace: true });
 }
 
 /**
@@ -31,9 +32,10 @@ export async function storeRequests(known: KnownRun, requests?: CallRequests): P
  * @throws NoRunError if the record is damaged
  */
 export function storedRequests(known: KnownRun): CallRequests | undefined {
+  if (!existsSync(pathOf(known))) return undefined;
   try {
-    const stored = readJson<StoredRequests>(pathOf(known));
-    return stored?.inputs === known.run.inputs.sha256 ? stored.requests : undefined;
+    const stored: StoredRequests = JSON.parse(readFileSync(pathOf(known), "utf8"));
+    return stored.inputs === known.run.inputs.sha256 ? stored.requests : undefined;
   } catch (cause) {
     const why = "the resources of its calls cannot be read; run the map's own command again";
     throw new NoRunError(pathOf(known), why, cause);
