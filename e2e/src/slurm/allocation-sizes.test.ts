@@ -40,6 +40,20 @@ it("lets calls start job steps of their own", { timeout }, async (context) => {
   expect(await steps(SLURM_JOB_ID)).toBe("");
 });
 
+it("runs calls of different sizes where they fit", { timeout }, async (context) => {
+  const { cwd, acme, allocate, mapOf, results } = await allocationPlace(context);
+  const SLURM_JOB_ID = await allocate("--nodelist=node[1-2]", "-N2", "-n3");
+  writeFileSync(join(cwd, "calls.csv"), "id,cpus\n0,2\n1,1\n2,1\n3,2\n4,1\n5,1\n");
+  mapOf('sleep 1; echo "$OMP_NUM_THREADS of $SLURM_CPUS_ON_NODE"', "calls.csv");
+  const map = ["map", "--command", "./call.sh {id}", "--input", "calls.csv", "-o", "out"];
+  const sizes = ["--cpus-per-call", "{cpus}", "--mem-per-call", "100MB"];
+  const { stderr } = await acme([...map, ...sizes, "--allocation"], { SLURM_JOB_ID });
+  expect(stderr).toContain("starting 2 workers on the 2 nodes");
+  const seen = await results();
+  expect([seen[0], seen[3]]).toEqual(["2 of 2", "2 of 2"]);
+  expect(seen).toContain("1 of 1");
+});
+
 it("uses every component of a heterogeneous job", { timeout }, async (context) => {
   const { inside, mapOf, results } = await allocationPlace(context);
   mapOf('sleep 1; echo "$SLURMD_NODENAME"', "0:6");

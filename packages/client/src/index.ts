@@ -111,6 +111,7 @@ export type {
   SubmitObstacle,
 } from "./kept-cluster.js";
 export { clientLimits } from "./limits.js";
+export { localResources } from "./local-size.js";
 export {
   type CallArguments,
   type CallDone,

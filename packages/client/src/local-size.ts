@@ -24,7 +24,7 @@ export function thisMachine(): Machine {
   return { cpus: availableParallelism(), memoryBytes: machineMemoryBytes(), gpus };
 }
 
-/** The resources of a worker that runs calls of different sizes: its bytes, and how many calls it may run at once. */
+/** @internal Resources of a worker for calls of different sizes: its bytes, and how many calls may run at once. */
 export const localResources = { memory: "call-memory", calls: "calls" } as const;
 
 /** @throws NoClusterError if not even one call fits */

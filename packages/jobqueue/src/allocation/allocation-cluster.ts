@@ -130,13 +130,14 @@ export class AllocationCluster implements ClusterHandle {
   /** @returns the command that runs it */
   #writeScript(workers: NodeWorkers): string[] {
     const { directory, job: configured } = this.#parts;
-    const { node, count, cpus, memoryBytes, gpus } = workers;
+    const { node, count, cpus, memoryBytes, gpus, resources } = workers;
     const job: ResolvedJob = {
       ...configured,
       processes: count,
       cores: count * cpus,
       memoryBytes: memoryBytes && count * memoryBytes,
       gpus: count * gpus,
+      resources: { ...configured.resources, ...resources },
       // Several workers need nannies, and nothing else would restart one of them.
       nanny: true,
       prologue: watchedPrologue(configured.prologue, prologueNotes(directory.name)),

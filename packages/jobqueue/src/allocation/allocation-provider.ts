@@ -129,9 +129,9 @@ async function startCluster(
 async function awaitWorkers(
   cluster: AllocationCluster,
   count: number,
-  { setupTimeout, signal }: ProvideOptions,
+  { setupTimeout, signal, callsDiffer }: ProvideOptions,
 ): Promise<void> {
-  const { firstWorkerMs, otherWorkersMs } = allocationLimits;
+  const { firstWorkerMs, otherWorkersMs, allSizesMs } = allocationLimits;
   const client = await Client.connect(cluster, { signal });
   const arrive = (workers: number, timeoutMs: number): Promise<boolean> =>
     client.waitForWorkers(workers, { timeoutMs, signal }).then(
@@ -151,7 +151,7 @@ async function awaitWorkers(
           `raise ${spell("setupTimeout")}`,
       );
     }
-    await Promise.race([arrive(count, otherWorkersMs), failed]);
+    await Promise.race([arrive(count, callsDiffer ? allSizesMs : otherWorkersMs), failed]);
     cluster.tellFailedPrologue();
   } finally {
     await client.close();

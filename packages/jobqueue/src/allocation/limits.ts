@@ -8,6 +8,8 @@ export const allocationLimits = Object.freeze({
   firstWorkerMs: 600_000,
   /** For the other workers after the first, so that a short map uses all nodes. */
   otherWorkersMs: 10_000,
+  /** The same for calls of different sizes, which are checked against the workers that are there. */
+  allSizesMs: 120_000,
   /** How often the workers of a node are started again in a row, and the pause before it. */
   restarts: 3,
   restartPauseMs: 1_000,

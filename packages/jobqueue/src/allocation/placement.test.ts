@@ -36,14 +36,6 @@ it("reads what the allocation has on each node", () => {
   expect(expandHostList("a,r[1-2]n[09,11]")).toEqual(["a", "r1n09", "r1n11", "r2n09", "r2n11"]);
 });
 
-it("gives calls of different sizes one worker with all that a node has", () => {
-  expect(placeWorkers(nodes, { needs: { cpus: 6, gpus: 1 }, callsDiffer: true })).toMatchObject([
-    { count: 1, cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
-    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
-    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
-  ]);
-});
-
 it("starts as many workers as calls fit on each node", () => {
   expect(placed({})).toEqual(["8 on gpu7", "4 on n09", "4 on n10"]);
   expect(placed({ needs: { cpus: 3 } })).toEqual(["2 on gpu7", "1 on n09", "1 on n10"]);
@@ -65,6 +57,19 @@ it("takes a share of each node's memory where SLURM allocates none", () => {
   const workers = placeWorkers(sized, { needs: { memoryBytes: 9000 * MiB } });
   expect(workers.map(({ count }) => count)).toEqual([3, 1, 4]);
   expect(workers.slice(1).map(({ memoryBytes }) => memoryBytes)).toEqual([16000 * MiB, null]);
+});
+
+it("gives calls of different sizes one worker with all of each node", () => {
+  const needs = { cpus: 6, memoryBytes: 5000 * MiB, gpus: 1 };
+  const workers = placeWorkers(nodes, { needs, callsDiffer: true, workers: 5 });
+  expect(workers).toMatchObject([
+    { count: 1, cpus: 8, memoryBytes: 4000 * MiB, gpus: 3, resources: { calls: 2 } },
+    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0, resources: { calls: 2 } },
+    { count: 1, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0, resources: { calls: 1 } },
+  ]);
+  const large = { needs: { memoryBytes: 5000 * MiB }, callsDiffer: true };
+  expect(placed({ ...large, workers: 1 })).toEqual(["1 on n09"]);
+  expect(() => placed({ needs: { gpus: 4 }, callsDiffer: true })).toThrow("need 1 CPU, 4 GPUs");
 });
 
 it("refuses a call that fits no node, and says what the nodes have", () => {

@@ -1,6 +1,6 @@
 // How many workers each node of an allocation gets, and how large they are.
 // Only decides: starts nothing, and asks SLURM nothing.
-import type { ProvideOptions } from "@acme/client";
+import { localResources, mapLimits, type ProvideOptions } from "@acme/client";
 import { counted, formatBytes } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
 import { mib, parseMemory } from "../sites/memory-request.js";
@@ -14,6 +14,8 @@ export interface NodeWorkers {
   /** Null: no limit. */
   readonly memoryBytes: number | null;
   readonly gpus: number;
+  /** Only of a worker that has the whole node, and runs calls of different sizes. */
+  readonly resources?: Readonly<Record<string, number>>;
 }
 
 interface Size {
@@ -26,7 +28,7 @@ type Wish = Pick<ProvideOptions, "needs" | "workers" | "calls" | "memPerWorker" 
 
 /**
  * One worker for each call that fits, as far as `workers` and the number of calls allow. Nodes that
- * get none are left out.
+ * get none are left out. For calls of different sizes, one worker has each node.
  *
  * @throws AllocationError if a call fits on no node
  */
@@ -38,22 +40,48 @@ export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeW
     memoryBytes: needs.memoryBytes ?? ownLimit,
     gpus: needs.gpus ?? 0,
   };
+  const total = Math.max(1, Math.min(workers, calls));
+  if (wish.callsDiffer && ownLimit === 0) return wholeNodes(nodes, size, total);
   const room = nodes.map((node) => roomOn(node, size));
   if (room.every((count) => count === 0)) throw new AllocationError(tooLargeText(nodes, size));
-  if (wish.callsDiffer && wish.workers === undefined && !ownLimit) {
-    // Workers of the largest call's size would leave most of a node unused by the small ones.
-    return nodes.map((node) => {
-      const { cpus, memoryBytes, gpus } = node;
-      return { node, count: 1, cpus, memoryBytes, gpus: size.gpus && gpus };
-    });
-  }
-  const counts = dealOut(Math.max(1, Math.min(workers, calls)), room);
+  const counts = dealOut(total, room);
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;
     if (count === 0) return [];
     // The node's memory is there whether or not the calls have asked for it.
     const share = node.memoryBytes && Math.floor(node.memoryBytes / count);
     return { node, count, ...size, memoryBytes: ownLimit || share };
+  });
+}
+
+/**
+ * Any fixed division of a node would leave room unused beside calls of some size.
+ *
+ * @param most - the largest amount of each kind, which need not be those of one call
+ * @param total - calls that may run at once
+ */
+function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number): NodeWorkers[] {
+  const least = { cpus: 1, memoryBytes: 0, gpus: 0 };
+  const amounts = (["cpus", "memoryBytes", "gpus"] as const).map((kind) => ({
+    ...least,
+    [kind]: most[kind],
+  }));
+  const tooLarge = amounts.find((size) => nodes.every((node) => roomOn(node, size) === 0));
+  if (tooLarge !== undefined) throw new AllocationError(tooLargeText(nodes, tooLarge));
+  // If not every node is used, those come first that the largest calls need.
+  const fits = (node: AllocatedNode) => amounts.filter((size) => roomOn(node, size) > 0).length;
+  const sorted = nodes.toSorted((a, b) => fits(b) - fits(a));
+  const shares = dealOut(
+    total,
+    sorted.map(({ cpus }) => cpus),
+  );
+  return sorted.flatMap((node, at) => {
+    const { cpus, memoryBytes } = node;
+    const calls = shares[at] as number;
+    if (calls === 0) return [];
+    const free = (memoryBytes ?? Number.MAX_SAFE_INTEGER) - mapLimits.workerBytes;
+    const resources = { [localResources.memory]: Math.max(0, free), [localResources.calls]: calls };
+    return { node, count: 1, cpus, memoryBytes, gpus: most.gpus && node.gpus, resources };
   });
 }
 

@@ -34,7 +34,7 @@ const ofStep =
   "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS)";
 
 /** What the script does before the prologue. */
-export function stepLines({ node, count, cpus, gpus }: NodeWorkers): string[] {
+export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): string[] {
   const name = shellQuote(node.name);
   return [
     // srun's input ends when the map does, also if it is killed. The subshell hides the watcher from
@@ -46,7 +46,8 @@ export function stepLines({ node, count, cpus, gpus }: NodeWorkers): string[] {
     `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
     `export SLURM_JOB_NODELIST=${name} SLURM_NODELIST=${name} SLURM_JOB_NUM_NODES=1 SLURM_NNODES=1`,
     `export SLURM_JOB_CPUS_PER_NODE=${node.cpus} SLURM_TASKS_PER_NODE=${node.cpus}`,
-    `export SLURM_CPUS_PER_TASK=${cpus}`,
+    // Where calls share a worker, no single number is right.
+    ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
     // The workers share out all GPUs that they see.
     ...(gpus === 0 ? [] : [keepGpus(count * gpus)]),
   ];
