@@ -12,10 +12,10 @@ export const workMs = 900_000;
 
 /**
  * `before` is acme from another checkout; `dask-inf` is Dask with `worker-saturation: inf`; `node` is
- * no scheduler, but the same work in plain Node.
+ * no scheduler, but the same work in plain Node; `attached` is acme without the detaching that is measured.
  */
 export type SystemName =
-  "acme" | "before" | "dask-inf" | "node" | "piscina" | "sbatch" | EnvironmentName;
+  "acme" | "attached" | "before" | "dask-inf" | "node" | "piscina" | "sbatch" | EnvironmentName;
 
 export interface RepetitionSettings {
   readonly system: SystemName;
@@ -53,7 +53,7 @@ export class Repetition extends ProcessCluster {
     super({ ...settings, python: () => pythonOf(environment ?? own) });
     this.system = system;
     this.quick = settings.quick;
-    this.isOurs = system === "acme" || system === "before";
+    this.isOurs = ["acme", "attached", "before"].includes(system);
     // The same programs for every build: a copy of them imports the packages of its checkout.
     const programs = join(this.folder, "programs");
     cpSync(new URL("programs", import.meta.url), programs, { recursive: true });

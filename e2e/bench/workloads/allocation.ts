@@ -5,18 +5,33 @@ import { startFarm } from "./counting-farm.js";
 
 const workers = 8;
 
-const allocation = (name: string, calls: string, durations: readonly number[]): Workload => ({
-  name: `allocation-${name}`,
-  measures:
-    `${calls} as programs on SLURM, in at most ${workers} jobs of one core at a time: a map that ` +
-    "starts its own jobs, dask-jobqueue with adapt(), and sbatch --array with a job for each call",
+const attached = {
+  kind: "allocation",
+  ways: "a map that starts its own jobs, dask-jobqueue with adapt(), and sbatch --array with a job for each call",
   others: ["dask-jobqueue", "sbatch"],
+} as const;
+
+const detached = {
+  kind: "detached",
+  ways: "a detached map with every job counted, an attached one, and sbatch --array with a job for each call",
+  others: ["attached", "sbatch"],
+} as const;
+
+const allocation = (
+  { kind, ways, others }: typeof attached | typeof detached,
+  name: string,
+  calls: string,
+  durations: readonly number[],
+): Workload => ({
+  name: `${kind}-${name}`,
+  measures: `${calls} as programs on SLURM, in at most ${workers} jobs of one core at a time: ${ways}`,
+  others,
   slow: true,
   once: true,
   async run(repetition) {
     const seconds = repetition.quick ? durations.slice(-4) : durations;
     using farm = startFarm();
-    const given = { workers, seconds, host: farm.hostAddress };
+    const given = { workers, seconds, host: farm.hostAddress, detaches: kind === "detached" };
     const command = repetition.commandFor("allocation", given);
     const { elapsed = 0 } = await repetition.figuresOf({
       ...command,
@@ -34,7 +49,7 @@ const allocation = (name: string, calls: string, durations: readonly number[]): 
 
 const tail = Array.from({ length: 30 }, (_, k) => (k % 15 === 7 ? 60 : k % 6 === 2 ? 20 : 5));
 
-export const allocations = [
-  allocation("short", "200 calls of 2 s", new Array<number>(200).fill(2)),
-  allocation("tail", "23 calls of 5 s, five of 20 s and two of 60 s", tail),
-];
+export const allocations = [attached, detached].flatMap((how) => [
+  allocation(how, "short", "200 calls of 2 s", new Array<number>(200).fill(2)),
+  allocation(how, "tail", "23 calls of 5 s, five of 20 s and two of 60 s", tail),
+]);

@@ -45,17 +45,18 @@ it("a detached map outlives its coordinator on Grid Engine", async (context) => 
   const acme = new AcmeCommand(mkdtempSync(`${process.env.ACME_GRID_SHARED}/detach-`), {});
   const call = "sh -c 'echo {0} >> began; until [ -e go ]; do sleep 0.2; done; echo {0}'";
   const words = ["-c", call, "--reads", "json", "-i", "0:3", "-w", "2", "--batch-system", "sge"];
-  const { stderr } = await acme.run("map", ...words, "-o", "out", "--detach");
-  const [, job = ""] = /as job (\d+)_/.exec(stderr) ?? [];
+  await acme.run("map", ...words, "-o", "out", "--detach");
   const soon = { timeout: 60_000, interval: 500 };
   await expect.poll(() => acme.lines("began").length, soon).toBe(2);
-  await execa("qdel", [job]);
+  const { job } = JSON.parse(acme.lines("out/.acme/detached-state.json").join(""));
+  await execa("qdel", [job.replace("_", ".")]);
   const log = () => acme.lines("out/.acme/coordinator.log").filter((l) => /3 calls of/.test(l));
   await expect.poll(() => log().length, soon).toBe(2);
   writeFileSync(`${acme.cwd}/go`, "");
   expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual([0, 1, 2]);
-  expect(acme.lines("began").sort()).toEqual(["0", "1", "2"]);
+  // Only the call of the deleted job has begun twice.
+  expect(acme.lines("began")).toHaveLength(4);
   await expect.poll(async () => (await execa("qstat")).stdout, soon).toBe("");
 });
 

@@ -1,8 +1,16 @@
 // Detached maps on SLURM: they outlive their submitter, their coordinators and nodes, and leave no job.
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, type TestContext } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { queued } from "./user-program.js";
@@ -31,65 +39,188 @@ const map = (calls: number, seconds: number) => [
   ...["map", "-c", `sh call.sh {0} ${seconds}`, "--reads", "json", "-i", `0:${calls}`],
   ...["-o", "out", "--detach", "--mem-per-call", "100MB", "--then", "cat >> then"],
 ];
-const coordinators = async (state: string) => {
-  const words = ["-h", "-r", "-n", "acme-coordinator", "-t", state, "-o", "%i %N"];
-  return (await farm.run("squeue", words)).split("\n").filter(Boolean);
-};
+const jobs = async (state: string) =>
+  (await farm.run("squeue", ["-h", "-r", "-t", state, "-o", "%i"])).split("\n").filter(Boolean);
+const coordinator = () => JSON.parse(acme.lines("out/.acme/detached-state.json")[0] ?? "{}");
+const values = async () => (await acme.table("out")).map((row) => row.result_0);
+const status = async () => (await acme.describe("out")).detached;
 const starts = () => acme.lines("out/.acme/coordinator.log").filter((l) => /started on/.test(l));
 const squares = (calls: number) => Array.from({ length: calls }, (_, i) => i * i);
 const long = { timeout: 150_000, interval: 1_000 };
 
-it("outlasts two time limits and a node crash of its coordinator", {
-  timeout: 600_000,
-}, async () => {
-  put("holds.0");
-  put("fails.1");
-  const own = ["--coordinator-option=--time=1", "--coordinator-option=--exclusive"];
-  const submitting = acme.run(...map(40, 5), "-w", "3", ...own);
-  expect((await submitting).exitCode).toBe(0);
-  await expect.poll(() => starts().length, long).toBe(1);
-  // Neither the session of the submitter nor the process that it left is needed any more.
+/** Submits a map, and ends what a login node may end at logout. */
+async function submitAndLogOut(...words: string[]): Promise<void> {
+  const submitting = acme.run(...words);
+  const { exitCode, stderr } = await submitting;
+  expect(exitCode, stderr).toBe(0);
   acme.endSession(submitting);
   const supervisor = acme.supervisorOf("out");
   if (supervisor !== undefined) acme.endSession({ pid: supervisor });
-  await expect.poll(() => starts().length, { ...long, timeout: 240_000 }).toBe(3);
-  await expect
-    .poll(async () => (await acme.describe("out")).detached?.dashboard, long)
-    .toBeTruthy();
-  await sleep(10_000);
-  expect(await coordinators("PD")).toHaveLength(1);
-  const [, node = ""] = (await coordinators("R"))[0]?.split(" ") ?? [];
-  await farm.crash(node);
-  await expect.poll(() => starts().length, long).toBe(4);
-  await farm.start(node);
-  await expect.poll(async () => (await acme.describe("out")).done, long).toBe(38);
-  // Workers wait for a successor for a minute; the one that makes a call waits longer.
-  await farm.run("sh", ["-c", "scontrol hold $(squeue -h -r -n acme-coordinator -t PD -o %i)"]);
-  await expect
-    .poll(async () => (await acme.describe("out")).detached, { ...long, timeout: 200_000 })
-    .toMatchObject({ state: "waiting", jobs: ["RUNNING"] });
-  await sleep(70_000);
-  await farm.run("sh", ["-c", "scontrol release $(squeue -h -r -n acme-coordinator -t PD -o %i)"]);
-  await expect.poll(async () => (await acme.describe("out")).detached?.state, long).toBe("running");
-  await sleep(10_000);
+}
+
+async function expectFinished(calls: number): Promise<void> {
+  const { exitCode, stderr } = await acme.run("results", "out", "--wait");
+  expect(exitCode, stderr + acme.lines("out/.acme/coordinator.log").join("\n")).toBe(0);
+  expect(await values()).toEqual(squares(calls));
+  expect(acme.lines("then")[0]).toMatch(`done, ${calls} of ${calls} calls done`);
+  await expect.poll(() => queued(farm), long).toEqual([]);
+}
+
+/** Puts a script in front of the real sbatch. */
+async function filterSubmissions(lines: string): Promise<void> {
+  const sbatch = (await farm.run("sh", ["-c", "command -v sbatch"])).trim();
+  mkdirSync(join(acme.cwd, "bin"));
+  put("bin/sbatch", `#!/bin/sh\ncd ${acme.cwd}\n${lines}\nexec ${sbatch} "$@"\n`);
+  chmodSync(join(acme.cwd, "bin/sbatch"), 0o755);
+  acme = new AcmeCommand(acme.cwd, { ...farm.env, PATH: `${acme.cwd}/bin:${process.env.PATH}` });
+}
+
+async function createPartition(test: TestContext, ...settings: string[]): Promise<void> {
+  await farm.run("scontrol", ["create", "PartitionName=site", ...settings]);
+  test.onTestFinished(async () => {
+    await expect.poll(() => queued(farm), long).toEqual([]);
+    await farm.run("scontrol", ["delete", "PartitionName=site"]);
+  });
+}
+
+it("outlasts two crashes of the coordinating node", { timeout: 300_000 }, async () => {
+  put("holds.0");
+  put("fails.1");
+  await submitAndLogOut(...map(12, 1), "-w", "3");
+  for (const count of [1, 2]) {
+    await expect.poll(() => starts().length, long).toBe(count);
+    await expect
+      .poll(async () => (await acme.describe("out")).done, long)
+      .toBeGreaterThan(3 * count);
+    await expect.poll(() => jobs("PD"), long).toHaveLength(1);
+    const { host } = coordinator();
+    await farm.crash(host);
+    await expect.poll(() => starts().length, long).toBe(count + 1);
+    await farm.start(host);
+  }
   rmSync(join(acme.cwd, "holds.0"));
 
   expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
-  const values = (await acme.table("out")).map((row) => row.result_0);
-  expect(values).toEqual(squares(40).with(1, null as never));
-  expect(
-    acme
-      .lines("began")
-      .map(Number)
-      .sort((a, b) => a - b),
-  ).toEqual([...squares(40).keys()]);
+  expect(await values()).toEqual(squares(12).with(1, null as never));
+  // Only calls that ran on a lost node begin again, and a node has two jobs at most.
+  expect(acme.lines("began").length).toBeLessThanOrEqual(12 + 4);
+  expect(acme.lines("began").filter((call) => call === "1")).toHaveLength(1);
   expect(acme.lines("out/failures.json").join()).toMatch(/COMMAND_FAILED/);
-  expect(acme.lines("then")[0]).toMatch(/failed, 39 of 40 calls done, 1 failed/);
+  expect(acme.lines("then")[0]).toMatch(/failed, 11 of 12 calls done, 1 failed/);
   const { problems } = JSON.parse(
     (await acme.run("results", "out", "--verify", "--json")).stdout,
   ).verified;
   expect(problems).toMatchObject([{ index: 1, problem: "missing" }]);
   await expect.poll(() => queued(farm), long).toEqual([]);
+});
+
+it("hands over within seconds, and goes on with the calls of other jobs", async () => {
+  for (const call of [0, 1, 2]) put(`holds.${call}`);
+  await submitAndLogOut(...map(3, 0), "-w", "3");
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(3);
+  const soon = { timeout: 25_000, interval: 200 };
+  process.kill(coordinator().pid, "SIGKILL");
+  await expect.poll(() => starts().length, soon).toBe(2);
+  await expect.poll(() => jobs("PD"), soon).toHaveLength(1);
+  await farm.run("scancel", [coordinator().job]);
+  await expect.poll(() => starts().length, soon).toBe(3);
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(4);
+  for (const call of [0, 1, 2]) rmSync(join(acme.cwd, `holds.${call}`));
+  await expectFinished(3);
+  expect(acme.lines("began")).toHaveLength(4);
+});
+
+it("holds no job only to coordinate, and so no GPU", async (test) => {
+  await createPartition(test, "Nodes=ALL");
+  await filterSubmissions(
+    "cat > script.$$; grep -q gres=gpu script.$$ || exit 1; exec < script.$$",
+  );
+  for (const call of [0, 1]) put(`holds.${call}`);
+  put(
+    "call.sh",
+    `echo $1 > "in.\${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID"; ${acme.lines("call.sh").join("\n")}`,
+  );
+  await submitAndLogOut(...map(2, 0), "-p", "site", "--gpus-per-call", "1");
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(2);
+  const { job } = coordinator();
+  const [own] = acme.lines(`in.${job}`);
+  rmSync(join(acme.cwd, `holds.${own}`));
+  await expect.poll(() => starts().length, long).toBe(2);
+  await expect.poll(() => jobs("R"), long).toEqual([coordinator().job]);
+  rmSync(join(acme.cwd, `holds.${1 - Number(own)}`));
+  await expectFinished(2);
+  expect(acme.lines("began")).toHaveLength(2);
+});
+
+it("finishes where one job runs at a time, and fills its node", async (test) => {
+  await createPartition(test, "Nodes=node1", "OverSubscribe=EXCLUSIVE");
+  await submitAndLogOut(...map(6, 2), "-p", "site");
+  await expectFinished(6);
+  expect(starts()).toHaveLength(1);
+  expect(new Set((await acme.table("out")).map((row) => row.job)).size).toBe(1);
+});
+
+it("finishes where two jobs may be submitted, and after a submission without an answer", async () => {
+  const full = 'echo "sbatch: error: QOSMaxSubmitJobPerUserLimit" >&2; exit 1';
+  const late = 'echo "sbatch: error: Socket timed out on send/recv operation" >&2; exit 1';
+  await filterSubmissions(`
+    asked=$(echo "$*" | sed -n 's/.*--array=0-//p')
+    [ $(($(squeue -h -r -t R,PD | wc -l) + asked)) -lt 2 ] || { ${full}; }
+    ! rm times-out 2>/dev/null || { ${late}; }`);
+  put("holds.0");
+  await submitAndLogOut(...map(8, 0), "-w", "4");
+  put("times-out");
+  await expect.poll(async () => (await acme.describe("out")).done, long).toBe(7);
+  await expect.poll(() => jobs("PD"), long).toHaveLength(1);
+  await farm.run("scancel", await jobs("R"));
+  rmSync(join(acme.cwd, "holds.0"));
+  await expectFinished(8);
+});
+
+it("finishes where jobs wait longer than they may run", { timeout: 400_000 }, async () => {
+  await filterSubmissions('set -- --begin=now+70 "$@"');
+  await submitAndLogOut(...map(4, 12), "-w", "1", "--walltime", "0:01:00");
+  expect(await status()).toMatchObject({ state: "waiting", waitingFor: { reason: "queue" } });
+  await expectFinished(4);
+  expect(starts().length).toBeGreaterThan(1);
+});
+
+it("replaces jobs that fail, and says meanwhile when it tries again", async () => {
+  put("broken");
+  await acme.run(...map(2, 0), "-w", "1", "--prologue", "test ! -e broken || exit 1");
+  await expect
+    .poll(async () => (await status())?.waitingFor?.text, long)
+    .toMatch(/again in .*exit code 1/);
+  expect(await status()).toMatchObject({ state: "waiting", waitingFor: { reason: "retry" } });
+  rmSync(join(acme.cwd, "broken"));
+  await expectFinished(2);
+});
+
+it("ends as cancelled, with its command, when its folder is renamed", async () => {
+  put("holds.1");
+  await acme.run(...map(3, 0));
+  await expect.poll(async () => (await acme.describe("out")).done, long).toBe(2);
+  renameSync(join(acme.cwd, "out"), join(acme.cwd, "moved"));
+  const waited = await acme.run("results", "moved", "--wait");
+  expect([waited.exitCode, waited.stderr]).toEqual([130, expect.stringMatching(/was moved/)]);
+  await expect.poll(() => acme.lines("then")[0], long).toMatch(/moved: cancelled, 2 of 3/);
+  await expect.poll(() => queued(farm), long).toEqual([]);
+  expect(acme.lines("then").filter((line) => /calls done/.test(line))).toHaveLength(1);
+  expect(existsSync(join(acme.cwd, "out"))).toBe(false);
+});
+
+it("lets a job without a worker coordinate, and keeps its options when resumed", async () => {
+  put("fails.1");
+  const own = ["--coordinator-option=--partition=16GBS", "--job-option=--begin=now+8"];
+  const { stderr } = await acme.run(...map(2, 0), ...own);
+  const [, job] = /job (\S+) has no worker/.exec(stderr) ?? [];
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
+  expect(starts()).toEqual([expect.stringContaining(`in job ${job}`)]);
+  rmSync(join(acme.cwd, "fails.1"));
+  rmSync(join(acme.cwd, "then"));
+  const resumed = await acme.run("resume", "out", "--detach");
+  expect(resumed.stderr).toMatch(/as before: --then 'cat >> then', --coordinator-option/);
+  await expectFinished(2);
 });
 
 it.each([0, 700, 1_500, 3_000, 8_000])("leaves no job when cancelled after %i ms", async (ms) => {
@@ -106,14 +237,15 @@ it.each([0, 700, 1_500, 3_000, 8_000])("leaves no job when cancelled after %i ms
 
 it("says why it waits, and stops for a script that stays edited", async () => {
   const impatient = new AcmeCommand(acme.cwd, { ...farm.env, ACME_EDIT_WAIT_SECONDS: "2" });
-  await impatient.run(...map(2, 0), "--coordinator-option=--hold");
+  await impatient.run(...map(2, 0), "--job-option=--hold", "-w", "1");
   const { stderr } = await acme.run("results", "out");
-  expect(stderr).toMatch(/state +waiting\ncoordinator +job \d+_0, PENDING \(JobHeld/);
+  expect(stderr).toMatch(
+    /state +waiting\nwaiting for +1 job to start: PENDING \(JobHeld.*\nsince .*\nwhat helps +release/,
+  );
   expect((await acme.run("jobs", "clean", "--yes")).stderr).toContain("No orphaned jobs");
-  expect((await acme.run("jobs")).stderr).toMatch(/JobHeld.*coordinator of a detached run/);
+  expect((await acme.run("jobs")).stderr).toMatch(/JobHeld.*out/);
   put("call.sh", "echo -1");
-  const [job = ""] = (await coordinators("PD"))[0]?.split(" ") ?? [];
-  await farm.run("scontrol", ["release", job]);
+  await farm.run("scontrol", ["release", ...(await jobs("PD"))]);
   const waited = await acme.run("results", "out", "--wait");
   expect([waited.exitCode, waited.stderr]).toEqual([
     1,
@@ -129,7 +261,9 @@ it("says that it died when its jobs were cancelled by hand, and can be resumed",
   await expect.poll(async () => (await acme.describe("out")).done, long).toBe(2);
   await farm.run("scancel", ["--me"]);
   const cause = async () => (await acme.describe("out")).detached?.cause;
-  await expect.poll(cause, long).toMatch(/job \d+_0, is CANCELLED/);
+  await expect
+    .poll(cause, long)
+    .toMatch(/cancelled, but not with acme cancel: job \d+_\d is CANCELLED/);
   rmSync(join(acme.cwd, "holds.1"));
   const { kept } = JSON.parse(acme.lines("out/.acme/detached.json").join(""));
   await acme.run("resume", "out", "--detach");
@@ -148,26 +282,26 @@ it("gives jobs the user's locale, and nothing of our queries or of an enclosing 
   expect(acme.lines("seen")).toEqual(["6", "[]"]);
 });
 
-it("is coordinated from the submitting machine where nodes may not submit", async () => {
-  const sbatch = (await farm.run("sh", ["-c", "command -v sbatch"])).trim();
+it("gets its jobs from the background process where nodes may not submit", async () => {
   const here = (await farm.run("hostname")).trim();
-  mkdirSync(join(acme.cwd, "bin"));
   const refusal = "echo 'sbatch: error: Access/permission denied' >&2; exit 1";
-  put(
-    "bin/sbatch",
-    `#!/bin/sh\n[ "$(hostname)" = ${here} ] || { ${refusal}; }\nexec ${sbatch} "$@"\n`,
-  );
-  chmodSync(join(acme.cwd, "bin/sbatch"), 0o755);
+  await filterSubmissions(`[ "$(hostname)" = ${here} ] || { ${refusal}; }`);
   put("holds.1");
-  const PATH = `${acme.cwd}/bin:${process.env.PATH}`;
-  await new AcmeCommand(acme.cwd, { ...farm.env, PATH }).run(...map(3, 0));
-  await expect.poll(async () => (await acme.describe("out")).done, long).toBe(2);
-  expect((await acme.describe("out")).detached?.coordinator).toMatch(
-    /background .* may not submit/,
-  );
+  await acme.run(...map(3, 0), "-w", "1");
+  await expect.poll(async () => (await status())?.coordinator, long).toMatch(/may not submit/);
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(2);
+  // As at its time limit.
+  await farm.run("scancel", ["--batch", "--signal=TERM", coordinator().job]);
+  await expect.poll(() => starts().length, long).toBe(2);
   rmSync(join(acme.cwd, "holds.1"));
-  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
-  await expect.poll(() => queued(farm), long).toEqual([]);
+  await expectFinished(3);
+});
+
+it("is coordinated by a background process with --coordinator here", async () => {
+  const { stderr } = await acme.run(...map(4, 0), "-w", "2", "--coordinator", "here");
+  expect(stderr).toMatch(/as 2 jobs .* background process/);
+  await expectFinished(4);
+  expect(coordinator().job).toBeUndefined();
 });
 
 it.each([

@@ -71,7 +71,9 @@ export class JobsOfMap implements BatchJobs {
   }
 
   get workers(): number {
-    const jobs = this.#cluster.jobs().filter(({ phase }) => phase !== "over");
+    const jobs = this.#cluster
+      .jobs()
+      .filter(({ phase, isStandby }) => phase !== "over" && !isStandby);
     return Math.max(this.#cluster.nWorkers, jobs.length * this.#parts.job.processes);
   }
 

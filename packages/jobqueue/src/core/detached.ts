@@ -143,7 +143,7 @@ export function tellDemand(turn: Turn, detached: Detached): void {
     wanted: state.wantedJobs,
     live: countSlots(state.slots, (slot) => hasPlace(slot) || slot.workers.length > 0),
     working: countSlots(state.slots, (slot) => slot.workers.length > 0),
-    obstacle: detached.obstacle,
+    obstacle: state.closing === null ? detached.obstacle : null,
   };
   const told = JSON.stringify(demand);
   if (told !== detached.told) out.demand = demand;

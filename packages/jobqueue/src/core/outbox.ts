@@ -179,6 +179,8 @@ export interface JobReport {
   readonly outcome: BatchOutcome | "lost" | null;
   /** Whether the job ended because of its walltime, even if its workers retired before the limit. */
   readonly isExpired?: true;
+  /** @internal It waits for the end of the job that coordinates a detached run. */
+  readonly isStandby?: true;
   /** Exit code; null if there is none. */
   readonly exitCode: number | null;
   /** Number of the signal that killed the job, if any. */

@@ -250,6 +250,7 @@ export function reportOf(slot: Slot): JobReport {
     exitCode: status?.exitCode ?? null,
     signal: status?.signal ?? null,
     restarts: status?.restarts ?? 0,
+    ...(slot.isStandby && { isStandby: true }),
   };
 }
 

@@ -27,7 +27,7 @@ export function step(
     shrink(turn);
     grow(turn);
   }
-  if (state.detached !== null && state.closing === null) tellDemand(turn, state.detached);
+  if (state.detached !== null) tellDemand(turn, state.detached);
   answerWaiters(turn);
   // Looking at every job for it is worth while only after a change.
   if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
