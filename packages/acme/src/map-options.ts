@@ -301,13 +301,13 @@ function addCluster(command: Command): void {
     .option("--setup-timeout <seconds>", "how long to wait for the first worker", seconds)
     .option("--cluster <name>", "use a running cluster by name (see acme list)")
     .option("--scheduler <address>", "use a running cluster by scheduler address");
-  const where = "run the coordinator as a batch job (default) or as a background process here";
+  const where = "run the coordinator in one of the jobs (default) or as a background process here";
   command
     .optionsGroup("Detaching:")
     .option("--detach", "submit the run and exit; see acme results and acme cancel")
     .option("--then <command>", "shell command to run when the run ends; gets a summary on stdin")
     .addOption(new Option("--coordinator <where>", where).choices(["job", "here"]))
-    .option("--coordinator-option <option>", "replaces --job-option for the coordinator job", more)
+    .option("--coordinator-option <option>", "add a job that only coordinates, with this directive", more)
     .optionsGroup("Failures:")
     .addOption(
       new Option("--on-error <what>", "when a call fails: fail at the end, continue, or stop now")

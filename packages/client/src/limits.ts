@@ -301,8 +301,8 @@ export const detachLimits = Object.freeze({
   refusals: 14,
   refusedMs: 600_000,
   /** The peak memory of a launcher and its coordinator: at least, for each call, and for each byte of inputs. */
-  baseBytes: 300 * 2 ** 20,
-  bytesPerCall: 5_000,
+  baseBytes: 200 * 2 ** 20,
+  bytesPerCall: 6_000,
   inputCopies: 4,
   /** A coordinator has this long to end a cancelled run, before its job is cancelled. */
   cancelMs: 60_000,
