@@ -1,0 +1,64 @@
+// What a detached run says that it waits for, and when its jobs must not be submitted again.
+import { expect, it } from "vitest";
+import type { RunJob } from "../../kept-cluster.js";
+import { causeOfDeath, type RunFacts, waitOf } from "./outlook.js";
+
+const job = (facts: Partial<RunJob>): RunJob => ({
+  name: "1_0",
+  cluster: "run",
+  mayCoordinate: true,
+  state: "pending",
+  isHopeless: false,
+  after: undefined,
+  wasCancelled: false,
+  submittedMs: 1_000,
+  endMs: undefined,
+  text: "PENDING (Priority)",
+  ...facts,
+});
+
+const waitFor = (facts: Partial<RunFacts>) =>
+  waitOf({ jobs: [], hasCoordinator: false, obstacle: null, workedMs: undefined, nowMs: 0, ...facts });
+
+it.each([
+  ["PENDING (Priority)", /shorter --walltime/],
+  ["PENDING (QOSMaxJobsPerUserLimit)", /your other jobs/],
+  ["PENDING (JobHeldUser)", /release/],
+  ["PENDING (ReqNodeNotAvail, Reserved for maintenance)", /down or reserved/],
+])("says what helps a job that is %s", (text, advice) => {
+  expect(waitFor({ jobs: [job({ text })] })).toEqual({
+    reason: "queue",
+    text: `1 job to start: ${text}`,
+    since: "1970-01-01T00:00:01.000Z",
+    advice: expect.stringMatching(advice),
+  });
+});
+
+it("counts a wait from the end of the last worker, not from the submission of the standby", () => {
+  expect(waitFor({ jobs: [job({})], workedMs: 9_000 })?.since).toBe("1970-01-01T00:00:09.000Z");
+});
+
+it("waits for nothing only while it has both a worker and a coordinator", () => {
+  const running = job({ state: "running" });
+  expect(waitFor({ jobs: [running], hasCoordinator: true })).toBeUndefined();
+  expect(waitFor({ jobs: [running] })?.reason).toBe("coordinator");
+  const jobs = [{ ...running, cluster: undefined }, job({})];
+  expect(waitFor({ jobs, hasCoordinator: true })?.reason).toBe("queue");
+});
+
+it("names a full quota, and the next attempt", () => {
+  const obstacle = { kind: "quota", text: "MaxSubmitJobs", sinceMs: 0, retryAtMs: 90_000 } as const;
+  expect(waitFor({ obstacle })).toMatchObject({
+    reason: "quota",
+    text: "room for a job in your quota, trying again in 01:30: MaxSubmitJobs",
+  });
+});
+
+it("dies if the user has cancelled its newest job and no other is left", () => {
+  const cancelled = job({ state: "ended", wasCancelled: true, text: "CANCELLED" });
+  const failed = job({ name: "2_0", state: "ended", submittedMs: 2_000, text: "FAILED" });
+  expect(causeOfDeath([cancelled])).toMatch(/not with acme cancel: job 1_0 is CANCELLED/);
+  expect(causeOfDeath([cancelled, failed])).toBeUndefined();
+  expect(causeOfDeath([cancelled, job({})])).toBeUndefined();
+  expect(causeOfDeath([job({ isHopeless: true })])).toMatch(/can never run/);
+});

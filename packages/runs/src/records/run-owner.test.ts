@@ -1,0 +1,73 @@
+// An owner that was suspended may wake up after another has taken its run over, and must then write nothing.
+import { mkdtempSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
+import { open } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { Journal } from "./journal.js";
+import { heartbeatOf, OwnerToken } from "./run-owner.js";
+
+let folder: string;
+const tokens: OwnerToken[] = [];
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "acme-owner-"));
+});
+afterEach(async () => {
+  for (const token of tokens.splice(0)) await token.abandon();
+  rmSync(folder, { recursive: true, force: true });
+});
+
+async function claim(job: string | undefined, endedJob?: string): Promise<OwnerToken> {
+  const token = await OwnerToken.claim(folder, { job, endedJob });
+  tokens.push(token);
+  return token;
+}
+
+async function fallSilent(token: OwnerToken): Promise<void> {
+  await token.abandon();
+  utimesSync(join(folder, "owner-1.json"), 1, 1);
+}
+
+const began = (session: number) => ({ state: "began", t: 0, session, code: "" }) as const;
+
+it("is taken from a job only if that job has ended, or has been silent", async () => {
+  const first = await claim("1_0");
+  await expect(claim("1_1")).rejects.toMatchObject({ code: "RUN_IN_USE" });
+  await expect(claim("1_1", "1_2")).rejects.toMatchObject({ code: "RUN_IN_USE" });
+  const second = await claim("1_1", "1_0");
+  expect([first.check(), second.check(), second.hasDisplaced]).toEqual(["taken", "held", false]);
+  expect(await heartbeatOf(folder)).toMatchObject({ job: "1_1" });
+  await second.release();
+  expect(await heartbeatOf(folder)).toBeUndefined();
+});
+
+it("is never taken from a process of this machine that is no job and still exists", async () => {
+  await fallSilent(await claim(undefined));
+  await expect(claim("1_1")).rejects.toMatchObject({ code: "RUN_IN_USE" });
+});
+
+it("keeps what a displaced owner writes out of the journal", async () => {
+  const path = join(folder, "manifest.ndjson");
+  const first = await claim("1_0");
+  const before = await Journal.open(path, first);
+  before.addNow(began(1));
+  // A write that had passed the check when the job was suspended.
+  await using underWay = await open(path, "a");
+  await fallSilent(first);
+  const after = await Journal.open(path, await claim("1_1"));
+  after.addNow(began(2));
+
+  await underWay.write(`${JSON.stringify(began(3))}\n`);
+  expect(() => before.addNow(began(4))).toThrow(/taken the run over/);
+  await Promise.all([before.close(), after.close()]);
+  const lines = readFileSync(path, "utf8").split("\n").filter(Boolean);
+  expect(lines.map((line) => JSON.parse(line).session)).toEqual([1, 2]);
+});
+
+it("tells a folder that was moved from one that was taken over", async () => {
+  const token = await claim("1_0");
+  renameSync(folder, `${folder}-moved`);
+  folder = `${folder}-moved`;
+  expect(token.check()).toBe("gone");
+});
