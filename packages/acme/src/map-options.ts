@@ -307,7 +307,11 @@ function addCluster(command: Command): void {
     .option("--detach", "submit the run and exit; see acme results and acme cancel")
     .option("--then <command>", "shell command to run when the run ends; gets a summary on stdin")
     .addOption(new Option("--coordinator <where>", where).choices(["job", "here"]))
-    .option("--coordinator-option <option>", "add a job that only coordinates, with this directive", more)
+    .option(
+      "--coordinator-option <option>",
+      "add a job that only coordinates, with this directive",
+      more,
+    )
     .optionsGroup("Failures:")
     .addOption(
       new Option("--on-error <what>", "when a call fails: fail at the end, continue, or stop now")

@@ -37,4 +37,8 @@ it.each([
 
 it("does not take any refusal for that", () => {
   expect(isTooMany("sbatch: error: invalid partition specified: nope")).toBe(false);
+  const policy =
+    "Job violates accounting/QOS policy (job submit limit, user's size and/or time limits)";
+  expect(isTooMany(`sbatch: error: QOSMaxWallDurationPerJobLimit\n${policy}`)).toBe(false);
+  expect(isTooMany(`sbatch: error: QOSMaxSubmitJobPerUserLimit\n${policy}`)).toBe(true);
 });

@@ -15,7 +15,7 @@ export interface OwnDetachOptions {
    * `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE` and `ACME_FAILED`.
    */
   readonly thenCommand?: string | undefined;
-  /** Where the coordinator runs: in one of the batch jobs if possible (default), or as a local background process (`"here"`). */
+  /** Where the coordinator runs: in one of the jobs if possible (default), or in a background process (`"here"`). */
   readonly coordinator?: "job" | "here" | undefined;
   /** Adds a job without a worker that may coordinate, with these directives in place of `jobOptions`. */
   readonly coordinatorOptions?: string | readonly string[] | undefined;

@@ -1,7 +1,8 @@
 // What a detached run says that it waits for, and when its jobs must not be submitted again.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
-import { causeOfDeath, type RunFacts, waitOf } from "./outlook.js";
+import { causeOfDeath } from "../core/run-jobs.js";
+import { type RunFacts, waitOf } from "./outlook.js";
 
 const job = (facts: Partial<RunJob>): RunJob => ({
   name: "1_0",
@@ -18,7 +19,14 @@ const job = (facts: Partial<RunJob>): RunJob => ({
 });
 
 const waitFor = (facts: Partial<RunFacts>) =>
-  waitOf({ jobs: [], hasCoordinator: false, obstacle: null, workedMs: undefined, nowMs: 0, ...facts });
+  waitOf({
+    jobs: [],
+    hasCoordinator: false,
+    obstacle: null,
+    workedMs: undefined,
+    nowMs: 0,
+    ...facts,
+  });
 
 it.each([
   ["PENDING (Priority)", /shorter --walltime/],

@@ -1,7 +1,8 @@
-// What the jobs of a detached run say about its future: whether it can go on, and what it waits for.
+// What a detached run is waiting for, and what would help, from its jobs and records.
 // Pure: reads no file and asks no batch system.
 import { counted, formatClock } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
+import { isAlive } from "../core/run-jobs.js";
 
 /** What a detached run is waiting for while none of its calls can run. */
 export interface RunWait {
@@ -16,22 +17,6 @@ export interface RunWait {
   readonly since: string | null;
   /** What would help. */
   readonly advice: string;
-}
-
-export const isAlive = ({ state, isHopeless }: RunJob): boolean => state !== "ended" && !isHopeless;
-
-/** @returns why jobs must not be submitted again, if none is left: they can never run, or the user has cancelled them */
-export function causeOfDeath(jobs: readonly RunJob[]): string | undefined {
-  if (jobs.some(isAlive)) return undefined;
-  const hopeless = jobs.find(({ state, isHopeless }) => state !== "ended" && isHopeless);
-  if (hopeless !== undefined) return `job ${hopeless.name} can never run: it is ${hopeless.text}`;
-  const newestMs = Math.max(...jobs.map(({ submittedMs = 0 }) => submittedMs));
-  const last = jobs.find(
-    ({ submittedMs = 0, wasCancelled }) => wasCancelled && submittedMs === newestMs,
-  );
-  return (
-    last && `its jobs were cancelled, but not with acme cancel: job ${last.name} is ${last.text}`
-  );
 }
 
 /** What is known of a run that has not ended. */

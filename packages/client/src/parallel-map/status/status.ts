@@ -6,7 +6,8 @@ import { providerNamed } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
-import { causeOfDeath, isAlive, type RunWait, waitOf } from "./outlook.js";
+import { causeOfDeath, isAlive } from "../core/run-jobs.js";
+import { type RunWait, waitOf } from "./outlook.js";
 import {
   type CoordinatorState,
   dashboardPath,

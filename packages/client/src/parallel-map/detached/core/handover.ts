@@ -2,7 +2,7 @@
 // Pure: no files, no clock.
 import type { JobDemand, RunJob } from "../../../kept-cluster.js";
 import { detachLimits } from "../../../limits.js";
-import { isAlive } from "../../status/outlook.js";
+import { isAlive } from "../../core/run-jobs.js";
 
 /**
  * Whether the batch system confirms that the job of a silent owner has no processes any more. One that is

@@ -2,7 +2,7 @@
 // can, and ends a run that has no job left to do so. Pure: no files, no clock.
 import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js";
 import { detachLimits } from "../../../limits.js";
-import { causeOfDeath, isAlive } from "../../status/outlook.js";
+import { causeOfDeath, isAlive } from "../../core/run-jobs.js";
 import type { RunEnd } from "../../status/records.js";
 import { givenUpText } from "./handover.js";
 
