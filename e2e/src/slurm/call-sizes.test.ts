@@ -1,6 +1,7 @@
 // Calls of different sizes on SLURM: each runs in a job that fits it, and all jobs together keep to --workers.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execaSync } from "execa";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -80,6 +81,27 @@ it("keeps the sizes of a detached run", { timeout }, async () => {
   expect(Number(large[0]) - Number(small[0])).toBeGreaterThan(1_000);
   await expect.poll(() => queued(farm), { timeout: 30_000 }).toEqual([]);
 });
+
+it.each([[], ["--detach"]])(
+  "takes turns where one job may be queued: %s",
+  { timeout },
+  async (...words) => {
+    const real = execaSync("sh", ["-c", "command -v sbatch"], { env: farm.env }).stdout;
+    const script = `#!/bin/sh
+exec flock '${acme.cwd}/lock' sh -c '
+  if [ -n "$(squeue -h -t R,PD)" ]; then echo "sbatch: error: QOSMaxSubmitJobPerUserLimit" >&2; exit 1; fi
+  exec ${real} "$@"' sh "$@"`;
+    writeFileSync(join(acme.cwd, "sbatch"), script, { mode: 0o755 });
+    acme = new AcmeCommand(acme.cwd, {
+      ...farm.env,
+      PATH: `${acme.cwd}:${farm.env.PATH ?? process.env.PATH}`,
+    });
+    const { exitCode, stderr } = await map(mixed.slice(0, 2), ...words);
+    expect(exitCode, stderr).toBe(0);
+    expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
+    expect((await results()).map(([, threads]) => threads)).toEqual(["1", "2"]);
+  },
+);
 
 it.each([
   ["1,900GB,1,0", /row 2 \(900 GB\)/],

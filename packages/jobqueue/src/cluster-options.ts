@@ -22,6 +22,7 @@ export const clusterOnly = {
   security: true,
   startTimeoutMs: true,
   drainTimeoutMs: true,
+  sharesQuota: true,
   logLevel: true,
 } as const satisfies Record<ClusterOnly, true>;
 
@@ -46,6 +47,8 @@ export interface JobQueueOptions extends JobOptions {
   startTimeoutMs?: number | undefined;
   /** Milliseconds that retiring workers have to finish tasks and hand over results; default 600,000. */
   drainTimeoutMs?: number | undefined;
+  /** @internal Other clusters of the same map may fill the user's quota of jobs, so a full one is waited out. */
+  sharesQuota?: boolean | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }

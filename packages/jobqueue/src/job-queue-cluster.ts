@@ -110,6 +110,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       limits: {
         ...(startMs && { startMs }),
         ...(drainMs && { drainMs }),
+        sharesQuota: options.sharesQuota === true,
         ...(driver.arraySize && { arraySize: driver.arraySize }),
         ...(driver.pollMs && pollsEach(driver.pollMs)),
       },

@@ -116,7 +116,8 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   if (why === "too-many" && refused.length > 1) return;
   const { detached } = state;
   // Only the user, who is there at the first submission, can do something about a full quota.
-  const isFinal = detached?.isRefusalFinal && (why === "refused" || !detached.coordinates);
+  const mayWait = detached?.coordinates || state.limits.sharesQuota;
+  const isFinal = detached?.isRefusalFinal && (why === "refused" || !mayWait);
   if (detached !== null && (why === "busy" || !isFinal)) {
     retryLater(turn, detached, why, message);
     return;
@@ -142,7 +143,7 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
 /** @returns false if there is no job at all: then something else is wrong with the request */
 function makeDoWithFewer({ state, out, nowMs }: Turn, message: string): boolean {
   const live = countSlots(state.slots, hasPlace);
-  if (live === 0) return false;
+  if (live === 0 && !state.limits.sharesQuota) return false;
   state.submitAfterMs = nowMs + state.limits.fullBackoffMs;
   if (!state.isFull) {
     const rest = `${live} of ${state.wantedJobs} jobs are in the queue, others follow as they end`;

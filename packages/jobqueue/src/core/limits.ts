@@ -42,6 +42,8 @@ export const reconcileLimits = {
   strayMs: 600_000,
   /** Until another job is tried where the batch system takes no more of this user. */
   fullBackoffMs: 30_000,
+  /** Whether that also applies to a cluster without any job, since other clusters of its map may have them all. */
+  sharesQuota: false,
   /**
    * Of a detached run: how long after a job that made no progress its replacement may be submitted, by round.
    * After the last round none is.

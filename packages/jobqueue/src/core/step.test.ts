@@ -91,6 +91,14 @@ describe("where only so many jobs are allowed", () => {
     expect(bench.phases()).toHaveLength(3);
   });
 
+  it("waits for room where other clusters of the map may have all jobs", () => {
+    const bench = new Bench({ limits: { sharesQuota: true } });
+    const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 8 }), 0);
+    expect(out.replies).toEqual([{ requestId: 1, type: "done" }]);
+    allow(bench, bench.wait(30_000), 2);
+    expect(bench.phases()).toHaveLength(2);
+  });
+
   it("fails where not even one is allowed", () => {
     const bench = new Bench();
     const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 8 }), 0);

@@ -53,7 +53,8 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const scheduler = kept && ({ in: "process", kept } as const);
   const jobName = configured.jobName === null ? jobNameFor(system, wish.jobName) : undefined;
   const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  return { options: definedOnly(options), configured };
+  const sharesQuota = wish.isOneOfSeveral;
+  return { options: definedOnly({ ...options, sharesQuota }), configured };
 }
 
 /** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */

@@ -1,5 +1,6 @@
 // What the task of each call asks for where calls of different sizes share the same workers, so that only
 // as many run at once as fit. It sends no call.
+import { internalKey } from "@acme/protocol";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -82,8 +83,8 @@ export async function placeCalls(
     taskNeeds({ ...options, ...requestAt(inputs.requests, index) });
   // Dask's workers run every task in one thread, so there only resources are added up.
   if (task.python !== undefined || client.session.isDask) return needsOf;
-  await firstWorker(placing);
-  const workers = await shapesOf(client);
+  const present = await shapesOf(client);
+  const workers = present.length > 0 ? present : await firstShapes(placing);
   if (workers.length === 0) return needsOf;
   for (let index = 0; index < inputs.count; index++) {
     if (done?.has(index) || placeCall(needsOf(index), workers) !== undefined) continue;
@@ -95,20 +96,16 @@ export async function placeCalls(
   return (index) => placeCall(needsOf(index), workers) as Needs;
 }
 
-async function firstWorker({ client, task, signal, onWaiting }: Placing): Promise<void> {
-  const { session } = client;
-  // Without this, a cluster that grows with its work would never start one.
-  const tell = (tasks: number) =>
-    session.isConnected &&
-    session.say({ op: "remaining-tasks", tasks, slots: tasks, name: task.prefix });
-  const telling = setInterval(tell, mapLimits.firstSlotsMs, 1);
+async function firstShapes({ client, task, signal, onWaiting }: Placing): Promise<WorkerShape[]> {
+  // Without a task, a cluster that grows with its work would never start a worker.
+  const probe = client.submit(() => null, [], { key: internalKey(`probe-${task.prefix}`) });
   const late = setTimeout(onWaiting, mapLimits.noWorkersMs);
   try {
     await client.waitForWorkers(1, { signal });
+    return await shapesOf(client);
   } finally {
-    clearInterval(telling);
     clearTimeout(late);
-    tell(0);
+    probe.release();
   }
 }
 

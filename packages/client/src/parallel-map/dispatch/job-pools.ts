@@ -65,11 +65,12 @@ export class JobPools {
     this.#groups = jobGroups(plan, done, plan.estimateMemory);
     const [first, ...others] = this.#groups;
     this.first = this.#poolOf(client, first, "");
-    const limit = this.first.jobs.workers;
+    // A cluster that is alone may have all workers.
+    const limit = others.length === 0 ? (plan.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
     if (others.length === 0) return;
-    this.first.jobs.releaseIdle({ minimum: 0, maximum: limit });
+    this.#bound(this.first.jobs, limit, undefined);
     this.#failureOf(this.first, first.wish).then(listener.onFatal);
     for (const group of others) {
       for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
@@ -149,7 +150,7 @@ export class JobPools {
   }
 
   #start(group: JobGroup, size: JobSize | undefined, sized: ProvideOptions): Entry {
-    const { options, coordinator } = this.#parts.plan;
+    const { coordinator } = this.#parts.plan;
     const suffix = group.suffix + nameOf(size);
     const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + suffix };
     const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
@@ -162,13 +163,18 @@ export class JobPools {
       const started = this.#poolOf(client, group, suffix);
       const { jobs } = started;
       Object.assign(entry, { started, limit: jobs.workers });
-      const unlimited = size === undefined ? jobs.workers : mapLimits.largerJobs;
-      const maximum = options.nWorkers === undefined ? unlimited : entry.limit;
-      jobs.releaseIdle({ minimum: 0, maximum });
+      this.#bound(jobs, entry.limit, size);
       return started;
     });
     const entry: Entry = { pool, limit: 0, slots: 0 };
     return entry;
+  }
+
+  /** Without a limit on the total, a group may grow to what it has asked for, however few jobs it has adopted. */
+  #bound(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
+    const isLimited = this.#parts.plan.options.nWorkers !== undefined;
+    const maximum = isLimited ? limit : size && mapLimits.largerJobs;
+    jobs.releaseIdle({ minimum: 0, ...(maximum !== undefined && { maximum }) });
   }
 
   #poolOf(client: Client, { request }: JobGroup, suffix: string): Pool {
