@@ -51,7 +51,8 @@ it("gives larger jobs to the two of 40 programs that need them", { timeout }, as
   const { exitCode, stderr } = await acme.run("results", "out", "--wait");
   expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/next time --mem-per-call 2GB/)]);
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual(sizes);
-  const inLarger = starts().filter(([, mib = 0]) => mib > 500);
+  // The small jobs have about 700 MiB, with the room for a coordinator.
+  const inLarger = starts().filter(([, mib = 0]) => mib > 800);
   expect(inLarger.map(([mb]) => mb)).toEqual([900, 900, 900, 900]);
   expect(new Set(inLarger.map(([, , job]) => job)).size).toBeLessThanOrEqual(4);
   await expect.poll(() => queued(farm), { timeout: 20_000 }).toEqual([]);
