@@ -99,4 +99,4 @@ export const thenVariables: readonly Variable[] = [
 
 /** Variables by which acme's processes talk to each other, and the pattern of default folder names. */
 export const notForUsers =
-  /^ACME_(GUARD|LAST_CALL|MALLOC_DEFAULT|MPI_\w+|SCHEDULER_LIFE|SPARK_\w+|WORKER_GPUS|YYYYMMDD)$/;
+  /^ACME_(BEGUN_CALLS|GUARD|LAST_CALL|MALLOC_DEFAULT|MPI_\w+|SCHEDULER_LIFE|SPARK_\w+|WORKER_(GPUS|JOB)|YYYYMMDD)$/;

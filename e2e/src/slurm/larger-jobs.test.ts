@@ -67,6 +67,21 @@ it("notices that SLURM has killed a whole job for its memory", { timeout }, asyn
   expect(starts().length).toBeLessThanOrEqual(4);
 });
 
+it("charges the call that has taken the coordinator's job along", { timeout }, async () => {
+  const memory = ["--mem-per-call", "2GB", "--job-option=--mem=600", "-p", "16GBS", "-w", "1"];
+  await acme.run(...program, "-i", "10,900,20", "-s", "4", ...memory, "--detach");
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
+  expect(await acme.table("out")).toMatchObject([
+    { status: "done" },
+    { status: "failed", error: expect.stringMatching(/killed for using more memory/) },
+    { status: "done" },
+  ]);
+  expect(starts().map(([mb]) => mb)).toEqual([10, 900, 20]);
+  expect(
+    acme.lines("out/.acme/coordinator.log").filter((line) => /started on/.test(line)),
+  ).toHaveLength(2);
+});
+
 it("gives a larger job to a JavaScript function", { timeout }, async () => {
   const memory = ["--mem-per-call", "400MB", "--max-mem", "1GB", "-o", "out"];
   const { exitCode } = await acme.run("map", "hold.mjs#hold", "-i", "10,650", "-s", "2", ...memory);
@@ -93,7 +108,7 @@ it("fails a call once that is longer than any job, or gives it a longer one", {
   ]);
 });
 
-it("does the same when detached, although each coordinator ends before its workers' jobs", {
+it("does the same when detached, although each coordinator ends with the job of the call", {
   timeout: 600_000,
 }, async () => {
   const words = ["--walltime", "0:01:00", "--mem-per-call", "100MB", "--detach"];

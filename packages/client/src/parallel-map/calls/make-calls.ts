@@ -25,6 +25,7 @@ import {
   watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
+import { noteBegun } from "./begun-calls.js";
 import { type Callable, callOnce } from "./call-once.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { TaskWatch, type WatchRules } from "./call-watch.js";
@@ -57,6 +58,8 @@ export interface CallJob extends Callable {
   readonly watch?: WatchRules | undefined;
   /** Calls wait while one of these differs, and run again if it was edited under them. */
   readonly scripts?: SubmittedScripts | undefined;
+  /** Its coordinator may be killed together with a call. */
+  readonly notesBegun?: boolean | undefined;
 }
 
 /** The calls of one task: the number of each, then its own values. */
@@ -199,6 +202,7 @@ class TaskCalls {
       let usage: Measured | undefined;
       const startMs = performance.now();
       runningTask()?.beginCall?.(index);
+      if (this.#job.notesBegun) noteBegun(index);
       const call = new CurrentCall(context, { index, attempt, timeLimitMs });
       let value: unknown;
       try {

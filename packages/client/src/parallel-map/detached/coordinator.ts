@@ -6,8 +6,9 @@ import { isAcmeError } from "@acme/protocol";
 import { type Ownership, recordLimits } from "@acme/runs";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
+import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
 import { takeInputs } from "../inputs/inputs.js";
-import type { Coordinator } from "../options/coordinator-facts.js";
+import type { Coordinator, MemoryKill } from "../options/coordinator-facts.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import { dueEnd, endRun } from "../status/end-run.js";
@@ -177,13 +178,14 @@ class RunCoordinator {
   async #compute(): Promise<RunEnd> {
     const run = this.#run;
     process.chdir(run.cwd);
+    const memoryKill = this.#memoryKill().catch(() => undefined);
     const { fn, inputs, cwd, options: stored } = await restoreSubmitted(run.folder, run);
     const { output, outputDir, resultShape, resultDtype } = stored;
     const map = new MapRun({
       fn,
       cwd,
       inputs: takeInputs(fn, inputs),
-      coordinator: this.#facts(),
+      coordinator: this.#facts(await memoryKill),
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype },
         ...{ signal: this.#stop.signal, handleSignals: false, progress: true },
@@ -197,13 +199,23 @@ class RunCoordinator {
     return { state: map.report.failed > 0 ? "failed" : "done" };
   }
 
-  #facts(): Coordinator {
+  async #memoryKill(): Promise<MemoryKill | undefined> {
+    const { job } = this.#before;
+    if (job === undefined || job === this.#place.job?.name) return undefined;
+    const taskIds = begunCalls(begunCallsFolder(this.#run.kept.folder, job));
+    const cluster =
+      taskIds.length === 0 ? undefined : await jobsOf(this.#run)?.killedForMemory(job);
+    return cluster === undefined ? undefined : { job, cluster, taskIds };
+  }
+
+  #facts(memoryKill: MemoryKill | undefined): Coordinator {
     const run = this.#run;
     const owner = this.#owner;
     // The run stays in its hands until its jobs are gone, or another job would take it over.
     const keep = async () => {};
     return {
       ...run,
+      memoryKill,
       kept: { ...run.kept, keeper: this.#keeper() },
       owner: {
         hasDisplaced: owner.hasDisplaced,

@@ -5,6 +5,7 @@ import { closeSync, openSync } from "node:fs";
 import { constants, hostname } from "node:os";
 import { heartbeatOf, releaseDead, systemCodeOf } from "@acme/runs";
 import { detachLimits } from "../../limits.js";
+import { begunCallsFolder, begunCallsVariable } from "../calls/begun-calls.js";
 import {
   coordinatorProgram,
   isMissing,
@@ -69,7 +70,8 @@ class Launcher {
     }
     const [program, ...words] = this.#command;
     if (program !== undefined) {
-      this.#worker = spawn(program, words, { stdio: "inherit" });
+      const notes = { [begunCallsVariable]: begunCallsFolder(this.#run.kept.folder, this.#job) };
+      this.#worker = spawn(program, words, { stdio: "inherit", env: { ...process.env, ...notes } });
       onEnd(this.#worker, (code) => {
         this.#exitCode ||= code;
         this.#post({ type: "worker-ended" });

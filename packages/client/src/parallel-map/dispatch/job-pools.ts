@@ -100,12 +100,13 @@ export class JobPools {
     return this.#groupOfCall.get(indexes[0] as number) ?? this.#groups[0];
   }
 
-  #suffixOf(batch: CallBatch): string {
+  /** The end of the name of the cluster that a task belongs on. */
+  suffixOf(batch: CallBatch): string {
     return this.#groupOf(batch).suffix + nameOf(batch.size);
   }
 
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
-    for (const [suffix, alike] of groupBy(batches, (batch) => this.#suffixOf(batch))) {
+    for (const [suffix, alike] of groupBy(batches, (batch) => this.suffixOf(batch))) {
       const wanted = () => alike.filter(({ taskId }) => this.#parts.batches.has(taskId));
       const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(alike));
       if (entry.started !== undefined) entry.started.sender.send(alike, ownArgsOf);
@@ -135,10 +136,8 @@ export class JobPools {
     const entry = this.#start(group, batch.size, wish);
     const giveUp = async (pool: Pool) => {
       const error = await this.#failureOf(pool, wish);
-      const suffix = this.#suffixOf(batch);
-      const open = [...this.#parts.batches.values()].filter(
-        (one) => this.#suffixOf(one) === suffix,
-      );
+      const suffix = this.suffixOf(batch);
+      const open = [...this.#parts.batches.values()].filter((one) => this.suffixOf(one) === suffix);
       pool.sender.cancel(open.map(({ taskId }) => taskId));
       this.#refuse(open, error);
       // The next call that needs this size tries anew.
@@ -234,7 +233,7 @@ export class JobPools {
     const { nWorkers } = this.#parts.plan.options;
     // A cluster that is starting may adopt jobs, which count too.
     if (nWorkers === undefined || this.#starting > 0) return;
-    const open = groupBy([...this.#parts.batches.values()], (batch) => this.#suffixOf(batch));
+    const open = groupBy([...this.#parts.batches.values()], (batch) => this.suffixOf(batch));
     const entries = [...this.#entries];
     const loads = entries.map(([suffix, { started, limit }]) => {
       const calls = open.get(suffix)?.length ?? 0;

@@ -32,6 +32,13 @@ interface Cut {
   readonly isAlone: boolean;
 }
 
+interface SentRun {
+  readonly plan: MapPlan;
+  readonly done: DoneCalls | undefined;
+  /** The position of a call that was killed for memory together with the last coordinator. */
+  readonly killedBefore: number | undefined;
+}
+
 /** The same for all coordinators of a run. */
 const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
 
@@ -44,15 +51,17 @@ export class JobSender implements CallSender {
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #over = new AbortController();
   readonly #cuts: Record<string, TimeLimitCut>;
+  #killedBefore: number | undefined;
 
   constructor(
     client: Client,
-    { plan, done }: { readonly plan: MapPlan; readonly done: DoneCalls | undefined },
+    { plan, done, killedBefore }: SentRun,
     task: MapTask,
     listener: SenderListener,
   ) {
     this.#plan = plan;
     this.#task = task;
+    this.#killedBefore = killedBefore;
     this.#listener = listener;
     const path = plan.coordinator && join(plan.coordinator.kept.folder, "time-limits.json");
     this.#cuts = (path && readJson(path)) || {};
@@ -71,7 +80,25 @@ export class JobSender implements CallSender {
 
   send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
     for (const batch of batches) this.#batches.set(batch.taskId, batch);
-    this.#pools.send(batches, ownArgsOf);
+    const killed = batches.find((batch) => this.#wasKilledBefore(batch));
+    // Sent again, it would take this coordinator along too.
+    this.#pools.send(
+      batches.filter((batch) => batch !== killed),
+      ownArgsOf,
+    );
+    if (killed === undefined) return;
+    this.#killedBefore = undefined;
+    // It counts as sent, even if it is the only call that is left.
+    this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
+    const { job = "" } = this.#plan.coordinator?.memoryKill ?? {};
+    this.#killed(killed, this.#pools.first.jobs, job);
+  }
+
+  #wasKilledBefore(batch: CallBatch): boolean {
+    const { kept, memoryKill } = this.#plan.coordinator ?? {};
+    if (batch.indexes.length > 1 || batch.indexes[0] !== this.#killedBefore) return false;
+    // Otherwise that kill was charged already, and the call has moved on to a larger job.
+    return memoryKill?.cluster === `${kept?.name}${this.#pools.suffixOf(batch)}`;
   }
 
   /** The same event; calls that ran out of memory get a larger job if they may have one. */

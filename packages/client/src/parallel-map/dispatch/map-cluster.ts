@@ -265,6 +265,7 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
     context,
     ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
+    ...(plan.coordinator && { notesBegun: true }),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
     ...(changesFolder && { cwd }),

@@ -240,7 +240,18 @@ export class RunCalls {
     const listener = { onEvent, onLog, onWarning, onFatal, onMissing };
     if (client === undefined) return new LocalSender(task, listener);
     if (this.ownJobs === undefined) return new TaskSender(client, task, listener);
-    return new JobSender(client, { plan: this.#plan, done: this.#folder?.done }, task, listener);
+    const run = { plan: this.#plan, done: this.#folder?.done, killedBefore: this.#killedBefore() };
+    return new JobSender(client, run, task, listener);
+  }
+
+  /** The call that has exhausted the memory of the last coordinator's job, if no other was running there. */
+  #killedBefore(): number | undefined {
+    const folder = this.#folder;
+    const { taskIds = [] } = this.#plan.coordinator?.memoryKill ?? {};
+    const open = taskIds
+      .map((id) => folder?.calls.ids?.indexOf(id) ?? id)
+      .filter((index) => !folder?.done.has(index) && !("error" in (folder?.setback(index) ?? {})));
+    return open.length === 1 ? open[0] : undefined;
   }
 
   #tellOfMissing(language: string | null): void {

@@ -4,6 +4,14 @@ import type { Dashboard } from "@acme/credentials/dashboard-link";
 import type { Ownership } from "@acme/runs";
 import type { KeptCluster } from "../../kept-cluster.js";
 
+/** The job of the coordinator before was killed for its memory. */
+export interface MemoryKill {
+  readonly job: string;
+  readonly cluster: string;
+  /** The numbers of the calls that were begun there last. */
+  readonly taskIds: readonly number[];
+}
+
 export interface Coordinator {
   /** The same for all of them. */
   readonly id: string;
@@ -15,6 +23,7 @@ export interface Coordinator {
   /** The session that submitted the run, and its command line. */
   readonly session: number;
   readonly command: readonly string[];
+  readonly memoryKill: MemoryKill | undefined;
   /** The cluster is there, and calls are about to be sent. */
   onBegin(dashboard: Dashboard | null): Promise<void>;
 }
