@@ -4,8 +4,10 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -128,6 +130,31 @@ it("hands over within seconds, and goes on with the calls of other jobs", async 
   for (const call of [0, 1, 2]) rmSync(join(acme.cwd, `holds.${call}`));
   await expectFinished(3);
   expect(acme.lines("began")).toHaveLength(4);
+});
+
+it("goes on without a suspended coordinator, which then writes nothing", {
+  timeout: 300_000,
+}, async () => {
+  for (const call of [0, 1]) put(`holds.${call}`);
+  await submitAndLogOut(...map(4, 0), "-w", "2");
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(2);
+  const { job } = coordinator();
+  await farm.run("scontrol", ["suspend", job]);
+  await expect.poll(async () => (await status())?.waitingFor?.reason, long).toBe("coordinator");
+  // In place of two minutes of waiting.
+  await sleep(3_000);
+  const [token = ""] = readdirSync(join(acme.cwd, "out/.acme")).filter((name) =>
+    /^owner-/.test(name),
+  );
+  utimesSync(join(acme.cwd, "out/.acme", token), 1, 1);
+  const log = () => acme.lines("out/.acme/coordinator.log");
+  const soon = { timeout: 30_000, interval: 500 };
+  await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), soon).toHaveLength(2);
+  await farm.run("scontrol", ["resume", job]);
+  await expect.poll(() => log().join("\n"), soon).toMatch(/another has taken over/);
+  for (const call of [0, 1]) rmSync(join(acme.cwd, `holds.${call}`));
+  await expectFinished(4);
+  expect([starts().length, acme.lines("began").length <= 5]).toEqual([2, true]);
 });
 
 it("holds no job only to coordinate, and so no GPU", async (test) => {

@@ -293,6 +293,8 @@ export const detachLimits = Object.freeze({
   queueMs: 60_000,
   /** The heartbeat of a coordinator is overdue after this, and the queue is asked whether its job has ended. */
   overdueMs: 5_000,
+  /** A run whose coordinator has been silent for so long is shown as waiting for the next one. */
+  silentMs: 30_000,
   /** Each job waits a random time longer, up to this for every job of the run, so that few ask at once. */
   spreadPerJobMs: 500,
   /** A job is held at most this long by a coordinator without workers. */

@@ -82,6 +82,9 @@ const states = {
   ended: "ended",
 } as const;
 
+/** The words of the batch systems for it; clusters count such jobs as running. */
+const suspended = /SUSP|Susp|^(?:STOPPED|[sST])$/;
+
 /** What is known of a run's jobs besides their states. */
 export interface RunRecords {
   readonly run: string;
@@ -105,7 +108,8 @@ export function runJobOf(
     name,
     cluster: hasWorker ? tag.slice(workersTag("").length) : undefined,
     mayCoordinate: !hasWorker || alike?.mayCoordinate === true,
-    state: states[status.state],
+    state:
+      status.state === "running" && suspended.test(status.word) ? "held" : states[status.state],
     isHopeless: status.isHopeless,
     after: record?.after,
     wasCancelled: status.outcome === "cancelled" && !cancelled.has(name),

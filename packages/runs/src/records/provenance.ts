@@ -133,6 +133,7 @@ interface StoredSession {
   readonly session?: unknown;
   /** The working directory. */
   readonly folder?: string;
+  readonly command?: readonly unknown[];
   readonly options?: { readonly outputDir?: string; readonly container?: string };
 }
 

@@ -204,26 +204,32 @@ export async function ownerOf(
   }
 }
 
+interface Heartbeat {
+  readonly beat: string;
+  /** By the clock of the file system. */
+  readonly atMs: number;
+  readonly job: string | undefined;
+}
+
 /**
  * The newest token as it is now, for a process that watches the heartbeat by its own clock.
  *
  * @returns undefined if the run has been released; `beat` changes with each heartbeat
  * @throws errors of the file system, also if the folder is gone
  */
-export async function heartbeatOf(
-  folder: string,
-): Promise<{ readonly beat: string; readonly job: string | undefined } | undefined> {
+export async function heartbeatOf(folder: string): Promise<Heartbeat | undefined> {
   const newest = (await numbersIn(folder)).at(-1);
   if (newest === undefined) return undefined;
   try {
     await using handle = await open(tokenPath(folder, newest), "r");
     const token = JSON.parse(await handle.readFile("utf8")) as Token;
-    const beat = `${newest} ${(await handle.stat()).mtimeMs}`;
-    return token.released ? undefined : { beat, job: token.job };
+    const { mtimeMs: atMs } = await handle.stat();
+    return token.released ? undefined : { beat: `${newest} ${atMs}`, atMs, job: token.job };
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     // Its successor has just removed it.
-    if (systemCodeOf(error) === "ENOENT") return { beat: `${newest}`, job: undefined };
+    if (systemCodeOf(error) === "ENOENT")
+      return { beat: `${newest}`, atMs: Date.now(), job: undefined };
     throw error;
   }
 }

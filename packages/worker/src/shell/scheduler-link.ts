@@ -99,6 +99,13 @@ export class SchedulerLink {
     this.#stream?.connection.abort("the worker registers anew");
   }
 
+  /** A scheduler that is suspended, or whose node is lost, closes no connection when another replaces it. */
+  async followIfMoved(): Promise<void> {
+    const [address, link] = [this.#address, this.#link];
+    await this.#locate();
+    if (this.#address !== address && this.#link === link) this.reconnect();
+  }
+
   /** Sends what was pushed, then ends for good. */
   async close(reason: string): Promise<void> {
     this.#closed.abort();

@@ -348,6 +348,8 @@ class RunningWorker implements WorkerServer {
   }
 
   async #heartbeat(call: core.Outbox["calls"][number]): Promise<void> {
+    const follow = () => void this.#link.followIfMoved();
+    const whileSilent = setInterval(follow, shellLimits.silentSchedulerMs).unref();
     try {
       const options = { timeoutMs: shellLimits.heartbeatTimeoutMs };
       const calls = this.#executors.calls();
@@ -365,6 +367,8 @@ class RunningWorker implements WorkerServer {
     } catch (error) {
       if (!isAcmeError(error)) throw error;
       this.#post({ type: "heartbeat-answered", status: "failed" });
+    } finally {
+      clearInterval(whileSilent);
     }
   }
 

@@ -2,7 +2,7 @@
 // as it keeps its resources.
 import { join } from "node:path";
 import { inspect } from "node:util";
-import type { RunPaths } from "@acme/runs";
+import { type RunPaths, sessionsIn } from "@acme/runs";
 import { type Reader, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
@@ -33,12 +33,13 @@ export const storeDetachOptions = (paths: RunPaths, options: OwnDetachOptions): 
   writeJson(pathOf(paths), options);
 
 /** @returns the given options with those of the last submission, and a sentence about the latter */
-export function withEarlierOptions(
+export async function withEarlierOptions(
   paths: RunPaths,
   given: OwnDetachOptions,
   reader: Reader,
-): { readonly options: OwnDetachOptions; readonly note: string | undefined } {
-  const earlier = readJson<OwnDetachOptions>(pathOf(paths)) ?? {};
+): Promise<{ readonly options: OwnDetachOptions; readonly note: string | undefined }> {
+  const earlier = readJson<OwnDetachOptions>(pathOf(paths));
+  if (earlier === undefined) return { options: given, note: await notStoredText(paths, given) };
   const names = (Object.keys(flags) as (keyof typeof flags)[]).filter(
     (name) => given[name] === undefined && Boolean(earlier[name]),
   );
@@ -52,4 +53,18 @@ export function withEarlierOptions(
   if (owner !== undefined) return { options: given, note: `not taken over from ${owner}: ${text}` };
   const kept = Object.fromEntries(names.map((name) => [name, earlier[name]]));
   return { options: { ...kept, ...definedOnly(given) }, note: `as before: ${text}` };
+}
+
+/** Version 0.2.0 has not stored them, but its command lines show whether there were any. */
+async function notStoredText(
+  paths: RunPaths,
+  given: OwnDetachOptions,
+): Promise<string | undefined> {
+  const words = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
+  const lost = Object.entries(flags).flatMap(([name, flag]) => {
+    const wasGiven = words.some((word) => String(word).split("=")[0] === flag);
+    return wasGiven && given[name as keyof typeof flags] === undefined ? flag : [];
+  });
+  if (lost.length === 0) return undefined;
+  return `WARNING: an earlier version has not stored ${lost.join(" and ")}; to keep it, cancel and give it again`;
 }

@@ -81,7 +81,7 @@ export async function detachRun(
   let submitted: Submitted;
   try {
     const { options: own, note } = isResumed
-      ? withEarlierOptions(folder.paths, asked, options.advice)
+      ? await withEarlierOptions(folder.paths, asked, options.advice)
       : { options: asked, note: undefined };
     for (const text of [...startLines(plan, folder), ...(note ? [note] : [])]) say(text);
     await folder.checkRestorable();

@@ -1,7 +1,7 @@
 // How a detached run is, from its records and the queue.
 // Changes nothing.
 import { readFile } from "node:fs/promises";
-import { isOwned } from "@acme/runs";
+import { heartbeatOf, isOwned } from "@acme/runs";
 import { providerNamed } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
@@ -100,7 +100,10 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
     const cause = verdict ?? (await causeOf(run, state, isProcess ? undefined : able));
     return state.ending ?? { state: "died", cause };
   }
-  const own = hasOwner ? able.find((job) => job.name === state.job && isAtWork(job)) : undefined;
+  const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
+  // The queue shows a job as running for minutes after its node was lost.
+  const isSilent = beat === undefined || Date.now() - beat.atMs > detachLimits.silentMs;
+  const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
   // Version 0.2.0 has not recorded which of its jobs coordinates.
   const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
   const progress = progressOf(run);
@@ -121,7 +124,7 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
     waitingFor,
     coordinator: isProcess
       ? processText(run, state)
-      : jobText(run, own ?? able.find(isAlive), state, progress),
+      : jobText(run, run.inAnyJob ? own : able.find(isAlive), state, progress),
     jobs: workers.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
     secondsLeft: waitingFor ? undefined : secondsLeftOf(progress, counts, workers),
     dashboard: hasCoordinator
@@ -162,8 +165,7 @@ function jobText(
   { demands }: RunProgress,
 ): string {
   if (job !== undefined && !run.inAnyJob) return `job ${job.name}, ${job.text}`;
-  if (job === undefined || job.name !== state.job || !isAtWork(job))
-    return "the next job that runs";
+  if (job === undefined) return "the next job that runs";
   const isRefused = Object.values(demands).some(({ obstacle }) => obstacle?.kind === "refused");
   const help = isRefused
     ? `; it may not submit jobs, so a background process on ${run.host} does`
