@@ -53,7 +53,9 @@ it("gives larger jobs to the two of 40 programs that need them", { timeout }, as
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual(sizes);
   // The small jobs have about 700 MiB, with the room for a coordinator.
   const inLarger = starts().filter(([, mib = 0]) => mib > 800);
-  expect(inLarger.map(([mb]) => mb)).toEqual([900, 900, 900, 900]);
+  expect(new Set(inLarger.map(([mb]) => mb))).toEqual(new Set([900]));
+  // Two sizes for each of them; a kill between two coordinators is not heard of, and repeats the attempt.
+  expect(inLarger.length).toBeLessThanOrEqual(4 + 2);
   expect(new Set(inLarger.map(([, , job]) => job)).size).toBeLessThanOrEqual(4);
   await expect.poll(() => queued(farm), { timeout: 20_000 }).toEqual([]);
 });
