@@ -134,7 +134,6 @@ export {
 export type { CodeVersion, KnownRun, RunFile, RunWarning } from "./records/run-file.js";
 export {
   FolderWatch,
-  heartbeatOf,
   isOwned,
   type Ownership,
   OwnerToken,

@@ -232,7 +232,7 @@ export const shellLimits = Object.freeze({
   /** A `get_data` has failed when no byte has moved for so long. */
   transferStallMs: 300_000,
   heartbeatTimeoutMs: 30_000,
-  /** While a heartbeat has no answer: between two looks whether the contact file names another scheduler. */
+  /** While the scheduler gives no answer: between two looks whether the contact file names another one. */
   silentSchedulerMs: 2_000,
   registerTimeoutMs: 30_000,
   /** A worker that waits for its first scheduler says so after this long, … */

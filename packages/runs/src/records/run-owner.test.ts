@@ -5,7 +5,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Journal } from "./journal.js";
-import { heartbeatOf, OwnerToken } from "./run-owner.js";
+import { heartbeatOf } from "./owner-files.js";
+import { OwnerToken } from "./run-owner.js";
 
 let folder: string;
 const tokens: OwnerToken[] = [];
@@ -39,7 +40,7 @@ it("is taken from a job only if that job has ended, or has been silent", async (
   expect([first.check(), second.check(), second.hasDisplaced]).toEqual(["taken", "held", false]);
   expect(await heartbeatOf(folder)).toMatchObject({ job: "1_1" });
   await second.release();
-  expect(await heartbeatOf(folder)).toBeUndefined();
+  expect(await heartbeatOf(folder)).toEqual({ owner: 2, beat: null });
 });
 
 it("is never taken from a process of this machine that is no job and still exists", async () => {

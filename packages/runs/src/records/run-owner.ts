@@ -4,25 +4,15 @@
 
 import { randomUUID } from "node:crypto";
 import { closeSync, existsSync, openSync } from "node:fs";
-import { type FileHandle, open, readdir, readFile, rm, stat } from "node:fs/promises";
+import { type FileHandle, open, readFile, rm, stat } from "node:fs/promises";
 import { hostname } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
 import { RunFolderLostError, RunInUseError, systemCodeOf } from "../errors.js";
 import { recordLimits } from "../limits.js";
+import { numbersIn, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
-
-interface Token {
-  readonly host: string;
-  readonly pid: number;
-  readonly started: string;
-  /** Tells a process from a later one with its id, and a machine from itself before a restart. */
-  readonly birth: string;
-  readonly released: boolean;
-  /** The batch job of a coordinator. Jobs may be suspended, so a process that exists is not enough. */
-  readonly job?: string | undefined;
-}
 
 /** The batch job that claims a run. */
 export interface ClaimingJob {
@@ -36,8 +26,6 @@ export type Ownership = Pick<
   OwnerToken,
   "check" | "hasDisplaced" | "refresh" | "abandon" | "release"
 >;
-
-const tokenPath = (folder: string, number: number) => join(folder, `owner-${number}.json`);
 
 /** What this process holds while it works on a run. */
 export class OwnerToken {
@@ -204,36 +192,6 @@ export async function ownerOf(
   }
 }
 
-interface Heartbeat {
-  readonly beat: string;
-  /** By the clock of the file system. */
-  readonly atMs: number;
-  readonly job: string | undefined;
-}
-
-/**
- * The newest token as it is now, for a process that watches the heartbeat by its own clock.
- *
- * @returns undefined if the run has been released; `beat` changes with each heartbeat
- * @throws errors of the file system, also if the folder is gone
- */
-export async function heartbeatOf(folder: string): Promise<Heartbeat | undefined> {
-  const newest = (await numbersIn(folder)).at(-1);
-  if (newest === undefined) return undefined;
-  try {
-    await using handle = await open(tokenPath(folder, newest), "r");
-    const token = JSON.parse(await handle.readFile("utf8")) as Token;
-    const { mtimeMs: atMs } = await handle.stat();
-    return token.released ? undefined : { beat: `${newest} ${atMs}`, atMs, job: token.job };
-  } catch (error) {
-    if (error instanceof SyntaxError) return undefined;
-    // Its successor has just removed it.
-    if (systemCodeOf(error) === "ENOENT")
-      return { beat: `${newest}`, atMs: Date.now(), job: undefined };
-    throw error;
-  }
-}
-
 /** Saves the next owner from waiting for the silence of one that is known to have ended. */
 export async function releaseDead(
   folder: string,
@@ -248,15 +206,6 @@ export async function releaseDead(
   // Replaced, not written in place: it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
-}
-
-async function numbersIn(folder: string): Promise<number[]> {
-  const names = await readdir(folder);
-  const numbers = names.flatMap((name) => {
-    const digits = /^owner-(\d+)\.json$/.exec(name)?.[1];
-    return digits === undefined ? [] : [Number(digits)];
-  });
-  return numbers.sort((a, b) => a - b);
 }
 
 /** @returns whether its owner is known to have ended, or has only fallen silent @throws RunInUseError */

@@ -120,7 +120,7 @@ export class SchedulerLink {
     for (;;) {
       const leftMs = giveUpMs - (performance.now() - sinceMs);
       try {
-        await this.#register(leftMs);
+        await this.#registerUnlessMoved(leftMs);
         return;
       } catch (error) {
         if (this.#closed.signal.aborted || !mayPass(error)) throw error;
@@ -151,10 +151,29 @@ export class SchedulerLink {
     }
   }
 
-  async #register(withinMs: number): Promise<void> {
+  /** An attempt on a lost node or a suspended process lasts long, and is given up when the scheduler has moved. */
+  async #registerUnlessMoved(withinMs: number): Promise<void> {
+    const address = this.#address;
+    const moved = new AbortController();
+    const look = async () => {
+      await this.#locate();
+      if (this.#address !== address) moved.abort();
+    };
+    const looking = setInterval(() => void look(), shellLimits.silentSchedulerMs).unref();
+    try {
+      await this.#register(withinMs, AbortSignal.any([this.#closed.signal, moved.signal]));
+    } catch (error) {
+      if (!moved.signal.aborted || this.#closed.signal.aborted) throw error;
+      clearInterval(looking);
+      await this.#registerUnlessMoved(withinMs);
+    } finally {
+      clearInterval(looking);
+    }
+  }
+
+  async #register(withinMs: number, signal: AbortSignal): Promise<void> {
     const { security, allocate, onLog } = this.#options;
     const address = this.#address;
-    const { signal } = this.#closed;
     const timeoutMs = Math.min(shellLimits.registerTimeoutMs, Math.max(withinMs, 1));
     const connection = await connect(address, { security, allocate, onLog, signal, timeoutMs });
     const stop = () => connection.abort("the worker ends");

@@ -1,21 +1,12 @@
 // How a process that was started to coordinate becomes the owner of the run folder. Loads little, since
-// many jobs try at once.
+// many jobs may try at once.
 import { isAcmeError } from "@acme/protocol";
-import { heartbeatOf, OwnerToken } from "@acme/runs";
+import { OwnerToken } from "@acme/runs";
+import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJob } from "../../kept-cluster.js";
 import type { Request } from "../status/records.js";
 import { hasStopped } from "./core/handover.js";
-import type { StartCause } from "./core/launcher.js";
-
-/** What a coordinator is told by the process that starts it. */
-export interface JobPlace {
-  /** Undefined on the submitting machine. */
-  readonly job?: { readonly name: string; readonly hasWorker: boolean } | undefined;
-  readonly cause?: StartCause | undefined;
-}
-
-/** Every other exit code means a crash. */
-export const exitCodes = { left: 0, "not-owner": 75 } as const;
+import type { JobPlace } from "./job-place.js";
 
 /** @returns undefined if its owner lives, or may */
 export async function claimRun(
@@ -31,9 +22,9 @@ export async function claimRun(
   const owner = await claim();
   if (owner !== undefined || job === undefined || cause === "released") return owner;
   const silent = await heartbeatOf(run.records);
-  if (silent?.job === undefined) return undefined;
+  if (silent.job === undefined) return undefined;
   const jobs = await listJobs().catch(() => []);
   // A job that was requeued may have become the owner again under its old name.
-  const isSame = (await heartbeatOf(run.records))?.beat === silent.beat;
+  const isSame = (await heartbeatOf(run.records)).beat === silent.beat;
   return isSame && hasStopped(silent.job, job.name, jobs) ? claim(silent.job) : undefined;
 }

@@ -1,7 +1,7 @@
 // The program of a detached run's processes, started with its private folder and a role. It loads the package
 // from outside its own bundle, since workers import shipped functions by their path; a launcher needs none of it.
 import { type Request, readJson, requestPath } from "../status/records.js";
-import { claimRun, exitCodes, type JobPlace } from "./claim-run.js";
+import { exitCodes, type JobPlace } from "./job-place.js";
 import { launch } from "./launcher.js";
 
 const [home = "", role = "", ...words] = process.argv.slice(2);
@@ -24,7 +24,8 @@ async function load(): Promise<typeof import("../index.js")> {
 if (role === "supervisor") await (await load()).supervise(run);
 else {
   const place: JobPlace = JSON.parse(words[0] ?? "{}");
-  // Before the package is loaded, since all jobs but one try in vain.
+  // Before the package is loaded, since most attempts are in vain.
+  const { claimRun } = await import("./claim-run.js");
   const listJobs = async () => (await load()).listRunJobs(run);
   const owner = (await claimRun(run, place, listJobs)) ?? process.exit(exitCodes["not-owner"]);
   await (await load()).coordinate(run, owner, place);

@@ -24,8 +24,8 @@ import {
   writeJson,
 } from "../status/records.js";
 import { jobsOf, lastWords } from "../status/status.js";
-import { exitCodes, type JobPlace } from "./claim-run.js";
 import { causeOfGivingUp, shouldLeave } from "./core/handover.js";
+import { exitCodes, type JobPlace } from "./job-place.js";
 import { jobFacts, say } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
 

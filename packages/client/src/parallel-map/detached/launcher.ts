@@ -1,9 +1,10 @@
 // The first process of each job of a detached run: starts the job's worker, watches the owner of the run, and
 // starts a coordinator when the core says so. It stays small, since every job has one.
 import { type ChildProcess, spawn } from "node:child_process";
-import { closeSync, openSync } from "node:fs";
+import { closeSync, mkdirSync, openSync } from "node:fs";
 import { constants, hostname } from "node:os";
-import { heartbeatOf, releaseDead, systemCodeOf } from "@acme/runs";
+import { join } from "node:path";
+import { heartbeatOf } from "@acme/runs/heartbeat";
 import { detachLimits } from "../../limits.js";
 import { begunCallsFolder, begunCallsVariable } from "../calls/begun-calls.js";
 import {
@@ -13,7 +14,6 @@ import {
   type Request,
   requestPath,
 } from "../status/records.js";
-import { exitCodes, type JobPlace } from "./claim-run.js";
 import {
   type CoordinatorExit,
   type LauncherEvent,
@@ -22,6 +22,7 @@ import {
   type StartCause,
   stepLauncher,
 } from "./core/launcher.js";
+import { exitCodes, type JobPlace } from "./job-place.js";
 
 /** Those with which batch systems announce the end or the suspension of a job. */
 const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGXCPU"] as const;
@@ -43,6 +44,8 @@ class Launcher {
   #worker: ChildProcess | undefined;
   #coordinator: ChildProcess | undefined;
   #exitCode = 0;
+  /** The last release that it has seen. */
+  #release: { readonly owner: number; readonly beat: string | null } | undefined;
   /** The release of the run, which has to be through before the job ends. */
   #releasing: Promise<unknown> = Promise.resolve();
 
@@ -83,12 +86,16 @@ class Launcher {
   async #look(): Promise<void> {
     const { records, kept, folder } = this.#run;
     try {
-      const owner = await heartbeatOf(records);
+      const { owner, beat } = await heartbeatOf(records);
       const hasEnded = isMissing(requestPath(kept.folder));
-      this.#post(hasEnded ? { type: "run-gone" } : { type: "looked", beat: owner?.beat ?? null });
+      this.#post(
+        hasEnded
+          ? { type: "run-gone" }
+          : { type: "looked", beat: beat ?? this.#beatOfReleased(owner) },
+      );
     } catch (error) {
       // Other errors pass, as when a file server restarts.
-      if (systemCodeOf(error) === "ENOENT") {
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") {
         const text = `acme: ${folder} was moved or deleted, or cannot be seen on ${hostname()}\n`;
         if (this.#exitCode === 0) process.stderr.write(text);
         this.#exitCode = 1;
@@ -98,12 +105,27 @@ class Launcher {
     setTimeout(() => void this.#look(), detachLimits.launcherLookMs);
   }
 
+  /**
+   * Only the job that sees a release first starts a coordinator at once. To the others it counts as an owner
+   * without a heartbeat, so they try if it gets nowhere.
+   */
+  #beatOfReleased(owner: number): string | null {
+    if (this.#state.isEnding) return null;
+    if (this.#release?.owner !== owner) {
+      const isFirst = isMade(join(this.#run.kept.folder, `after-owner-${owner}`));
+      this.#release = { owner, beat: isFirst ? null : `${owner}` };
+    }
+    return this.#release.beat;
+  }
+
   #post(event: LauncherEvent): void {
     const out = new LauncherOutbox();
     stepLauncher(this.#state, [event], performance.now(), out);
     if (out.releaseRun) {
       const owner = { host: hostname(), pid: this.#coordinator?.pid as number };
-      this.#releasing = releaseDead(this.#run.records, owner).catch(() => {});
+      this.#releasing = import("@acme/runs")
+        .then(({ releaseDead }) => releaseDead(this.#run.records, owner))
+        .catch(() => {});
     }
     if (out.stopWorker) this.#worker?.kill("SIGTERM");
     if (out.tellWorkerEnded) this.#coordinator?.stdin?.end();
@@ -139,6 +161,16 @@ function onEnd(child: ChildProcess, listener: (code: number) => void): void {
 function exitOf(code: number): CoordinatorExit {
   if (code === exitCodes.left) return "left";
   return code === exitCodes["not-owner"] ? "not-owner" : "crashed";
+}
+
+/** False if the folder is there already, or cannot be made. */
+function isMade(folder: string): boolean {
+  try {
+    mkdirSync(folder);
+    return true;
+  } catch {
+    return false;
+  }
 }
 
 /** Undefined on a full disk, where the job's own output has to do. */

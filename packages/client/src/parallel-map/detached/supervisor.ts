@@ -3,7 +3,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
-import { heartbeatOf, OwnerToken } from "@acme/runs";
+import { OwnerToken } from "@acme/runs";
+import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
 import { dueEnd, endRun, removePrivateFiles } from "../status/end-run.js";
@@ -19,13 +20,13 @@ import {
   writeJson,
 } from "../status/records.js";
 import { jobsOf } from "../status/status.js";
-import { exitCodes, type JobPlace } from "./claim-run.js";
 import {
   type SupervisorEvent,
   SupervisorOutbox,
   SupervisorState,
   stepSupervisor,
 } from "./core/supervisor.js";
+import { exitCodes, type JobPlace } from "./job-place.js";
 import { say, submittingKeeper } from "./keepers.js";
 
 /** @internal */
@@ -57,7 +58,7 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
     say(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
     // One that crashes before it owns the run cannot count that itself.
     const after = await heartbeatOf(run.records).catch(() => undefined);
-    crashes = after?.beat === before?.beat ? crashes + 1 : 0;
+    crashes = after?.owner === before.owner ? crashes + 1 : 0;
     if (crashes < detachLimits.crashes) continue;
     return endRun(
       run,

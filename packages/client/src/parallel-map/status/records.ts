@@ -4,8 +4,6 @@ import { readFileSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
-import { publishBytes } from "@acme/hdf5";
-import { systemCodeOf } from "@acme/runs";
 import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
@@ -105,7 +103,7 @@ export function readJson<T>(path: string): T | undefined {
   try {
     return JSON.parse(readFileSync(path, "utf8"));
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return undefined;
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
     throw error;
   }
 }
@@ -121,6 +119,8 @@ export function isMissing(path: string): boolean {
 
 /** @returns false if the file is there and is not to be replaced */
 export async function writeJson(path: string, value: unknown, replace = true): Promise<boolean> {
+  // Not before it is needed: the launcher of each job only reads.
+  const { publishBytes } = await import("@acme/hdf5");
   return (await publishBytes(path, [Buffer.from(JSON.stringify(value))], { replace })).published;
 }
 

@@ -1,7 +1,8 @@
 // How a detached run is, from its records and the queue.
 // Changes nothing.
 import { readFile } from "node:fs/promises";
-import { heartbeatOf, isOwned } from "@acme/runs";
+import { isOwned } from "@acme/runs";
+import { heartbeatOf } from "@acme/runs/heartbeat";
 import { providerNamed } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
@@ -102,7 +103,7 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
   }
   const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
   // The queue shows a job as running for minutes after its node was lost.
-  const isSilent = beat === undefined || Date.now() - beat.atMs > detachLimits.silentMs;
+  const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.silentMs;
   const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
   // Version 0.2.0 has not recorded which of its jobs coordinates.
   const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
