@@ -324,11 +324,14 @@ it("gets its jobs from the background process where nodes may not submit", async
   await expectFinished(3);
 });
 
-it("is coordinated by a background process with --coordinator here", async () => {
+it("has a background process with --coordinator here, and when no call is left", async () => {
   const { stderr } = await acme.run(...map(4, 0), "-w", "2", "--coordinator", "here");
   expect(stderr).toMatch(/as 2 jobs .* background process/);
   await expectFinished(4);
   expect(coordinator().job).toBeUndefined();
+  const again = await acme.run(...map(4, 0));
+  expect(again.stderr).toMatch(/submitted 0 calls of sh; the coordinator runs as a background/);
+  await expectFinished(4);
 });
 
 it.each([

@@ -64,9 +64,8 @@ const actions: Actions = {
 
   async cancel(folder, { name }) {
     const { detached, done, calls } = await cancelRun(folder, { name });
-    tell(
-      `acme: the run is ${detached?.state} and has no jobs; ${done} of ${calls} calls are done\n`,
-    );
+    const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
+    tell(`acme: the run ${state} and has no jobs; ${done} of ${calls} calls are done\n`);
   },
 
   async runs({ json, all }) {

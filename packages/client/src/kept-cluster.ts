@@ -64,8 +64,8 @@ export interface RunJob {
   readonly isHopeless: boolean;
   /** The job whose end it waits for. */
   readonly after: string | undefined;
-  /** By somebody other than the run itself. */
-  readonly wasCancelled: boolean;
+  /** Undefined unless it was cancelled. */
+  readonly cancelledBy: "run" | "user" | undefined;
   readonly submittedMs: number | undefined;
   /** When it ends at the latest. */
   readonly endMs: number | undefined;

@@ -3,7 +3,7 @@
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
-import { hasJobForEachTask, noteSpent } from "./detached.js";
+import { hasJobForEachTask, isOwn, noteSpent } from "./detached.js";
 import { cancel, drain, fail, nameOf, noteEnd } from "./job-ends.js";
 import type { JobReport, WorkerSight } from "./outbox.js";
 import {
@@ -80,7 +80,8 @@ export function retired(turn: Turn, id: number, ok: boolean, isLost = false): vo
     return;
   }
   slot.hasWork &&= isLost;
-  slot.deadlineMs = nowMs + state.limits.exitMs;
+  // The coordinator's job does not end with its workers.
+  slot.deadlineMs = nowMs + (isOwn(state, slot) ? state.limits.pollSoonMs : state.limits.exitMs);
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
 

@@ -103,6 +103,7 @@ export function runJobOf(
   const tag = record?.tag ?? status.comment;
   if (!tag.includes(run)) return undefined;
   const hasWorker = tag !== candidateTag(run);
+  const canceller = cancelled.has(name) ? "run" : "user";
   const alike = record ?? [...jobs.values()].find((job) => job.tag === tag);
   return {
     name,
@@ -112,7 +113,7 @@ export function runJobOf(
       status.state === "running" && suspended.test(status.word) ? "held" : states[status.state],
     isHopeless: status.isHopeless,
     after: record?.after,
-    wasCancelled: status.outcome === "cancelled" && !cancelled.has(name),
+    cancelledBy: status.outcome === "cancelled" ? canceller : undefined,
     submittedMs: record?.mark?.atMs,
     endMs: status.endMs ?? undefined,
     text: textOf(status),

@@ -9,9 +9,10 @@ export function causeOfDeath(jobs: readonly RunJob[]): string | undefined {
   if (jobs.some(isAlive)) return undefined;
   const hopeless = jobs.find(({ state, isHopeless }) => state !== "ended" && isHopeless);
   if (hopeless !== undefined) return `job ${hopeless.name} can never run: it is ${hopeless.text}`;
-  const newestMs = Math.max(...jobs.map(({ submittedMs = 0 }) => submittedMs));
+  const needed = jobs.filter(({ cancelledBy }) => cancelledBy !== "run");
+  const newestMs = Math.max(...needed.map(({ submittedMs = 0 }) => submittedMs));
   const last = jobs.find(
-    ({ submittedMs = 0, wasCancelled }) => wasCancelled && submittedMs === newestMs,
+    ({ submittedMs = 0, cancelledBy }) => cancelledBy === "user" && submittedMs === newestMs,
   );
   return (
     last && `its jobs were cancelled, but not with acme cancel: job ${last.name} is ${last.text}`

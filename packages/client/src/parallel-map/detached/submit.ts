@@ -168,14 +168,17 @@ async function submit(
     return memoryEstimate;
   });
   const [{ wish }] = groups;
-  const provider = plan.options.local ? undefined : await providerFor(wish);
+  // Without a call to make, the background process finishes the container and nothing is queued.
+  const isComplete = folder.found === plan.inputs.count;
+  const provider = plan.options.local || isComplete ? undefined : await providerFor(wish);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
   // Only a start shows whether the calls fit this machine.
-  const trial = provider
-    ? undefined
-    : await startLocalCluster({ ...(wish.withoutJobs ?? wish), workers: 1 });
+  const trial =
+    provider || isComplete
+      ? undefined
+      : await startLocalCluster({ ...(wish.withoutJobs ?? wish), workers: 1 });
   await trial?.close();
   for (const note of clusterNotes(plan.options, trial)) say(note);
   const run = submissionOf(folder, provider?.name, own);

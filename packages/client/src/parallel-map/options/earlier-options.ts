@@ -109,7 +109,8 @@ export function resumedOptions(
   const texts = names.map((name) => {
     const value = options[name];
     if (isCallValues(value)) {
-      return `${spell(name)} ${value.column === undefined ? "of each call" : `'{${value.column}}'`}`;
+      if (value.column === undefined) return `${spell(name)} of each call`;
+      return `${spell(name)} '{${value.column}}' (the stored values; acme map reads the table again)`;
     }
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
     if (name === "allocation") return spell("allocation: true", "--allocation");

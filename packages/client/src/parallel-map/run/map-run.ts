@@ -263,7 +263,8 @@ export class MapRun<R, O extends Output = "files">
       const known = this.#folder?.found ?? 0;
       if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
       if (withoutPython !== undefined) throw withoutPython.error;
-      if (isRestored(fn)) this.#printer.say(storedFunctionText(fn, options.advice));
+      if (isRestored(fn) && !this.#plan.coordinator)
+        this.#printer.say(storedFunctionText(fn, options.advice));
       if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
     } catch (error) {

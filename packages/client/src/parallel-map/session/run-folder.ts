@@ -3,7 +3,7 @@
 // calls are made is not known here.
 
 import { existsSync } from "node:fs";
-import { rm, rmdir, writeFile } from "node:fs/promises";
+import { rm, rmdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import type { CallFacts, HashFiles } from "@acme/runs";
@@ -45,16 +45,15 @@ import {
 } from "@acme/runs";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import { mapLimits } from "../../limits.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { CallUsages } from "../report/call-usages.js";
-import { type FailureRecord, recordOf } from "../report/failure-text.js";
 import { planReport } from "../rerun/plan-report.js";
 import { checkRestorable } from "../rerun/restore-run.js";
 import { type AcceptedRun, acceptRun } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
+import { FailuresFile } from "./failures-file.js";
 import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
 import { discardRun, type OpenRun, openRun } from "./open-run.js";
@@ -102,8 +101,7 @@ export class RunFolder {
   readonly #stored: StoredRun;
   readonly #shown: Set<string>;
   #accepted: AcceptedRun | undefined;
-  readonly #failures: FailureRecord[] = [];
-  #failed = 0;
+  readonly #failures = new FailuresFile();
   #where: SessionFacts | undefined;
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
@@ -330,8 +328,7 @@ export class RunFolder {
     const where = { attempt: failure.attempts, worker, host, job, code: this.origin.codeHash, ms };
     this.#journal.add({ state: "failed", i, ...why, ...where });
     this.#errors.keep(failure);
-    this.#failed += 1;
-    if (this.#failures.length < mapLimits.failuresWritten) this.#failures.push(recordOf(failure));
+    this.#failures.add(failure);
     // That the folder is gone may be the reason, and then the other calls need not be tried.
     this.#watch.lookSoon();
   }
@@ -429,17 +426,8 @@ export class RunFolder {
     const isAllInside = await this.container.finish(calls);
     const isRewritten = !this.#run.isInside && !this.#run.isSettled;
     if (isRewritten && isAllInside && this.container.replacesFiles) await this.#stored.markTidied();
-    await this.#writeFailures(calls);
+    await this.#failures.write(this.paths, calls);
     return isAllInside;
-  }
-
-  /** With nothing to tell, the file of an earlier session goes. */
-  async #writeFailures(calls: number): Promise<void> {
-    const { name, failures: path } = this.paths;
-    if (this.#failed === 0) return rm(path, { force: true });
-    const failures = this.#failures.sort((a, b) => a.index - b.index);
-    const content = { schema: 1, function: name, calls, failed: this.#failed, failures };
-    await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);
   }
 
   /** Lets go of a run that is stored, for a coordinator to make its calls. */

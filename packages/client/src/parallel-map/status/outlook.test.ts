@@ -11,7 +11,7 @@ const job = (facts: Partial<RunJob>): RunJob => ({
   state: "pending",
   isHopeless: false,
   after: undefined,
-  wasCancelled: false,
+  cancelledBy: undefined,
   submittedMs: 1_000,
   endMs: undefined,
   text: "PENDING (Priority)",
@@ -56,6 +56,9 @@ it("waits for nothing only while it has both a worker and a coordinator", () => 
 
 it("names a full quota, and the next attempt", () => {
   const obstacle = { kind: "quota", text: "MaxSubmitJobs", sinceMs: 0, retryAtMs: 90_000 } as const;
+  // A job of a size that has no calls left fills the quota.
+  const jobs = [job({ state: "running" })];
+  expect(waitFor({ obstacle, jobs, hasCoordinator: true, isIdle: true })?.reason).toBe("quota");
   expect(waitFor({ obstacle })).toMatchObject({
     reason: "quota",
     text: "room for a job in your quota, trying again in 01:30: MaxSubmitJobs",
@@ -63,10 +66,11 @@ it("names a full quota, and the next attempt", () => {
 });
 
 it("dies if the user has cancelled its newest job and no other is left", () => {
-  const cancelled = job({ state: "ended", wasCancelled: true, text: "CANCELLED" });
+  const cancelled = job({ state: "ended", cancelledBy: "user", text: "CANCELLED" });
   const failed = job({ name: "2_0", state: "ended", submittedMs: 2_000, text: "FAILED" });
   expect(causeOfDeath([cancelled])).toMatch(/not with acme cancel: job 1_0 is CANCELLED/);
   expect(causeOfDeath([cancelled, failed])).toBeUndefined();
+  expect(causeOfDeath([cancelled, { ...failed, cancelledBy: "run" }])).toMatch(/job 1_0/);
   expect(causeOfDeath([cancelled, job({})])).toBeUndefined();
   expect(causeOfDeath([job({ isHopeless: true })])).toMatch(/can never run/);
 });

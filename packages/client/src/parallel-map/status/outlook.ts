@@ -8,7 +8,7 @@ import { isAlive } from "../core/run-jobs.js";
 export interface RunWait {
   /**
    * `queue`: its jobs are pending. `quota`: the user may submit no more jobs. `batch-system`: it refuses jobs or does
-   * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: a job is taking the run over.
+   * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: one is about to start in a job.
    */
   readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator";
   /** The same in words, with what the batch system said. */
@@ -23,6 +23,8 @@ export interface RunWait {
 export interface RunFacts {
   readonly jobs: readonly RunJob[];
   readonly hasCoordinator: boolean;
+  /** Its coordinator has no worker. */
+  readonly isIdle?: boolean;
   /** Of the process that submits its jobs at present. */
   readonly obstacle: SubmitObstacle | null | undefined;
   /** When it last had a worker, as far as is known. */
@@ -35,11 +37,12 @@ export function waitOf(facts: RunFacts): RunWait | undefined {
   const { jobs, hasCoordinator, obstacle, workedMs } = facts;
   const workers = jobs.filter((job) => isAlive(job) && job.cluster !== undefined);
   if (workers.some(({ state }) => state === "running")) {
-    if (hasCoordinator) return undefined;
-    const advice = "nothing: that takes seconds, or two minutes after a node was lost";
+    if (hasCoordinator)
+      return facts.isIdle && obstacle ? obstacleWait(obstacle, facts.nowMs) : undefined;
+    const advice = "nothing: that takes seconds, or two minutes if the last one fell silent";
     return {
       reason: "coordinator",
-      text: "one of its jobs to take over",
+      text: "a coordinator to start in one of its jobs",
       since: iso(workedMs),
       advice,
     };
@@ -83,7 +86,7 @@ function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWa
   const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
   const [
     ,
-    advice = `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory or another --partition`,
+    advice = `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory, fewer CPUs or GPUs, or another --partition`,
   ] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
   const text = `${counted(jobs.length, "job")} to start: ${states}`;
   return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };

@@ -112,6 +112,7 @@ async function lookAt(run: FoundSubmission, counts: Counts): Promise<Omit<Detach
   const facts = {
     jobs: all,
     hasCoordinator,
+    isIdle: Object.values(progress.demands).every(({ working }) => working === 0),
     obstacle,
     workedMs: progress.workedMs,
     nowMs: Date.now(),

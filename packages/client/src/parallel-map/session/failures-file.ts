@@ -1,0 +1,25 @@
+// `failures.json` of a run folder: the calls that have failed in this session, with their arguments and errors.
+// Knows nothing of the journal.
+import { rm, writeFile } from "node:fs/promises";
+import type { RunPaths } from "@acme/runs";
+import { mapLimits } from "../../limits.js";
+import type { MapFailure } from "../errors/map-errors.js";
+import { type FailureRecord, recordOf } from "../report/failure-text.js";
+
+export class FailuresFile {
+  readonly #records: FailureRecord[] = [];
+  #failed = 0;
+
+  add(failure: MapFailure): void {
+    this.#failed += 1;
+    if (this.#records.length < mapLimits.failuresWritten) this.#records.push(recordOf(failure));
+  }
+
+  /** With nothing to tell, the file of an earlier session goes. */
+  async write({ name, failures: path }: RunPaths, calls: number): Promise<void> {
+    if (this.#failed === 0) return rm(path, { force: true });
+    const failures = this.#records.sort((a, b) => a.index - b.index);
+    const content = { schema: 1, function: name, calls, failed: this.#failed, failures };
+    await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);
+  }
+}
