@@ -85,7 +85,7 @@ export async function startParts(
     // Some options make no sense to a system alone: that shows before there is a scheduler.
     const script = scriptWith([]);
     const poll = new QueuePoll(driver, commands);
-    const kept = run && keeper && (await keptParts(run, keeper, { driver, poll }, scriptWith));
+    const kept = run && keeper && (await keptParts(run, keeper, { driver, poll, job }, scriptWith));
     const scheduler = await (place.in === "job"
       ? inJob(system, making, place)
       : inProcess(making, keeper));

@@ -50,11 +50,17 @@ export const launcherCommand = (
   { slotExpression }: BatchDriver,
 ): string => `${[nodePath, ...launcher].map(shellQuote).join(" ")} "${slotExpression}"`;
 
+interface KeptQueue {
+  readonly driver: BatchDriver;
+  readonly poll: QueuePoll;
+  readonly job: ResolvedJob;
+}
+
 /** @param scriptWith - the script of its jobs, with further directives */
 export async function keptParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
-  { driver, poll }: { readonly driver: BatchDriver; readonly poll: QueuePoll },
+  { driver, poll, job }: KeptQueue,
   scriptWith: (directives: readonly string[]) => string,
 ): Promise<KeptParts> {
   const records = recordedJobs(folder);
@@ -73,8 +79,11 @@ export async function keptParts(
     mayCoordinate: keeper.launcher !== undefined,
     isFromJob: ownName !== undefined,
   };
+  const logs =
+    job.logDirectory === null ? "" : `; the output of the jobs is in ${job.logDirectory}`;
   return {
     ...takeover,
+    detached: { ...takeover.detached, lastEnd: takeover.detached.lastEnd + logs },
     keeper,
     standbyScript: scriptWith(waits ? [waits] : []),
     submitted: (jobs, { mark, isStandby }) =>
