@@ -162,6 +162,7 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   cancelRun: [() => acme.cancelRun, [], [5]],
   waitForRun: [() => acme.waitForRun, [], [5]],
   describeRun: [() => acme.describeRun, [], [5]],
+  listRuns: [() => acme.listRuns, [{ limit: 0 }]],
   workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],
   tidy: [() => acme.tidy, [], [5]],

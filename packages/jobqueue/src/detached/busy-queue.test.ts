@@ -1,6 +1,6 @@
 // Detached runs on a simulated busy cluster: whatever the site's rules and the mishaps, they finish, with one
 // coordinator at a time, few submissions and no job left. ACME_TEST_SEED and ACME_TEST_RUNS choose other runs.
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import {
   arrayFinishMs,
   hour,
@@ -12,6 +12,10 @@ import { type Mishap, type Scenario, SimulatedRun } from "./fixtures/simulated-r
 
 const { ACME_TEST_SEED: firstSeed = 1, ACME_TEST_RUNS: runs = 200 } = process.env;
 const seeds = Array.from({ length: Number(runs) }, (_, at) => 1_000 * Number(firstSeed) + 10 * at);
+/** Each run takes about 50 ms, so only the comparison with an array has them all by default. */
+const fewer = process.env.ACME_TEST_RUNS === undefined ? seeds.slice(0, 50) : seeds;
+vi.setConfig({ testTimeout: 600_000 });
+
 const unlimited = Number.POSITIVE_INFINITY;
 
 const quiet: Site = {
@@ -92,7 +96,7 @@ function expectOrderly(run: SimulatedRun, state: string, label = ""): void {
 }
 
 it("finishes under every mix of site rules and mishaps", () => {
-  for (const seed of seeds) {
+  for (const seed of fewer) {
     const scenario = troubledScenario(seed);
     const run = new SimulatedRun(scenario).play();
     const label = JSON.stringify(scenario);
@@ -107,8 +111,11 @@ it("finishes under every mix of site rules and mishaps", () => {
 });
 
 /** How much later than an array the runs have all their results, in queue waits. */
-function delays(mostWorkers: number): { readonly median: number; readonly worst: number } {
-  const all = seeds.map(busyScenario).map(({ site, seed, callsMs }) => {
+function delays(
+  from: readonly number[],
+  mostWorkers: number,
+): { readonly median: number; readonly worst: number } {
+  const all = from.map(busyScenario).map(({ site, seed, callsMs }) => {
     const workers = Math.min(mostWorkers, callsMs.length);
     const run = new SimulatedRun({ site, seed, callsMs, workers }).play();
     expectOrderly(run, "done", `seed ${seed}`);
@@ -121,7 +128,7 @@ function delays(mostWorkers: number): { readonly median: number; readonly worst:
 it("is no later than an array in the median, and never more than one queue wait", async ({
   annotate,
 }) => {
-  const { median, worst } = delays(100);
+  const { median, worst } = delays(seeds, 100);
   await annotate(`median ${median.toFixed(2)}, worst ${worst.toFixed(2)} queue waits later`);
   expect(median).toBeLessThanOrEqual(0);
   expect(worst).toBeLessThanOrEqual(1);
@@ -131,7 +138,7 @@ it("is no later than an array in the median, and never more than one queue wait"
 it("is no later than a throttled array in the median if it is limited to four workers", async ({
   annotate,
 }) => {
-  const { median, worst } = delays(4);
+  const { median, worst } = delays(fewer, 4);
   await annotate(`median ${median.toFixed(2)}, worst ${worst.toFixed(2)} queue waits later`);
   expect(median).toBeLessThanOrEqual(0);
 });
@@ -187,7 +194,7 @@ it("dies if the batch system refuses its jobs for good", () => {
 });
 
 it("submits nothing once it is cancelled", () => {
-  for (const seed of seeds.slice(0, 40)) {
+  for (const seed of fewer) {
     const scenario = troubledScenario(seed);
     const run = new SimulatedRun({
       ...scenario,

@@ -70,7 +70,9 @@ export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun
   checkOptions(["limit"], options);
   const { limit = runListLimits.listed } = options;
   if (!(limit >= 1) || !(Number.isInteger(limit) || limit === Infinity)) {
-    throw new ArgumentError("limit must be a whole number of at least 1, or Infinity");
+    throw new ArgumentError(
+      `limit cannot be ${limit}: give a whole number of at least 1, or Infinity`,
+    );
   }
   const entries = await indexedRuns();
   return withSharedQueries(() => newestOf(entries, limit));

@@ -8,7 +8,7 @@ import { isAlive } from "../core/run-jobs.js";
 export interface RunWait {
   /**
    * `queue`: its jobs are pending. `quota`: the user may submit no more jobs. `batch-system`: it refuses jobs or does
-   * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: one is about to start in a job.
+   * not answer. `retry`: jobs have failed, and more follow after a pause. `coordinator`: one is about to start.
    */
   readonly reason: "queue" | "quota" | "batch-system" | "retry" | "coordinator";
   /** The same in words, with what the batch system said. */
@@ -63,6 +63,10 @@ const iso = (ms: number | undefined): string | null =>
 
 const otherRequest = "cancel the run and resume it with";
 
+const busyAdvice =
+  `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory, ` +
+  "fewer CPUs or GPUs, or another --partition";
+
 /** By the reasons that batch systems give; the first that matches counts. */
 const queueAdvice: readonly (readonly [RegExp, string])[] = [
   [/held|hold/i, "release the jobs, as with scontrol release"],
@@ -84,10 +88,7 @@ const queueAdvice: readonly (readonly [RegExp, string])[] = [
 function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWait {
   const states = [...new Set(jobs.map(({ text }) => text))].join(", ");
   const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
-  const [
-    ,
-    advice = `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory, fewer CPUs or GPUs, or another --partition`,
-  ] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
+  const [, advice = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
   const text = `${counted(jobs.length, "job")} to start: ${states}`;
   return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
 }
