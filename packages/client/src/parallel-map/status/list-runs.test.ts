@@ -89,7 +89,7 @@ test("lists each function of a folder, newest first, and only what is still ther
   expect(await listed(4)).toHaveLength(4);
   await finish(`${moved}-new`);
   expect(await listed(1)).toEqual([[`${moved}-new`, "square", "done"]]);
-  await expect(listRuns({ limit: 0 })).rejects.toThrow("limit must be a whole number");
+  await expect(listRuns({ limit: 0 })).rejects.toThrow("give a whole number");
 });
 
 test("forgets the oldest runs, and does not mind a home that cannot be written", async () => {
