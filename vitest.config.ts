@@ -55,9 +55,9 @@ const long = [
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
-  "e2e/src/map/{call-needs,call-requests,detach,stopped-calls,task-context,usage}.test.ts",
+  "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/resilience/{full-spill-disk,much-data,scheduler-killed,shared-pages}.test.ts",
+  "e2e/src/resilience/{full-run-disk,full-spill-disk,much-data,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/tidy/linters.test.ts",
   "examples/*/src/*.test.ts",
@@ -90,7 +90,7 @@ const longUnits = [
 /** Gigabytes of data, and minutes of kills. Smaller tests of the same promises are among the long ones. */
 const soak = [
   "e2e/src/resilience/{gigabytes,open-files,service,ten-kills}.test.ts",
-  "e2e/src/map/million-rows.test.ts",
+  "e2e/src/map/{million-rows,packed-many}.test.ts",
 ];
 
 /** What everybody does on SLURM, the demo's job, and one try of each other batch system. */

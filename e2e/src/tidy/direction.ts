@@ -115,6 +115,7 @@ export const folderOrders: Readonly<Record<string, readonly string[]>> = {
   "packages/runs/src": [
     "core",
     "files",
+    "packs",
     "inputs",
     "records",
     "container",

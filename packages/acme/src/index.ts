@@ -82,6 +82,7 @@ export {
   type DetachedRun,
   type DetachedStatus,
   type DetachOptions,
+  DiskFullError,
   DryRunDeclinedError,
   type DryRunReport,
   delayed,

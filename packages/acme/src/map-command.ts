@@ -73,11 +73,11 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const pmap = isPython
     ? await pythonMap({ fn, inputs, mapOf }, { ...flags, inputs: given }, warn)
     : mapOf(fn, inputs);
-  const { output, outputDir, resultShape, resultDtype } = flags;
+  const { outputDir, resultShape, resultDtype } = flags;
   const { resultDims, units, cleanupPayload, seed, needs, makes } = flags;
   return compute(pmap, flags, {
     ...perCall,
-    output,
+    output: flags.pack ? "packed" : flags.output,
     outputDir,
     resultDtype,
     resultDims,
@@ -245,8 +245,10 @@ async function compute(
     failed = progress.failed;
   };
   const isValues = options.output === "memory" || options.output === "none";
-  const linesOf = (results: readonly unknown[] | StackedResults) =>
-    isValues ? values(results, options) : places(pmap, flags, results);
+  const linesOf = (results: readonly unknown[] | StackedResults | string) => {
+    if (typeof results === "string") return [results];
+    return isValues ? values(results, options) : places(pmap, flags, results);
+  };
   // Options that are undefined count as given, where some make no sense together.
   const all = { ...definedOnly({ ...options, client }), ...optionsOf(flags) };
   try {

@@ -58,7 +58,8 @@ export interface MapFlags extends ClusterFlags {
   makes?: readonly string[];
   times?: number;
   grid?: boolean;
-  output: "files" | "single" | "serialized" | "memory" | "none";
+  output: "files" | "packed" | "single" | "serialized" | "memory" | "none";
+  pack?: boolean;
   outputDir?: string;
   resultShape?: string;
   resultDtype?: string;
@@ -87,6 +88,7 @@ export interface ResultsFlags {
   consolidate?: boolean;
   tidy?: boolean;
   table?: TableFormat;
+  log?: number;
 }
 
 /** What the commands do. */
@@ -205,8 +207,13 @@ function addOutput(map: Command): void {
     .option("-o, --output-dir <folder>", "run folder for the results (default: ./ACME_<time>)")
     .addOption(
       new Option("--output <kind>", "how results are stored")
-        .choices(["files", "single", "serialized", "memory", "none"])
+        .choices(["files", "packed", "single", "serialized", "memory", "none"])
         .default("files"),
+    )
+    .addOption(
+      new Option("--pack", "append results and logs to a few files, not one per call").conflicts(
+        "output",
+      ),
     )
     .option("--result-shape <sizes>", "stack results into one array, as 28,28,_ (_: the call axis)")
     .option("--result-dtype <name>", "NumPy dtype of the stored results, as float32")
@@ -251,6 +258,11 @@ function addResume(acme: Command, actions: MapActions): void {
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
 
+function callNumber(text: string): number {
+  if (/^\d+$/.test(text)) return Number(text);
+  throw new InvalidArgumentError("Give a number from the column call of --table.");
+}
+
 function addResults(acme: Command, actions: MapActions): void {
   acme
     .command("results")
@@ -263,12 +275,17 @@ function addResults(acme: Command, actions: MapActions): void {
         .preset("csv")
         .conflicts(["json", "paths", "verify", "consolidate", "tidy"]),
     )
+    .addOption(
+      new Option("--log <call>", "print what the call with this number has printed")
+        .argParser(callNumber)
+        .conflicts(["table", "json", "paths", "verify", "consolidate", "tidy"]),
+    )
     .option("--wait", "wait for the run to end, and exit with the code of acme map")
     .option("--json", "print JSON to stdout")
     .option("--paths", "print the paths of result files, to stdout")
     .option("--verify", "verify the checksums of all result files; exit with 1 if any is damaged")
     .option("--consolidate", "copy all results into the HDF5 container")
-    .option("--tidy", "consolidate, then delete the per-call files")
+    .option("--tidy", "consolidate, then delete the per-call files or shrink the packs")
     .action((folder: string, options) => actions.results(folder, options));
 }
 

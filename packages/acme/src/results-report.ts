@@ -24,9 +24,21 @@ import { linesText, visible } from "./terminal-text.js";
 /** @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated */
 export async function resultsCommand(
   folder: string,
-  { name, json, paths, verify: verifies, consolidate: consolidates, tidy: tidies }: ResultsFlags,
+  {
+    name,
+    json,
+    paths,
+    verify: verifies,
+    consolidate: consolidates,
+    tidy: tidies,
+    log,
+  }: ResultsFlags,
   tell: (text: string) => void,
 ): Promise<MapOutcome> {
+  if (log !== undefined) {
+    const text = await (await readResults(folder, { name })).log(log);
+    return { lines: text === "" ? [] : [text.replace(/\n$/, "")], exitCode: 0 };
+  }
   await updateContainer(folder, { name });
   if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
   if (tidies) {

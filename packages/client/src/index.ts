@@ -134,6 +134,7 @@ export {
   type DetachedRun,
   type DetachedStatus,
   type DetachOptions,
+  DiskFullError,
   DryRunDeclinedError,
   type DryRunReport,
   describeRun,

@@ -285,6 +285,8 @@ export const tableLimits = Object.freeze({
 export const detachLimits = Object.freeze({
   /** Coordinator crashes in a row, without a call that ended, after which a run is given up. */
   crashes: 3,
+  /** Bytes that are set aside in the run folder, for recording its end on a full disk. */
+  reserveBytes: 2 ** 16,
   /** Between two looks at the records of the run; for a launcher, of which each job has one, longer. */
   lookMs: 500,
   launcherLookMs: 1_000,

@@ -43,6 +43,7 @@ export { encodeFile, FileDraft, Stencil } from "./encode-file.js";
 export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
 export {
   type DatasetSummary,
+  type EmbeddedFile,
   type FileSummary,
   type GroupIndex,
   indexGroups,
@@ -100,3 +101,4 @@ export {
   virtualDataset,
   type WrittenGroupNode,
 } from "./tree.js";
+export { writeError } from "./write-errors.js";

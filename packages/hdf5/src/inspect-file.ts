@@ -23,6 +23,17 @@ export interface DatasetSummary {
   readonly contiguous?: { readonly at: number | undefined; readonly bytes: number };
   /** The elements themselves, of a small file. */
   readonly elements?: Uint8Array;
+  /** The file that it belongs to, if that is a part of another. `contiguous` counts from the start of the other. */
+  readonly within?: EmbeddedFile;
+}
+
+/** An HDF5 file that is a range of another file. */
+export interface EmbeddedFile {
+  readonly path: string;
+  readonly at: number;
+  readonly size: number;
+  /** All its bytes, if they have been read already. */
+  readonly content?: Buffer | undefined;
 }
 
 /** What is in the root of a file. */
@@ -39,7 +50,7 @@ export interface FileSummary {
  * Says what a file written by {@link publishFile} holds. The checksums of all headers are
  * compared, those of elements are not: compare crc32 for that.
  *
- * @param source - path of the file, or all its bytes
+ * @param source - path of the file, all its bytes, or where it is in another file
  * @param names - the datasets to look at; default: all, which takes long where there are thousands
  * @returns undefined when there is no such file, it is not whole, or of another writer's making
  * @throws Hdf5Error `read-failed` when the file exists and cannot be read
@@ -48,17 +59,28 @@ export interface FileSummary {
  * console.log(found?.datasets.map(({ name, shape }) => `${name} ${shape}`));
  */
 export function inspectFile(
-  source: string | Buffer,
+  source: string | Buffer | EmbeddedFile,
   names?: readonly string[],
 ): Promise<FileSummary | undefined> {
   return withRoot(source, async (file, messages) => {
     const all = await linksIn(file, messages);
     const hard = all.filter((link) => link !== undefined);
     const wanted = hard.filter(({ name }) => names?.includes(name) ?? true);
-    const datasets = await datasetsAt(file, wanted);
+    const found = await datasetsAt(file, wanted);
+    const datasets = isEmbedded(source) ? found.map((one) => locatedIn(source, one)) : found;
     const hasLinks = hard.length < all.length;
     return { bytes: file.size, datasets, hasLinks, attributes: await attributes(file, messages) };
   });
+}
+
+const isEmbedded = (source: string | Buffer | EmbeddedFile): source is EmbeddedFile =>
+  typeof source === "object" && "size" in source;
+
+function locatedIn({ path, at, size }: EmbeddedFile, summary: DatasetSummary): DatasetSummary {
+  const { contiguous } = summary;
+  if (contiguous?.at === undefined) return summary;
+  const within = { path, at, size };
+  return { ...summary, within, contiguous: { ...contiguous, at: at + contiguous.at } };
 }
 
 /** Gives the datasets of those groups that are there, by name; undefined if the file is gone. */
@@ -95,14 +117,16 @@ export async function indexGroups(path: string): Promise<GroupIndex | undefined>
 }
 
 async function withRoot<T>(
-  source: string | Buffer,
+  source: string | Buffer | EmbeddedFile,
   read: (file: FileBytes, messages: readonly Message[]) => Promise<T>,
 ): Promise<T | undefined> {
-  const path = typeof source === "string" ? source : "a file in memory";
+  const part = isEmbedded(source) ? source : undefined;
+  const path = typeof source === "string" ? source : (part?.path ?? "a file in memory");
+  const content = Buffer.isBuffer(source) ? source : part?.content;
   try {
-    const handle = typeof source === "string" ? await open(source, "r") : undefined;
+    const handle = content === undefined ? await open(path, "r") : undefined;
     try {
-      const file = handle ? await FileBytes.of(handle) : new FileBytes(source as Buffer);
+      const file = handle ? await FileBytes.of(handle, part) : new FileBytes(content as Buffer);
       const { size, start } = file;
       expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
       return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
@@ -144,21 +168,24 @@ async function datasetsAt(file: FileBytes, links: readonly HardLink[]): Promise<
 /** A file that is being read; a small one is in memory after a single question to its disk. */
 class FileBytes {
   readonly #handle: FileHandle | undefined;
+  /** Where it begins in the file of the handle. */
+  readonly #origin: number;
   readonly size: number;
   readonly start: Buffer;
 
-  constructor(start: Buffer, size = start.length, handle?: FileHandle) {
+  constructor(start: Buffer, size = start.length, handle?: FileHandle, origin = 0) {
+    this.#origin = origin;
     this.#handle = handle;
     this.size = size;
     this.start = start;
   }
 
-  static async of(handle: FileHandle): Promise<FileBytes> {
-    const start = Buffer.allocUnsafe(INSPECTED_AT_ONCE_BYTES);
-    const { bytesRead } = await handle.read(start, 0, start.length, 0);
+  static async of(handle: FileHandle, part?: EmbeddedFile): Promise<FileBytes> {
+    const start = Buffer.allocUnsafe(Math.min(INSPECTED_AT_ONCE_BYTES, part?.size ?? Infinity));
+    const { bytesRead } = await handle.read(start, 0, start.length, part?.at ?? 0);
     const isAll = bytesRead < start.length;
-    const size = isAll ? bytesRead : (await handle.stat()).size;
-    return new FileBytes(start.subarray(0, bytesRead), size, handle);
+    const size = isAll ? bytesRead : (part ?? (await handle.stat())).size;
+    return new FileBytes(start.subarray(0, bytesRead), size, handle, part?.at);
   }
 
   get isAllThere(): boolean {
@@ -169,7 +196,7 @@ class FileBytes {
     if (at + length <= this.start.length) return this.start.subarray(at, at + length);
     expectOurs(at + length <= this.size && this.#handle !== undefined);
     const bytes = Buffer.alloc(length);
-    const { bytesRead } = await this.#handle.read(bytes, 0, length, at);
+    const { bytesRead } = await this.#handle.read(bytes, 0, length, this.#origin + at);
     expectOurs(bytesRead === length);
     return bytes;
   }
@@ -282,9 +309,14 @@ async function attributes(
 }
 
 /** The texts of variable length whose references lie in this part of a file. */
-export async function readTexts(path: string, at: number, bytes: number): Promise<string[]> {
-  const texts = await withRoot(path, async (file) => {
-    const references = await file.read(at, bytes);
+export async function readTexts(
+  path: string,
+  at: number,
+  bytes: number,
+  within?: EmbeddedFile,
+): Promise<string[]> {
+  const texts = await withRoot(within ?? path, async (file) => {
+    const references = await file.read(at - (within?.at ?? 0), bytes);
     const found: string[] = [];
     for (let from = 0; from < bytes; from += itemBytes("str")) {
       found.push(await heapText(file, references.subarray(from)));

@@ -71,12 +71,13 @@ export function arrayOfBytes(bytes: Uint8Array, dtype: Dtype, shape: readonly nu
  */
 export async function readDataset(
   path: string,
-  { shape, dtype, textType, contiguous, elements }: DatasetSummary,
+  { shape, dtype, textType, contiguous, elements, within }: DatasetSummary,
 ): Promise<NDArray | undefined> {
   if (contiguous === undefined) return undefined;
   const { at = 0, bytes } = contiguous;
   const type = dtype ?? textType;
-  if (type === undefined) return { data: await readTexts(path, at, bytes), shape, dtype: "str" };
+  if (type === undefined)
+    return { data: await readTexts(path, at, bytes, within), shape, dtype: "str" };
   return arrayOfBytes(elements ?? readInto(path, at, new Uint8Array(bytes)), type, shape);
 }
 

@@ -4,7 +4,12 @@ import { Hdf5Error, systemCode } from "./errors.js";
 
 const DISK_FULL = new Set(["ENOSPC", "EDQUOT"]);
 
-/** What encoding threw stays as it is. */
+/**
+ * The error for a file that could not be written. What encoding threw stays as it is.
+ *
+ * @example
+ * writeError("f.h5", 4096, { code: "ENOSPC" }).code; // "disk-full"
+ */
 export function writeError(path: string, bytes: number, error: unknown): Hdf5Error {
   if (error instanceof Hdf5Error) return error;
   const system = systemCode(error);

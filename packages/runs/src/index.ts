@@ -11,7 +11,6 @@ export {
   type LinkReason,
   linkResults,
   ownAttributes,
-  removeCopied,
 } from "./container/container.js";
 export { type ContainerContent, EarlyGroups } from "./container/container-results.js";
 export { refersToFiles } from "./container/held-results.js";
@@ -83,7 +82,7 @@ export {
   takenColumns,
 } from "./inputs/given-arguments.js";
 export { jsonText } from "./inputs/json-text.js";
-export { recordLimits, rerunLimits, resultLimits } from "./limits.js";
+export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {
   findRun,
@@ -95,7 +94,6 @@ export {
 } from "./records/find-run.js";
 export { type CallFacts, entryIn, type FailedEntry, Journal } from "./records/journal.js";
 export {
-  currentSchema,
   isOlderRevision,
   isOlderRun,
   migratedRun,
@@ -103,6 +101,7 @@ export {
   olderCommandFrames,
   revisionOfOlderLines,
   rulesAsBegun,
+  schemaFor,
 } from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export {
@@ -182,6 +181,7 @@ export {
   cleanup,
   tidyRunFolders,
 } from "./upkeep/cleanup.js";
+export { dropCopied } from "./upkeep/drop-copied.js";
 export {
   consolidateRun,
   damagedFiles,

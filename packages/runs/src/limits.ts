@@ -59,6 +59,24 @@ export const storageLimits = Object.freeze({
   namesTried: 16,
 });
 
+/** Of packs, the files to which results and logs are appended. */
+export const packLimits = Object.freeze({
+  /** How long a writer keeps its pack open, and how many writers a thread keeps: two for each run. */
+  openMs: 1_000,
+  writersKept: 64,
+  /** Bytes of one call of the system's `write`. */
+  writeBytes: 1024 * MiB,
+  /** Bytes that are read at a time to find records, and records that are found in one turn of the event loop. */
+  scanBytes: 2 ** 16,
+  recordsPerTurn: 5_000,
+  /** Bytes of the header and notes of a record; a larger length is taken for damage. */
+  headBytes: 64 * MiB,
+  /** Failed calls of a packed run that get a file with their error. */
+  errorFiles: 100,
+  /** A map that may create more files than this says so, and recommends packs. */
+  filesTold: 50_000,
+});
+
 /** Of the fields of objects, in the container and in the table of a run. */
 export const resultLimits = Object.freeze({
   /** Fields of all calls together. A dimension of HDF5 serves 4,095 datasets, and a field may take two. */

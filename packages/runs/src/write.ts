@@ -26,3 +26,5 @@ export {
 export { copyOf } from "./files/stacked-arrays.js";
 export { assembleArguments, type CallLayout, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";
+export { appendLog, closeLog, type LogPacks, logPacksOf } from "./packs/packed-logs.js";
+export { PackedResults } from "./packs/packed-results.js";

@@ -33,6 +33,7 @@ export { getTaskContext, type TaskContext } from "../task-context.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
+export { DiskFullError } from "./errors/disk-full.js";
 export {
   CallKilledError,
   ClosedRunError,

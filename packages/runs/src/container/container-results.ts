@@ -1,7 +1,6 @@
 // The results in a container that holds them itself, so that it can be read at once, by as many as
 // like, and sent alone: told with the result where they are small, else found in its file.
 
-import { join } from "node:path";
 import {
   type Attributes,
   arrayOfBytes,
@@ -22,6 +21,7 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
+import { systemCodeOf } from "../errors.js";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import type { FileOutputKind, ResultLayout } from "../files/result-values.js";
 import {
@@ -33,6 +33,7 @@ import {
   stackedElements,
   stackedShape,
 } from "../files/stacked-arrays.js";
+import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
 import { type ArgumentColumn, inputAttributes, inputValues } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { forEachFile, type RunPaths } from "../records/run-paths.js";
@@ -187,14 +188,14 @@ class Components {
 
   /** As the file of the call has them. */
   #attributes(index: number, { host, codeHash, apart }: FoundResult): Attributes {
-    const { attributes, paths } = this.#content;
+    const { attributes, paths, kind } = this.#content;
     return {
       task_id: asArray(BigInt(taskIdAt(this.#content.calls, index))),
       host,
       run_id: String(attributes.run_id),
       code_hash: codeHash ?? String(attributes.code_hash),
       ...inputAttributes(this.#inputs, index),
-      ...outputsApart(apart, `${paths.payloadName}/`),
+      ...outputsApart(apart, kind === "packed" ? "" : `${paths.payloadName}/`),
     };
   }
 }
@@ -239,9 +240,10 @@ async function arraysOf(
     else if (result?.shapes !== undefined) inFiles.push(at);
   }
   await forEachFile(inFiles.reverse(), async (at) => {
-    const { file, apart } = results[at] as WrittenResult;
-    const path = join(payload, file);
-    const summary = await inspectFile(path);
+    const { apart } = results[at] as WrittenResult;
+    const file = storedFile(payload, results[at] as WrittenResult);
+    const { path } = file;
+    const summary = await (file.part ? inspectPacked(file) : inspectFile(path));
     if (summary === undefined) return;
     const [host, codeHash] = ["host", "code_hash"].map((name) => summary.attributes.get(name));
     const arrays = summary.datasets.map((one) => {
@@ -251,6 +253,16 @@ async function arraysOf(
     found[at] = { host: String(host ?? ""), codeHash: codeHash as string, apart, arrays };
   });
   return found;
+}
+
+/** Undefined if the record is gone or damaged, as for a file. */
+async function inspectPacked(file: StoredFile) {
+  try {
+    return await inspectStored(file);
+  } catch (error) {
+    if ((systemCodeOf(error) ?? "ENOENT") === "ENOENT") return undefined;
+    throw error;
+  }
 }
 
 function withoutElements({ elements: _, ...summary }: DatasetSummary): DatasetSummary {

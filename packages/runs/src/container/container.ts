@@ -79,6 +79,8 @@ export async function endContainer(
   content: ContainerContent,
   { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
+  // HDF5 cannot link to a record of a pack.
+  if (content.kind === "packed") return { isWhole: await holdResults(content) };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
   if (holds || (!content.isLinked && hasRoom(content))) {
     try {
@@ -108,7 +110,7 @@ export function isCopied(
 ): boolean {
   const arrays = results.filter(({ shapes }) => shapes !== undefined);
   // The fields of objects are in every container.
-  if (arrays.length < results.length) return true;
+  if (arrays.length < results.length || run.output === "packed") return true;
   if (isLinked) return false;
   if (run.resultShape !== null && (run.count ?? arrays.length) > storageLimits.viewFiles)
     return true;

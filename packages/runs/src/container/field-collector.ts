@@ -1,8 +1,7 @@
 // Goes through the results that are objects, and keeps what the container needs of each field: single
 // values and small arrays themselves, and of large arrays where they are.
-import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { inspectFile, isStorableText, type NDArray, readDataset } from "@acme/hdf5";
+import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import { hasStorableTexts } from "../files/result-values.js";
@@ -13,12 +12,12 @@ import {
   elementsOf,
   inFixedWidth,
 } from "../files/stacked-arrays.js";
+import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
 import { isLittle } from "../inputs/arguments-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import { keyOf, onlyElement, type Scalar, scalarOf } from "./fields.js";
 import {
   arrayIn,
-  checkedStart,
   hasUnread,
   type ObjectFile,
   objectFiles,
@@ -164,7 +163,7 @@ class FieldCollector {
   }
 
   async addOutputs(at: number, payload: string, result: WrittenResult, outputs: readonly Output[]) {
-    const values = await readSingles(join(payload, result.file), result, outputs).catch(() => {});
+    const values = await readSingles(storedFile(payload, result), outputs).catch(() => {});
     if (values === undefined) return void this.#lost.add(at);
     for (const { field, dataset } of outputs) {
       const value = values.get(dataset);
@@ -238,13 +237,12 @@ class FieldCollector {
 }
 
 /** @throws Error if the file is gone or damaged */
-async function readSingles(file: string, written: WrittenResult, outputs: readonly Output[]) {
+async function readSingles(file: StoredFile, outputs: readonly Output[]) {
   const names = outputs.map(({ dataset }) => dataset);
-  const { bytes, size } = checkedStart(file, written);
-  const found = await inspectFile(bytes.length === size ? bytes : file, names);
+  const found = await inspectStored(file, names);
   const values = new Map<string, Scalar | undefined>();
   for (const one of found?.datasets.filter(({ name }) => names.includes(name)) ?? []) {
-    values.set(one.name, onlyElement((await readDataset(file, one)) as NDArray));
+    values.set(one.name, onlyElement((await readDataset(file.path, one)) as NDArray));
   }
   return found && values;
 }

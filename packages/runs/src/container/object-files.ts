@@ -1,50 +1,28 @@
 // The fields of results that are in `.msgpack` and `.pickle` files. No code in them is loaded, and large
 // arrays are located instead of read.
 
-import { basename, join } from "node:path";
-import { crc32 } from "node:zlib";
 import { asArray, type NDArray } from "@acme/hdf5";
 import { PythonObject, readPickledFields, readPythonPickle } from "@acme/python";
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
-import {
-  type FileStart,
-  locateFrames,
-  readPart,
-  readStart,
-  tupleFrame,
-} from "../files/frame-files.js";
+import { type FileStart, locateFrames, readPart, tupleFrame } from "../files/frame-files.js";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { checkedStart, type StoredFile, storedFile } from "../files/stored-files.js";
 import { resultLimits } from "../limits.js";
 import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
 
 /** A file with a value that HDF5 does not hold. */
-export interface ObjectFile {
-  readonly path: string;
+export interface ObjectFile extends StoredFile {
   /** `result_1` if the value is one of several outputs; undefined if it is all that the call returned. */
   readonly output: string | undefined;
-  /** Its size and checksum as it was written, where those are known. */
-  readonly written?: WrittenFile;
-}
-
-type WrittenFile = Pick<WrittenResult, "bytes" | "crc32">;
-
-/** @throws Error if the file has another size than was written, or is small and has another checksum */
-export function checkedStart(path: string, written: WrittenFile | undefined): FileStart {
-  const start = readStart(path);
-  const { bytes, size } = start;
-  if (written === undefined) return start;
-  if (size === written.bytes && (bytes.length < size || crc32(bytes) === written.crc32))
-    return start;
-  throw new Error(`${basename(path)} has changed since it was written`);
 }
 
 /** Those of one result. */
 export function objectFiles(payload: string, written: WrittenResult): ObjectFile[] {
   const { file, apart } = written;
-  if (!file.endsWith(".h5")) return [{ path: join(payload, file), output: undefined, written }];
+  if (!file.endsWith(".h5")) return [{ ...storedFile(payload, written), output: undefined }];
   const outputs = Object.entries(outputsApart(apart));
-  return outputs.map(([output, name]) => ({ path: join(payload, name), output }));
+  return outputs.map(([output, name]) => ({ ...storedFile(payload, written, name), output }));
 }
 
 /** The fields in one file. */
@@ -59,12 +37,13 @@ export interface StoredFields {
  * @throws errors of the file system; other errors if the file is damaged
  */
 export function readFields(
-  { path, output, written }: ObjectFile,
+  file: ObjectFile,
   { readsAll = false }: { readonly readsAll?: boolean } = {},
 ): StoredFields {
-  const start = checkedStart(path, written);
+  const { name, output } = file;
+  const start = checkedStart(file);
   const unread = new Map<ArrayBufferLike, number>();
-  const value = path.endsWith(".pickle")
+  const value = name.endsWith(".pickle")
     ? pickledValue(readPart(start, { at: 0, length: start.size }))
     : decodeOutline(start, readsAll ? undefined : unread);
   const fields = fieldsOf(value, output === undefined ? [] : [output])
@@ -98,7 +77,7 @@ function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | 
     if (k === 0 || isNear || unread === undefined) return readPart(start, frame);
     // Memory that nobody touches costs nothing.
     const standIn = new Uint8Array(frame.length);
-    unread.set(standIn.buffer, frame.at);
+    unread.set(standIn.buffer, start.origin + frame.at);
     return standIn;
   });
   const value = decodeValue(frames, { skipsCode: true, copyBuffers: false });

@@ -53,15 +53,22 @@ export interface FileStart {
   readonly bytes: Buffer;
   /** Of the whole file. */
   readonly size: number;
+  /** Where it begins in the file at `path`: above 0 in a pack. */
+  readonly origin: number;
 }
 
-/** In this thread: for a small file that is several times quicker than the thread pool. */
-export function readStart(path: string): FileStart {
+/**
+ * In this thread: for a small file that is several times quicker than the thread pool.
+ *
+ * @param part - the range of a pack that is the file
+ */
+export function readStart(path: string, part?: FilePart): FileStart {
   const fd = openSync(path, "r");
   try {
-    const { size } = fstatSync(fd);
+    const { at: origin = 0, length: size = fstatSync(fd).size } = part ?? {};
     const bytes = Buffer.allocUnsafe(Math.min(size, storageLimits.smallBytes));
-    return { path, size, bytes: bytes.subarray(0, readSync(fd, bytes, 0, bytes.length, 0)) };
+    const read = readSync(fd, bytes, 0, bytes.length, origin);
+    return { path, size, origin, bytes: bytes.subarray(0, read) };
   } finally {
     closeSync(fd);
   }
@@ -74,10 +81,13 @@ export interface FilePart {
 }
 
 /** @throws Error if the file ends before */
-export function readPart({ path, bytes, size }: FileStart, { at, length }: FilePart): Uint8Array {
+export function readPart(
+  { path, bytes, size, origin }: FileStart,
+  { at, length }: FilePart,
+): Uint8Array {
   if (at + length <= bytes.length) return bytes.subarray(at, at + length);
   if (at + length > size) throw new Error("it is truncated");
-  return readInto(path, at, new Uint8Array(length));
+  return readInto(path, origin + at, new Uint8Array(length));
 }
 
 /** Where the frames are. @throws Error if the file is cut, or of another kind */
@@ -105,7 +115,7 @@ export function locateFrames(file: FileStart): FilePart[] {
 }
 
 /** @throws errors of the file system; Error if the file is cut, or of another kind */
-export function readFrames(path: string): Uint8Array[] {
-  const file = readStart(path);
+export function readFrames(path: string, part?: FilePart): Uint8Array[] {
+  const file = readStart(path, part);
   return locateFrames(file).map((frame) => readPart(file, frame));
 }

@@ -3,6 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { closeSync, fdatasyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { writeError } from "@acme/hdf5";
 import type { ObservedLine } from "../core/observed-lines.js";
 import { systemCodeOf } from "../errors.js";
 
@@ -13,20 +14,25 @@ const ownName = `2-${randomUUID()}.ndjson`;
  * The file is closed each time, which is when NFS shows its content to other hosts.
  *
  * @param options - `syncs`: the lines are on the disk when this returns
- * @throws errors of the file system
+ * @throws Hdf5Error
  */
 export function appendObserved(
   folder: string,
   lines: readonly ObservedLine[],
   { syncs }: { readonly syncs: boolean },
 ): void {
-  const file = openOwn(folder);
+  // Half a line from a full disk would swallow the first of these.
+  const text = `\n${lines.map((line) => JSON.stringify(line)).join("\n")}\n`;
   try {
-    // Half a line from a full disk would swallow the first of these.
-    writeFileSync(file, `\n${lines.map((line) => JSON.stringify(line)).join("\n")}\n`);
-    if (syncs) fdatasyncSync(file);
-  } finally {
-    closeSync(file);
+    const file = openOwn(folder);
+    try {
+      writeFileSync(file, text);
+      if (syncs) fdatasyncSync(file);
+    } finally {
+      closeSync(file);
+    }
+  } catch (error) {
+    throw writeError(join(folder, ownName), text.length, error);
   }
 }
 

@@ -39,6 +39,8 @@ export interface StorePlace extends StorageRules {
   readonly name: string;
   readonly payload: string;
   readonly origin: ResultOrigin;
+  /** Of the plan; default 0. */
+  readonly revision?: number | undefined;
 }
 
 /** What is on disk of one call. */
@@ -59,6 +61,10 @@ export interface WrittenResult {
   readonly names?: readonly string[];
   /** It was a list of equally long lists of numbers, each of which is an output now. */
   readonly isRows?: boolean;
+  /** Where its files are instead, one after the other, if they are in a pack. */
+  readonly packed?:
+    | { readonly pack: string; readonly at: number; readonly apartBytes?: readonly number[] }
+    | undefined;
   /** The arrays themselves, where they are small and have just been written. */
   readonly small?: { readonly host: string; readonly arrays: readonly SmallArray[] } | undefined;
 }
@@ -82,18 +88,24 @@ interface Unnamed {
   readonly contents?: Omit<WrittenResult, "file" | "bytes" | "crc32">;
 }
 
+/** What takes the files of results. */
+export interface FileBatch
+  extends Pick<PublishBatch, "size" | "bytes" | "publish" | "discard" | "keepName"> {
+  addBytes(path: string, parts: readonly Uint8Array[]): Promise<void>;
+}
+
 export class ResultFiles {
   readonly #place: StorePlace;
-  readonly #batch: PublishBatch;
+  readonly #batch: FileBatch;
   #waiting: Unnamed[] = [];
   #sinceMs = 0;
   #hasOwn = false;
   readonly #host = hostname();
 
-  constructor(place: StorePlace) {
+  constructor(place: StorePlace, batch?: FileBatch) {
     const { fsync } = place.origin;
     this.#place = place;
-    this.#batch = new PublishBatch({ syncs: fsync, syncsFolders: fsync });
+    this.#batch = batch ?? new PublishBatch({ syncs: fsync, syncsFolders: fsync });
   }
 
   /**

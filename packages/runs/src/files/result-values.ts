@@ -52,7 +52,7 @@ export const pythonTupleNames = (value: unknown): readonly string[] | undefined 
   Array.isArray(value) ? Reflect.get(value, pythonTuple) : undefined;
 
 /** The outputs that leave files of ours. */
-export type FileOutputKind = "files" | "single" | "serialized";
+export type FileOutputKind = "files" | "packed" | "single" | "serialized";
 
 /** How results are stored, if they are. */
 export interface StorageRules {

@@ -9,13 +9,20 @@ import { sessionsIn } from "./provenance.js";
 import type { RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
-export const currentSchema = 3;
+const currentSchema = 3;
+
+/** Schema 3 with results in packs, which earlier versions would take for missing. */
+const packedSchema = 4;
+
+/** Only packed runs get the newer schema, so that earlier versions can go on with all others. */
+export const schemaFor = (output: RunFile["output"]): RunFile["schema"] =>
+  output === "packed" ? packedSchema : currentSchema;
 
 export const isReadableSchema = (schema: unknown): boolean =>
-  schema === 1 || schema === 2 || schema === currentSchema;
+  schema === 1 || schema === 2 || schema === currentSchema || schema === packedSchema;
 
 /** Whether the folder was last planned by an earlier version, whose workers recorded no files. */
-export const isOlderRun = ({ schema }: RunFile): boolean => schema !== currentSchema;
+export const isOlderRun = ({ schema }: RunFile): boolean => schema < currentSchema;
 
 /** What a run of any schema becomes with its next plan, before that plan's own changes. */
 export const migratedRun = (run: RunFile): RunFile =>

@@ -8,7 +8,7 @@ import type { RunPaths } from "./run-paths.js";
 /** What is written; `schema` changes when an older reader would misunderstand. */
 export interface RunFile {
   /** The older ones are explained in `migration.ts`. */
-  readonly schema: 1 | 2 | 3;
+  readonly schema: 1 | 2 | 3 | 4;
   /** The last revision that an earlier version has planned. */
   readonly migratedAt?: number;
   readonly runId: string;

@@ -31,7 +31,10 @@ export interface RunPaths {
   /** What workers record of the files of their calls, and the stored texts of the user's modules. */
   readonly observed: string;
   readonly sources: string;
-  /** Where workers write results: under the first plan that is `payload`, under later ones a folder in it. */
+  /**
+   * Where workers write results: under the first plan that is `payload`, under later ones a folder in it.
+   * Packs are always in `payload`, since each record names its revision.
+   */
   readonly written: string;
   /** What the calls were given, where the inputs could be read only once. */
   readonly taken: string;
@@ -79,7 +82,8 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
-    written: revision === 0 ? payload : stagingFolder({ payload, name }, revision),
+    written:
+      revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),
     taken: join(records, "arguments.msgpack"),
     inputColumns: join(records, "input-columns.msgpack"),
     attributes: join(records, "attributes.msgpack"),

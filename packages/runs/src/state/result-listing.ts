@@ -4,6 +4,7 @@ import { opendir } from "node:fs/promises";
 import { isTemporaryName } from "@acme/hdf5";
 import { systemCodeOf } from "../errors.js";
 import { payloadFile } from "../files/result-files.js";
+import { isPackOf } from "../packs/pack-format.js";
 import { stagedRevisionIn } from "../records/run-paths.js";
 
 /** Of two forms of one result, by two attempts, the first in this list counts. */
@@ -15,6 +16,7 @@ export class ResultListing {
   end = 0;
   /** Files that are being written, or whose process has died. */
   readonly temporaries: string[] = [];
+  readonly packs: string[] = [];
   /** What belongs to no call. */
   readonly others: string[] = [];
   /** The revisions whose staging folders are in this one. */
@@ -61,6 +63,7 @@ export class ResultListing {
     if (digits === undefined) {
       const revision = stagedRevisionIn(file, this.#name);
       if (revision !== undefined) this.stagedRevisions.push(revision);
+      else if (isPackOf(this.#name, file)) this.packs.push(file);
       else (isTemporaryName(file) ? this.temporaries : this.others).push(file);
       return;
     }

@@ -17,11 +17,14 @@ import {
   type WrittenResult,
 } from "../files/result-files.js";
 import { resultLimits, storageLimits } from "../limits.js";
+import type { PackRecord } from "../packs/pack-format.js";
+import { isIntact } from "../packs/pack-reader.js";
 import type { DoneEntry, FailedEntry } from "../records/journal.js";
 import { revisionOfOlderLines } from "../records/migration.js";
 import type { KnownRun } from "../records/run-file.js";
 import { forEachFile, stagingFolder } from "../records/run-paths.js";
 import { type CallEntries, JournalIndex } from "./journal-index.js";
+import { PackListing } from "./pack-listing.js";
 import { ResultListing } from "./result-listing.js";
 
 /** A complete result. */
@@ -41,6 +44,8 @@ export interface BrokenFile {
   readonly problem: "size" | "checksum" | "structure";
   /** As it was written, if the journal says. */
   readonly bytes: number | undefined;
+  /** The name of the file, if it is a record and `path` that of a pack, which holds other results too. */
+  readonly packed?: string;
 }
 
 export interface CallState {
@@ -70,6 +75,8 @@ export class RunState {
   readonly known: KnownRun;
   readonly journal: JournalIndex;
   readonly payload: ResultListing;
+  /** Empty unless the run is packed. */
+  readonly packs: PackListing;
   /** By revision, the newest first. */
   readonly staging: readonly (readonly [revision: number, listing: ResultListing])[];
   /** Of the calls; for inputs that come as they are read, as far as results and failures tell. */
@@ -77,13 +84,17 @@ export class RunState {
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   #held: Promise<HeldResults | undefined> | undefined;
 
-  private constructor(known: KnownRun, parts: Pick<RunState, "journal" | "payload" | "staging">) {
-    const { journal, payload, staging } = parts;
+  private constructor(
+    known: KnownRun,
+    parts: Pick<RunState, "journal" | "payload" | "packs" | "staging">,
+  ) {
+    const { journal, payload, packs, staging } = parts;
     this.known = known;
     this.journal = journal;
     this.payload = payload;
+    this.packs = packs;
     this.staging = staging;
-    const ends = [journal.end, payload.end, ...staging.map(([, { end }]) => end)];
+    const ends = [journal.end, payload.end, packs.end, ...staging.map(([, { end }]) => end)];
     this.count = known.run.count ?? Math.max(...ends);
     this.#accepted = { revision: known.run.revision ?? 0, pending: new Set(known.calls.pending) };
   }
@@ -107,7 +118,8 @@ export class RunState {
       staging.push([revision, await ResultListing.read(folder, paths.name, numbers)]);
     }
     const journal = await JournalIndex.read(paths.journal, numbers, !streams);
-    return new RunState(known, { journal, payload, staging });
+    const packs = await PackListing.read(known, payload.packs, numbers);
+    return new RunState(known, { journal, payload, packs, staging });
   }
 
   /** What the container has, which is looked into only when that matters. */
@@ -167,6 +179,7 @@ export class RunState {
 
   /** Nearly every result is in its file, as the journal says; that takes no promise. */
   #usualResult(id: number, { done }: CallEntries, scrutiny: Scrutiny): Found | undefined {
+    if (this.#isPacked) return done && this.#usualRecord(done, scrutiny);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
     const stats = statSync(join(this.payload.folder, done.file), { throwIfNoEntry: false });
@@ -175,12 +188,26 @@ export class RunState {
     return { result: this.#resultOf(done, "payload", this.payload.folder) };
   }
 
+  get #isPacked(): boolean {
+    return this.known.run.output === "packed";
+  }
+
+  #usualRecord(done: DoneEntry, scrutiny: Scrutiny): Found | undefined {
+    const [record] = this.packs.recordsOf(done.i);
+    if (record === undefined || done.apart !== undefined) return undefined;
+    if (this.#needsChecksum(this.packs.modifiedMs(record), scrutiny)) return undefined;
+    const result = this.#toldIn(record, done);
+    return result && { result };
+  }
+
   #needsChecksum(mtimeMs: number, { checksSinceMs }: Scrutiny): boolean {
     return checksSinceMs !== undefined && (!this.known.run.fsync || mtimeMs > checksSinceMs);
   }
 
   async #find(call: Call, scrutiny: Scrutiny): Promise<Found> {
-    const inFile = await this.#inPayload(call, scrutiny);
+    const inFile = this.#isPacked
+      ? ((await this.#inPacks(call, scrutiny).catch(unlessGone)) ?? {})
+      : await this.#inPayload(call, scrutiny);
     const inPlace = inFile.result ?? (await this.#inContainer(call));
     // A staged result of the same revision is a second attempt's, and the first one counts.
     const result = (await this.#staged(call, inPlace?.revision ?? -1)) ?? inPlace;
@@ -203,6 +230,55 @@ export class RunState {
     const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call));
     if (result !== undefined) return { result };
     return { broken: { path, problem: told ? "size" : "structure", bytes: told?.bytes } };
+  }
+
+  /**
+   * Superseded records stay in their packs, so only the one that the journal describes counts, or one of a
+   * later revision whose worker outlived the process that would have written its line.
+   */
+  async #inPacks({ id, done }: Call, scrutiny: Scrutiny): Promise<Found> {
+    const { folder } = this.payload;
+    let broken: BrokenFile | undefined;
+    for (const record of this.packs.recordsOf(id)) {
+      if (done === undefined || record.revision > this.#revisionOf(done)) {
+        const result = (await isIntact(folder, record)) ? this.#unknownIn(record) : undefined;
+        if (result !== undefined) return { result };
+        continue;
+      }
+      const result = this.#toldIn(record, done);
+      if (result === undefined) continue;
+      const isChecked = this.#needsChecksum(this.packs.modifiedMs(record), scrutiny);
+      if (!isChecked || (await isIntact(folder, record))) return { result };
+      const path = join(folder, record.pack);
+      broken = { path, problem: "checksum", bytes: done.bytes, packed: done.file };
+    }
+    return broken ? { broken } : {};
+  }
+
+  /** Undefined unless the record has the result that the line describes. */
+  #toldIn(record: PackRecord, done: DoneEntry): StoredResult | undefined {
+    const packed = this.packs.placeOf(done, record);
+    if (packed === undefined) return undefined;
+    const result = this.#resultOf(done, "payload", this.payload.folder);
+    return { ...result, written: { ...result.written, packed } };
+  }
+
+  #unknownIn(record: PackRecord): StoredResult | undefined {
+    const written = this.packs.resultIn(record);
+    const { revision, timeMs: endedMs } = record;
+    const codeHash = written?.codeHash ?? this.#codeOf(revision);
+    const { folder } = this.payload;
+    return (
+      written && {
+        written,
+        revision,
+        codeHash,
+        endedMs,
+        place: "payload",
+        folder,
+        entry: undefined,
+      }
+    );
   }
 
   /** Only the first revision's workers write where results belong; what the container shows counts too. */
@@ -247,6 +323,8 @@ export class RunState {
     const { id, at, done, isVoid } = call;
     // The file of an object is the only complete copy.
     if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
+    // In a pack, the objects among several outputs share their record with the arrays.
+    if (this.#isPacked && done?.apart !== undefined) return undefined;
     const held = await this.held();
     if (!held?.holds(at)) return undefined;
     const { folder } = this.payload;

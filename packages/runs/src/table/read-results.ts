@@ -11,8 +11,9 @@ import { resultLimits } from "../limits.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { warningsOf } from "../records/run-description.js";
 import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
+import { logReader } from "./call-logs.js";
 import { readInputFields } from "./input-columns.js";
-import { readSerialized } from "./read-serialized.js";
+import { readObject } from "./read-serialized.js";
 import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
 import { arrayShapes, arraysOf } from "./stored-calls.js";
 import { TableRows } from "./table-rows.js";
@@ -52,6 +53,13 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
    * @throws NoResultError if the result is missing or damaged; SerializedFileError
    */
   value<T = unknown>(call: number): Promise<T>;
+  /**
+   * Reads what one call has printed, in all its attempts, whether or not it succeeded. Empty if it printed nothing.
+   *
+   * @param call - the `call` field of its row
+   * @throws NoResultError if there is no such call
+   */
+  log(call: number): Promise<string>;
 }
 
 /**
@@ -77,6 +85,7 @@ export async function readResults<Fields extends object = Record<string, unknown
   const inputs = await readInputFields(known, state.count);
   const table = await TableRows.survey(state, inputs ?? (() => []));
   const { columns } = table;
+  const readLog = logReader(known);
   async function* eachRow(): AsyncGenerator<Fields & ResultRow> {
     for await (const batch of table.read()) {
       for (const cells of batch) {
@@ -101,6 +110,10 @@ export async function readResults<Fields extends object = Record<string, unknown
     },
     text: (format = "csv") => textOf(table, format),
     value: async <T>(call: number) => (await readValue(state, table, call)) as T,
+    async log(call) {
+      positionOf(state, call);
+      return readLog(call);
+    },
   };
 }
 
@@ -135,18 +148,25 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
   } catch (error) {
     throw new NoResultError(id, `${(error as Error).message}: run verify() for details`, error);
   }
-  for (const { path, output = "result_0" } of objectFiles(folder, written)) {
-    outputs.set(output, await readSerialized(path));
+  for (const file of objectFiles(folder, written)) {
+    outputs.set(file.output ?? "result_0", await readObject(file));
   }
   const all = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
   return all.length === 1 ? all[0] : all;
 }
 
+/** @throws NoResultError if no call has that number */
+function positionOf({ known, count }: RunState, id: number): number {
+  const { ids } = known.calls;
+  // Most calls keep their position in an update, and searching for each would take quadratic time.
+  const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
+  if (Number.isInteger(at) && at >= 0 && at < count) return at;
+  throw new NoResultError(id, "give the field call of one of the rows");
+}
+
 async function callNumbered(state: RunState, id: number): Promise<CallState> {
-  const at = state.known.calls.ids?.indexOf(id) ?? id;
-  const isCall = Number.isInteger(at) && at >= 0 && at < state.count;
-  const [call] = isCall ? await state.callsAt([at], { checksSinceMs: -1 }) : [];
-  if (call === undefined) throw new NoResultError(id, "give the field call of one of the rows");
+  const at = positionOf(state, id);
+  const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
   if (call.result !== undefined) return call;
   const { failure, broken } = call;
   if (failure !== undefined) throw new NoResultError(id, `it failed with ${failure.error}`);

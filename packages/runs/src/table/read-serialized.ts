@@ -1,12 +1,12 @@
 // Reads the whole value of a result that is not in HDF5. Functions in it are loaded.
 // Knows nothing of the run that it belongs to.
 
-import { readFile } from "node:fs/promises";
 import { expectKind } from "@acme/protocol";
 import { readPythonPickle } from "@acme/python";
 import { decodeValue } from "@acme/serialize";
 import { SerializedFileError, systemCodeOf } from "../errors.js";
-import { readFrames } from "../files/frame-files.js";
+import { readFrames, readPart, readStart } from "../files/frame-files.js";
+import type { StoredFile } from "../files/stored-files.js";
 
 /**
  * Reads a result from a `.msgpack` or `.pickle` file, as written by `output: "serialized"` and for values that HDF5
@@ -23,9 +23,16 @@ import { readFrames } from "../files/frame-files.js";
  */
 export async function readSerialized<T = unknown>(path: string): Promise<T> {
   expectKind(["the file of readSerialized()", path], "text", 'readSerialized("f_0.msgpack")');
+  return (await readObject({ name: path, path })) as T;
+}
+
+/** The same for a file that may be in a pack. @throws SerializedFileError */
+export async function readObject({ name, path, part }: StoredFile): Promise<unknown> {
   try {
-    if (path.endsWith(".pickle")) return readPythonPickle(await readFile(path)) as T;
-    return (await decodeValue(readFrames(path))) as T;
+    if (!name.endsWith(".pickle")) return await decodeValue(readFrames(path, part));
+    const start = readStart(path, part);
+    const { buffer, byteOffset, length } = readPart(start, { at: 0, length: start.size });
+    return readPythonPickle(Buffer.from(buffer, byteOffset, length));
   } catch (error) {
     throw new SerializedFileError(path, whyNot(path, error), error);
   }
@@ -35,5 +42,7 @@ function whyNot(path: string, error: unknown): string {
   if (systemCodeOf(error) === "ENOENT")
     return "there is no such file; see the paths that compute() gives";
   if (path.endsWith(".h5")) return "it is HDF5: read it with readResults(folder), h5wasm or h5py";
+  if (path.endsWith(".pack"))
+    return `${(error as Error).message}. A pack is read with readResults(folder)`;
   return `${(error as Error).message}. If it is damaged, delete it and resume the run`;
 }

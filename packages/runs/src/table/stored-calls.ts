@@ -1,10 +1,9 @@
 // Reads what single calls of a run have returned, from their files or from the container that has taken
 // their place. Which results there are is the state's to say. Changes nothing.
 
-import { join } from "node:path";
-import { inspectFile, type NDArray, readDataset } from "@acme/hdf5";
-import { checkedStart } from "../container/object-files.js";
+import { type NDArray, readDataset } from "@acme/hdf5";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { inspectStored, storedFile } from "../files/stored-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
 /** The outputs of a result that are arrays, by their names. */
@@ -33,8 +32,9 @@ export async function arraysOf(
 }
 
 async function arraysInFile({ folder, written }: StoredResult, names: readonly string[]) {
-  const { path, bytes, size } = checkedStart(join(folder, written.file), written);
-  const summary = await inspectFile(bytes.length === size ? bytes : path, names);
+  const file = storedFile(folder, written);
+  const { path } = file;
+  const summary = await inspectStored(file, names);
   const arrays = new Map<string, NDArray>();
   for (const one of summary?.datasets ?? []) {
     if (names.includes(one.name)) arrays.set(one.name, (await readDataset(path, one)) as NDArray);

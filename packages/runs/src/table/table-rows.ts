@@ -174,7 +174,8 @@ export class TableRows {
         return this.#rowOf(checked);
       }
       const { code, path } = error as NodeJS.ErrnoException;
-      const isGone = code === "ENOENT" && path?.endsWith(result.written.file);
+      const { packed, file } = result.written;
+      const isGone = code === "ENOENT" && path?.endsWith(packed?.pack ?? file);
       if (!isGone && !(result.place === "container" && systemCodeOf(error) !== "ENOENT")) {
         return ended("missing", `its file cannot be read: ${(error as Error).message}`);
       }

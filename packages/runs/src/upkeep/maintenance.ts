@@ -6,18 +6,13 @@ import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { decodeValue } from "@acme/serialize";
-import {
-  endContainer,
-  fieldsIn,
-  holdResults,
-  isCopied,
-  removeCopied,
-} from "../container/container.js";
+import { endContainer, fieldsIn, holdResults, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
 import { firstOf } from "../core/plan-text.js";
 import { RunFolderLinkError, RunInUseError, systemCodeOf } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
 import { storageLimits } from "../limits.js";
+import { isPackOf } from "../packs/pack-format.js";
 import { reopenRun } from "../records/find-run.js";
 import { Journal } from "../records/journal.js";
 import { lacksFields } from "../records/migration.js";
@@ -29,7 +24,9 @@ import { namesIn } from "../records/run-paths.js";
 import { refuseLinks } from "../records/run-trust.js";
 import { givenArguments } from "../records/stored-inputs.js";
 import { UsageColumns } from "../records/usage-columns.js";
+import { lastAppendMs } from "../state/pack-listing.js";
 import { type CallState, RunState } from "../state/run-state.js";
+import { dropCopied } from "./drop-copied.js";
 import { onlyInContainer, removeStaging, secureResults } from "./secure-results.js";
 
 /** Has `work` done while this process owns the run. @throws RunInUseError, RunFolderLinkError */
@@ -98,7 +95,7 @@ export async function refreshContainer(
     });
   } catch (error) {
     if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
-    if (isReadOnly(error)) return false;
+    if (isReadOnly(error) || systemCodeOf(error) === "disk-full") return false;
     throw error;
   }
 }
@@ -111,6 +108,13 @@ async function isBehind(known: KnownRun): Promise<boolean> {
   }
   const revision = (await inspectFile(paths.container, []))?.attributes.get("inputs_revision");
   if (run.revision && revision !== BigInt(run.revision)) return true;
+  if (rules.kind === "packed") {
+    // Also after an orderly end: cancelled calls may have ended later, or the container had no room.
+    const packs = (await namesIn(paths.payload)).filter((file) => isPackOf(paths.name, file));
+    return (
+      packs.length > 0 && lastAppendMs(paths.payload, packs) > (await changedMs(paths.container))
+    );
+  }
   const { journal, staging } = await RunState.load(known, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
@@ -170,7 +174,9 @@ async function checked(state: RunState): Promise<CallState[]> {
 
 /** The names of the files whose content has changed since they were written. */
 export const damagedFiles = (calls: readonly CallState[]): string[] =>
-  calls.flatMap(({ broken }) => (broken?.problem === "checksum" ? basename(broken.path) : []));
+  calls.flatMap(({ broken }) =>
+    broken?.problem === "checksum" ? (broken.packed ?? basename(broken.path)) : [],
+  );
 
 export const damagedText = (damaged: readonly string[]): string =>
   `damaged, with a wrong checksum: ${firstOf(damaged, ", ", storageLimits.fallbacksTold)}`;
@@ -199,7 +205,7 @@ export async function tidyRun(known: KnownRun): Promise<number> {
     await ((await state.held())?.isWhole ? addFields(state) : putInside(state));
     if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, true);
     await removeStaging(state);
-    return removeCopied(state.known, { withRemoved: true });
+    return dropCopied(state.known, { withRemoved: true });
   });
 }
 

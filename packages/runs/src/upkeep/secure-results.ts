@@ -60,7 +60,7 @@ function entryOf(
   i: number,
   { written, entry, revision, codeHash, endedMs }: StoredResult,
 ): DoneEntry {
-  const { codeHash: _, ...file } = written;
+  const { codeHash: _, packed: __, ...file } = written;
   return {
     ...entry,
     state: "done",
@@ -79,7 +79,7 @@ async function removeBroken(
   results: ReadonlyMap<number, StoredResult>,
 ): Promise<void> {
   for (const { id, broken } of calls) {
-    if (broken !== undefined && results.get(id)?.place !== "payload") {
+    if (broken !== undefined && !broken.packed && results.get(id)?.place !== "payload") {
       await rm(broken.path, { force: true });
     }
   }

@@ -1,9 +1,22 @@
-// Writes results that only the container has back into files of their own, before it is replaced.
+// Writes results that only the container has back into files of their own or a pack, before it is replaced.
 // It reads what `container.ts` writes, and nothing else.
 import { join } from "node:path";
-import { copyDataset, dataset, file, type Member, type NDArray, publishFile } from "@acme/hdf5";
+import {
+  copyDataset,
+  dataset,
+  encodeFile,
+  file,
+  type GroupNode,
+  type Member,
+  type NDArray,
+  publishFile,
+  readDataset,
+} from "@acme/hdf5";
+import { totalBytes } from "@acme/runtime/values";
 import type { HeldResults } from "../container/held-results.js";
 import { outputAttributes, type WrittenResult } from "../files/result-files.js";
+import { type PackPlace, PackWriter } from "../packs/pack-writer.js";
+import { checksumOf, resultRecord } from "../packs/packed-results.js";
 import { forEachFile } from "../records/run-paths.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
@@ -20,25 +33,47 @@ export async function unpackContainer(
   const byPosition = new Map(calls.map((call) => [call.at as number, call]));
   const groups = await inspectGroups?.([...byPosition.keys()].map((at) => `comp_${at}`));
   const written = new Map<number, WrittenResult>();
+  const place = { folder: paths.payload, name: paths.name, runId: run.runId };
+  const pack = run.output === "packed" ? new PackWriter(place) : undefined;
   for (const part of partsOf([...byPosition.keys()], stacked?.callsAtOnce ?? calls.length)) {
     const firsts = stacked?.read(part);
-    await forEachFile(part, async (at) => {
+    const restore = async (at: number) => {
       const { id, newest } = byPosition.get(at) as CallState;
       const { written: result, codeHash, entry } = newest as StoredResult;
       const members = new Map<string, Member>();
       if (firsts) members.set("result_0", dataset(firsts.get(at) as NDArray));
       for (const summary of groups?.get(`comp_${at}`) ?? []) {
-        members.set(summary.name, (await copyDataset(paths.container, summary)) as Member);
+        // The header of a record has the checksum of its data, so they cannot be streamed.
+        const copy = pack
+          ? dataset((await readDataset(paths.container, summary)) as NDArray)
+          : await copyDataset(paths.container, summary);
+        members.set(summary.name, copy as Member);
       }
       const host = entry?.host ?? "";
       const own = { task_id: BigInt(id), host, run_id: run.runId, code_hash: codeHash };
       const tree = file({ members, attributes: { ...own, ...outputAttributes(result) } });
+      if (pack) return void written.set(id, appendResult(pack, id, newest as StoredResult, tree));
       const path = join(paths.payload, result.file);
       const { bytes, crc32 } = await publishFile(path, tree, { replace: true, syncsFolder: false });
       written.set(id, { ...result, bytes, crc32 });
-    });
+    };
+    if (pack === undefined) await forEachFile(part, restore);
+    else for (const at of part) await restore(at);
   }
+  await pack?.publish([], { syncs: true });
   return written;
+}
+
+function appendResult(
+  pack: PackWriter,
+  id: number,
+  { written, revision }: StoredResult,
+  tree: GroupNode,
+): WrittenResult {
+  const pieces = encodeFile(tree);
+  const result = { ...written, bytes: totalBytes(pieces), crc32: checksumOf(pieces) };
+  const [packed] = pack.append([resultRecord({ id, revision }, result, [pieces])]);
+  return { ...result, packed: packed as PackPlace };
 }
 
 /** Positions that lie so close together that their elements can be read at once. */

@@ -64,9 +64,17 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
   }
   for (const [index, { id, result, broken }] of calls.entries()) {
     const isLost = result?.place === "container" && !isInContainer(run);
-    const path = join(payload, payloadFile(name, id));
+    const path = output === "packed" ? payload : join(payload, payloadFile(name, id));
     if (broken !== undefined) problems.push({ index, ...problemOf(broken) });
-    else if (!result) problems.push({ index, ...problem("missing", path, "there is no result") });
+    else if (!result)
+      problems.push({
+        index,
+        ...problem(
+          "missing",
+          path,
+          output === "packed" ? `call ${id} has no result` : "there is no result",
+        ),
+      });
     else if (isLost) problems.push({ index, ...problem("missing", path, restorable) });
   }
   if (output !== "serialized" && !(await isCompleteFile(container))) {
@@ -90,7 +98,13 @@ const problem = (kind: VerifyProblem["problem"], path: string, why: string) => (
   text: `${path}: ${why}`,
 });
 
-function problemOf({ path, problem: kind, bytes }: BrokenFile): VerifyProblem {
+function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyProblem {
+  if (packed)
+    return problem(
+      kind,
+      path,
+      `its record ${packed} is damaged: keep the pack, and resume the run`,
+    );
   const why = {
     size: `${statOf(path)?.size} bytes, ${bytes} were written`,
     checksum: "its content has changed since",

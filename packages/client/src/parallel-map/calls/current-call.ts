@@ -8,6 +8,7 @@ import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { CallUsage } from "@acme/runs";
+import { appendLog, type LogPacks } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
@@ -112,9 +113,10 @@ export class CurrentCall implements ProgramContext {
     if (this.#isOver) this.#log.close();
   }
 
-  /** What another process wrote for this call, and has kept. */
+  /** What another process wrote for this call, and has kept unless the logs are packed. */
   show(text: string): void {
-    this.#shown = text;
+    if (this.#rules.logPacks && text !== "") this.write(text);
+    else this.#shown = text;
   }
 
   /** The last that was written. */
@@ -158,6 +160,8 @@ export interface LogRules {
   readonly name: string;
   /** Folder of the logs; null: none are kept. */
   readonly logs: string | null;
+  /** Where they go instead of a file for each call. */
+  readonly logPacks?: LogPacks | undefined;
   /** What is written goes back with the result, too. */
   readonly isShown: boolean;
 }
@@ -168,10 +172,14 @@ class CallLog {
   readonly #isShown: boolean;
   readonly #decoder = new StringDecoder("utf8");
   readonly #path: string | undefined;
+  readonly #packs: LogPacks | undefined;
+  readonly #index: number;
   #file: number | undefined;
   #room: number = mapLimits.logBytes;
 
-  constructor({ name, logs, isShown }: LogRules, index: number, attempt: number) {
+  constructor({ name, logs, logPacks, isShown }: LogRules, index: number, attempt: number) {
+    this.#packs = logPacks;
+    this.#index = index;
     this.#isShown = isShown;
     this.#path = logs === null ? undefined : join(logs, `${name}_${index}.log`);
     if (attempt > 1) this.#keep(`--- attempt ${attempt} ---\n`);
@@ -196,9 +204,13 @@ class CallLog {
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
     this.#room -= bytes.length;
     const cut = `… more than ${mapLimits.logBytes} bytes are not kept\n`;
+    const kept = this.#room > 0 ? bytes : Buffer.from(cut);
     try {
-      this.#file ??= openLog(this.#path);
-      writeSync(this.#file, this.#room > 0 ? bytes : Buffer.from(cut));
+      if (this.#packs !== undefined) appendLog(this.#packs, this.#index, kept);
+      else {
+        this.#file ??= openLog(this.#path);
+        writeSync(this.#file, kept);
+      }
     } catch {
       // A full disk is told by the result that cannot be written; a log is no reason to fail.
       this.#room = 0;

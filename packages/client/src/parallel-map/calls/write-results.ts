@@ -3,7 +3,13 @@
 
 import { access, constants, readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import { ResultFiles, type StorePlace, systemCodeOf } from "@acme/runs/write";
+import {
+  closeLog,
+  PackedResults,
+  ResultFiles,
+  type StorePlace,
+  systemCodeOf,
+} from "@acme/runs/write";
 import { exportsOf } from "@acme/serialize";
 import {
   type CallJob,
@@ -24,7 +30,16 @@ export function writeResults(
   sent: SentCalls,
   ...shared: unknown[]
 ): Promise<CallsReport> {
+  if (job.kind === "packed") return reportOrThrow(runPacked(job, sent, shared));
   return reportOrThrow(runEach(job, sent, shared, new ResultFiles(job)));
+}
+
+async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: readonly unknown[]) {
+  try {
+    return await runEach(job, sent, shared, new PackedResults(job));
+  } finally {
+    if (job.context?.logPacks) closeLog(job.context.logPacks);
+  }
 }
 
 export interface FolderSign {

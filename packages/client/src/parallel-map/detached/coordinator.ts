@@ -16,6 +16,7 @@ import { FolderHandle } from "../status/folder-handle.js";
 import {
   type CoordinatorState,
   dashboardPath,
+  freeReserve,
   progressOf,
   type Request,
   type RunEnd,
@@ -68,6 +69,7 @@ class RunCoordinator {
     const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
     if (this.#isLeaving) await new Promise(() => {});
     this.#hasEnded = true;
+    await freeReserve(run).catch(() => {});
     // Whoever finds the run without a job from now on finishes this.
     await this.#record({ ending: end }).catch(() => {});
     await this.#progress.flush();

@@ -34,6 +34,7 @@ import {
   type Request,
   type RunProgress,
   requestPath,
+  reserveRoom,
   type Submission,
   write,
   writeJson,
@@ -196,6 +197,7 @@ async function submit(
     await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
     await folder.accept();
     await storeDetachOptions(folder.paths, own);
+    await reserveRoom(run);
     if (!(await write(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
     await token.release();
     return { request, jobs };

@@ -13,6 +13,7 @@ import {
   type StorePlace,
   taskIdAt,
 } from "@acme/runs";
+import { logPacksOf } from "@acme/runs/write";
 import { standardError } from "@acme/runtime";
 import {
   decodeError,
@@ -232,17 +233,10 @@ interface ResultPlace {
 /** The task carries the function, so that workers load it once. */
 export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined): Promise<MapTask> {
   const { fn, inputs, options, isHere = false, cwd = process.cwd() } = plan;
-  const { output = "files", outputDir, seed, verbose, progress, ranks, timeLimitMs } = options;
+  const { output = "files", ranks, timeLimitMs } = options;
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
-  const context: ContextRules = {
-    name,
-    seed: folder?.job.origin.seed ?? seed ?? randomInt(mapLimits.seeds),
-    outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
-    logs: folder?.paths.logs ?? null,
-    isShown: !isHere && verbose === true && progress !== false,
-    gracePeriodMs: options.gracePeriodMs,
-  };
+  const context = contextOf(plan, folder, name);
   const isPython = pythonFacts(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
   const stored =
@@ -304,6 +298,23 @@ export async function taskOfMap(plan: MapPlan, folder: ResultPlace | undefined):
   const python = { fn: given, layout: inputs.layout, shared, prefix, productsOf };
   // The scheduler learns durations by name, and storing takes another time than calling.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
+}
+
+function contextOf(
+  { options, isHere }: MapPlan,
+  folder: ResultPlace | undefined,
+  name: string,
+): ContextRules {
+  const { outputDir, seed, verbose, progress } = options;
+  return {
+    name,
+    seed: folder?.job.origin.seed ?? seed ?? randomInt(mapLimits.seeds),
+    outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
+    logs: folder?.paths.logs ?? null,
+    logPacks: folder && logPacksOf(folder.job, folder.paths.logs),
+    isShown: !isHere && verbose === true && progress !== false,
+    gracePeriodMs: options.gracePeriodMs,
+  };
 }
 
 /** What a task of our workers calls. By now the option `python` is the path of the interpreter. */

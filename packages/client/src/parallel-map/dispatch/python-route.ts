@@ -96,7 +96,7 @@ function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
   const { output = "files" } = options;
   if (output === "none") return "nothing";
   if (storageRules(options).layout !== null) return "stacked";
-  return output === "files" || output === "single" ? "datasets" : "value";
+  return output === "memory" || output === "serialized" ? "value" : "datasets";
 }
 
 /**
@@ -152,13 +152,15 @@ export const storingJob: Pick<CallJob, "fn" | "calls" | "python"> = {
 
 /** What Dask's workers call. */
 export function functionOnDask({ fn, options }: MapPlan, context: ContextRules): AnyFunction {
-  const { name, logs, isShown } = context;
+  const { name, logs, logPacks, isShown } = context;
+  const shown = isShown ? mapLimits.logShownChars : 0;
   const rules: PythonCallRules = {
     name,
-    logs,
+    // Python writes no packs: the log comes with the result, and is appended by whoever stores that.
+    logs: logPacks ? null : logs,
     bytes: mapLimits.logBytes,
     tail: mapLimits.logTailChars,
-    shown: isShown ? mapLimits.logShownChars : 0,
+    shown: logPacks ? mapLimits.logBytes : shown,
     form: formOf(options),
   };
   return calledByMap(fn, rules);

@@ -23,6 +23,7 @@ import {
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
+import { type DiskFullError, diskFullOfCall } from "../errors/disk-full.js";
 import {
   type CallKilledError,
   errorCodeOf,
@@ -91,6 +92,8 @@ export class RunCalls {
   #nextIndex = 0;
   /** Why the calls were cancelled, if a script has stayed edited. */
   #edited: ScriptEditedError | undefined;
+  /** The same if a result did not fit into the folder. */
+  #diskFull: DiskFullError | undefined;
 
   constructor(parts: RunParts) {
     this.#plan = parts.plan;
@@ -132,7 +135,7 @@ export class RunCalls {
   /**
    * Has the core decide and carries out what it wants, until it says that this is the end.
    *
-   * @throws ScriptEditedError
+   * @throws ScriptEditedError, DiskFullError
    */
   async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#taskFor(client, signal);
@@ -163,7 +166,8 @@ export class RunCalls {
             for (const retry of out.retries) this.#retried(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
             if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
-            if (out.end === "cancelled" && this.#edited !== undefined) reject(this.#edited);
+            const cause = this.#diskFull ?? this.#edited;
+            if (out.end === "cancelled" && cause !== undefined) reject(cause);
             else if (out.end !== null) resolve(out.end);
           },
           onCrash: reject,
@@ -217,6 +221,23 @@ export class RunCalls {
     this.#loop?.post({ type: "cancel" });
   }
 
+  /** The calls whose results did not fit have not failed: they are missing, like those that are cancelled. */
+  #stopsForFullDisk(event: Extract<MapEvent, { type: "task-ended" }>): boolean {
+    const folder = this.#folder?.paths.folder;
+    if (folder === undefined) return false;
+    for (const [at, end] of event.ends.entries()) {
+      const full = end.ok
+        ? undefined
+        : diskFullOfCall((end.fault.payload as FailedCall).error, folder);
+      if (full === undefined) continue;
+      this.#diskFull ??= full;
+      if (at > 0) this.#loop?.post({ ...event, ends: event.ends.slice(0, at) });
+      this.#loop?.post({ type: "cancel" });
+      return true;
+    }
+    return false;
+  }
+
   #senderOf(
     task: MapTask,
     client: Client | undefined,
@@ -232,7 +253,7 @@ export class RunCalls {
       if (event.type === "task-failed" && event.fault.code === "SCRIPT_EDITED") {
         this.#stopForEdit(((event.fault.payload as FailedCall).error as ScriptEditedError).path);
       }
-      this.#loop?.post(event);
+      if (event.type !== "task-ended" || !this.#stopsForFullDisk(event)) this.#loop?.post(event);
     };
     const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
     const onMissing = (language: string | null) => this.#tellOfMissing(language);

@@ -86,8 +86,9 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
    */
   readonly handleSignals?: boolean | undefined;
   /**
-   * How results are stored. `"files"` (default): one HDF5 file per call plus a container; `"single"`: one HDF5 file;
-   * `"serialized"`: one msgpack file per call; `"memory"`: returned as values; `"none"`: discarded.
+   * How results are stored. `"files"` (default): one HDF5 file per call plus a container; `"packed"`: the same
+   * container, with results and logs appended to a few files; `"single"`: one HDF5 file; `"serialized"`: one msgpack
+   * file per call; `"memory"`: returned as values; `"none"`: discarded.
    */
   readonly output?: O | undefined;
   /** Run folder for the results, relative to the working directory; default: a new `./ACME_<time>`. */
@@ -273,6 +274,7 @@ const ofFiles = [
 /** Options that mean nothing with an output: what ACME warns of, we do. */
 const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
   files: [],
+  packed: [],
   single: [],
   serialized: [...ofArrays, "container", "cleanupPayload", "attributes"],
   memory: ["resultDims", "units", "outputDir", ...ofFiles],
@@ -327,6 +329,13 @@ function refuseWrong(options: ComputeMapOptions): void {
         `${options.cleanupPayload ? spell("cleanupPayload") : 'output "single"'} removes: leave one out`,
     );
   }
+  if (options.container === "linked" && options.output === "packed") {
+    throw new ArgumentError(
+      (spell) =>
+        `${spell('container: "linked"', "--container linked")} needs a file for each call, which ` +
+        `${spell('output: "packed"', "--pack")} does not write: leave one out`,
+    );
+  }
   for (const name of names) {
     const value = options[name];
     const rule = rules[name];
@@ -357,19 +366,24 @@ export interface ResumeOptions {
 }
 
 /** How the results of a map are stored; see {@link ComputeMapOptions.output}. */
-export type Output = "files" | "single" | "serialized" | "memory" | "none";
+export type Output = "files" | "packed" | "single" | "serialized" | "memory" | "none";
 
 /** How a map reacts to a failed call; see {@link ComputeMapOptions.onError}. */
 export type OnError = "throw" | "continue" | "fail-fast";
 
-/** The result of `compute()`: file paths, values, the container's path (`"single"`) or nothing (`"none"`). */
+/**
+ * The result of `compute()`: file paths, values, the container's path (`"packed"`; in a list for `"single"`) or
+ * nothing (`"none"`).
+ */
 export type Computed<R, O extends Output, E extends OnError = "throw"> = O extends "memory"
   ? (Awaited<R> | (E extends "continue" ? undefined : never))[]
   : O extends "none"
     ? undefined
     : O extends "single"
       ? string[]
-      : (string | (E extends "continue" ? null : never))[];
+      : O extends "packed"
+        ? string
+        : (string | (E extends "continue" ? null : never))[];
 
 /** The final outcome of one call, as yielded by {@link ParallelMap.run}. */
 export type CallResult<R, O extends Output> = CallDone<R, O> | CallFailed;

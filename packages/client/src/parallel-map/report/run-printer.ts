@@ -30,6 +30,7 @@ interface RunStart {
 interface FinishedFolder {
   readonly container: {
     readonly path: string | undefined;
+    readonly isPacked: boolean;
     /** Files of results that are not in the form that was asked for. */
     readonly fallbacks: readonly string[];
     /** Rows and columns of a result that may have been meant as a matrix. */
@@ -151,7 +152,7 @@ export class RunPrinter {
   }
 
   results({ container, paths, nameInFolder }: FinishedFolder, reader?: Reader): void {
-    const { fallbacks, rows, fields } = container;
+    const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
     const { done, total } = this.#report;
     this.log?.line("ANNOUNCE", `${done} of ${total} calls of ${this.#name} are done`);
@@ -161,14 +162,18 @@ export class RunPrinter {
     if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
     if (others.length > 0 && fields?.leftOut.length !== 0) {
       const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
-      this.say(
-        `the container lacks ${what} of the results; readSerialized reads all from the files beside it: ` +
-          firstOf(others, ", ", mapLimits.fallbacksTold),
-        "WARNING",
-      );
+      const how = isPacked
+        ? "readResults reads all from the packs beside it"
+        : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", mapLimits.fallbacksTold)}`;
+      this.say(`the container lacks ${what} of the results; ${how}`, "WARNING");
     }
     if (rows !== undefined) this.say(rowsText(rows, reader));
     if (pickles.length === 0) return;
+    if (isPacked) {
+      const text = `${pickles.length} results are Python-only objects, stored as pickles in the packs in ${payload}`;
+      this.say(`${text}: docs/reference/run-folder.md shows how to read them in Python`, "WARNING");
+      return;
+    }
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
       `${pickles.length} results are Python-only objects, stored as pickles in ${payload}: ` +

@@ -19,7 +19,10 @@ interface ToldRun {
   readonly calls: Pick<RunCalls, "mapId" | "argumentsOf">;
   /** Where its results are; undefined: only in the program. */
   readonly folder:
-    | { readonly paths: RunPaths; readonly container: { readonly path: string | undefined } }
+    | {
+        readonly paths: RunPaths;
+        readonly container: { readonly path: string | undefined; readonly isPacked: boolean };
+      }
     | undefined;
 }
 
@@ -40,7 +43,9 @@ export class MapReporter {
     const { report, folder } = run;
     report.onFailure = (failure) => {
       if (report.failed > mapLimits.failuresWritten) return;
-      this.#untold.push(failedCall(failure, folder?.paths));
+      this.#untold.push(
+        failedCall(failure, folder?.container.isPacked ? undefined : folder?.paths),
+      );
     };
     this.#timer = setInterval(() => {
       this.#telling ??= this.#tell().finally(() => {
@@ -122,6 +127,7 @@ function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
   return status === "waiting" ? "running" : status;
 }
 
+/** @param paths - undefined if calls have no log files */
 function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
   const { args, error, worker, logTail: output } = failure;
   const index = failure.taskId ?? failure.index;

@@ -3,7 +3,6 @@
 // whoever asked for the run takes outcomes as they come.
 
 import { displayAs } from "@acme/cluster";
-import { ArgumentError } from "@acme/protocol";
 import type { HashFiles } from "@acme/runs";
 import { fileNameOf, stackValues } from "@acme/runs";
 import { standardError } from "@acme/runtime";
@@ -11,13 +10,13 @@ import type { Client } from "../../client.js";
 import { commandNotes } from "../../command/command.js";
 import { InterruptedError } from "../../errors.js";
 import { packerOf } from "../../graph/packers.js";
-import { mapLimits } from "../../limits.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { jobGroups } from "../dispatch/job-groups.js";
 import { localRules, withClient } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
 import { RunCalls } from "../dispatch/run-calls.js";
+import { namingFullDisk } from "../errors/disk-full.js";
 import { ClosedRunError } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
 import { clusterNotes, clusterWish } from "../options/cluster-options.js";
@@ -37,6 +36,7 @@ import {
   uncomparedText,
 } from "../report/advice.js";
 import { mapError } from "../report/failure-text.js";
+import { refuseTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
 import { type MapReport, RunningReport } from "../report/run-report.js";
@@ -107,7 +107,7 @@ export class MapRun<R, O extends Output = "files">
       this.#storage = storageRules(options);
       checkCallsPerProcess(plan);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
-      if (this.#storage.kind !== undefined) refuseTooManyFiles(inputs.count);
+      if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
       packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
       throw adviseReader(error, options.advice);
@@ -194,6 +194,7 @@ export class MapRun<R, O extends Output = "files">
     const { layout } = this.#storage;
     if (output === "none") return undefined;
     if (this.#plan.options.resume?.plan) return [];
+    if (output === "packed") return this.resultsContainer;
     if (output === "single") return [this.resultsContainer];
     if (output !== "memory" || layout === null) return results;
     return stackValues(layout, results as Parameters<typeof stackValues>[1]);
@@ -231,7 +232,9 @@ export class MapRun<R, O extends Output = "files">
     try {
       await computing;
     } catch (thrown) {
-      const error = adviseReader(inWordsOfMap(thrown, this.#plan), options.advice);
+      // In this process, what a call throws is thrown as it is.
+      const named = isHere ? thrown : namingFullDisk(thrown, this.#folder?.paths.folder);
+      const error = adviseReader(inWordsOfMap(named, this.#plan), options.advice);
       this.#printer.thrown(error);
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
@@ -478,15 +481,6 @@ export class MapRun<R, O extends Output = "files">
     // A run that had not begun is gone again: there is nothing to go on with.
     this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());
   }
-}
-
-function refuseTooManyFiles(count: number): void {
-  if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
-  throw new ArgumentError(
-    (spell) =>
-      `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
-      `have: let one call do more, split the map, or give ${spell('`output: "memory"`', "--output memory")}`,
-  );
 }
 
 displayAs(MapRun, ({ report, resultsContainer: results = "in the program" }) => {

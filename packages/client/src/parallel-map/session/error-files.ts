@@ -3,8 +3,8 @@
 import { mkdir, unlink } from "node:fs/promises";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import type { FailedEntry, RunPaths } from "@acme/runs";
-import { argumentsRecord, recordLimits } from "@acme/runs";
+import type { FailedEntry, KnownRun, RunPaths } from "@acme/runs";
+import { argumentsRecord, packLimits, recordLimits } from "@acme/runs";
 import type { MapFailure } from "../errors/map-errors.js";
 import { readJson } from "../status/records.js";
 
@@ -14,12 +14,14 @@ import { readJson } from "../status/records.js";
  */
 export class ErrorFiles {
   readonly #paths: RunPaths;
+  readonly #limit: number;
   /** Calls that have a file. */
   readonly #there = new Set<number>();
   #work: Promise<void> = Promise.resolve();
 
-  constructor(paths: RunPaths, names: readonly string[]) {
+  constructor({ paths, rules }: KnownRun, names: readonly string[]) {
     this.#paths = paths;
+    this.#limit = (rules.kind === "packed" ? packLimits : recordLimits).errorFiles;
     for (const name of names) {
       const digits = /_(\d+)\.json$/.exec(name)?.[1];
       if (digits !== undefined) this.#there.add(Number(digits));
@@ -27,7 +29,7 @@ export class ErrorFiles {
   }
 
   keep({ index: position, taskId: index = position, error, args, ...facts }: MapFailure): void {
-    if (this.#there.size >= recordLimits.errorFiles && !this.#there.has(index)) return;
+    if (this.#there.size >= this.#limit && !this.#there.has(index)) return;
     this.#there.add(index);
     const { name, message, stack } = error;
     const code = "code" in error ? { code: String(error.code) } : {};

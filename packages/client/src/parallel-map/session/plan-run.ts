@@ -6,7 +6,6 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import {
   type CallState,
-  currentSchema,
   describedRun,
   type EncodedInputs,
   encodeInputs,
@@ -29,6 +28,7 @@ import {
   rulesAsBegun,
   runPaths,
   type StorageRules,
+  schemaFor,
   storedRules,
 } from "@acme/runs";
 import type { Wording } from "@acme/runtime/text";
@@ -113,7 +113,7 @@ async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
 export function newRun(map: MapOnDisk, encoded: EncodedInputs): RunFile {
   const { fn, inputs, rules, name, options } = map;
   return {
-    schema: currentSchema,
+    schema: schemaFor(rules.kind),
     runId: randomUUID(),
     function: fn.name || "anonymous",
     name,
@@ -163,10 +163,13 @@ function otherStorage(
   if (hasSamePlaces && calls.every(({ newest, entry }) => !newest && !entry)) {
     return { ...storedRules(rules), seed: options.seed ?? seed };
   }
-  const why: Wording = (spell) =>
-    isSame
-      ? `the seed was ${seed}, not ${options.seed}`
-      : `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
+  const why: Wording = (spell) => {
+    if (isSame) return `the seed was ${seed}, not ${options.seed}`;
+    if ((now.output === "packed") === (output === "packed")) {
+      return `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
+    }
+    return `it was begun ${output === "packed" ? "with" : "without"} ${spell('output: "packed"', "--pack")}`;
+  };
   throw new InputsChangedError(paths.records, why);
 }
 
@@ -202,6 +205,7 @@ export function nextRun(
   const run: RunFile = {
     ...migrated,
     ...storage,
+    schema: schemaFor(storage.output ?? before.output),
     ...(isRevised && { revision, count, inputs: packed.inputs.facts }),
     ...(staysInside && tidied && { tidied }),
     fsync: before.fsync && (map.options.fsync ?? true),

@@ -196,7 +196,10 @@ test("no code in a result runs when its fields are read", async () => {
   const [made, path] = [join(folder, "made"), join(folder, "f_0.msgpack")];
   const call = ["\0", 30, ["\0", 24, "node:fs", ["mkdirSync"]], made];
   writeFileSync(path, Buffer.concat(frameParts(encodeMessage([1, { loss: 1, call }, [], [], []]))));
-  expect(readFields({ path, output: undefined }).fields[0]).toEqual({ path: ["loss"], value: 1 });
+  expect(readFields({ name: path, path, output: undefined }).fields[0]).toEqual({
+    path: ["loss"],
+    value: 1,
+  });
   expect(existsSync(made)).toBe(false);
 });
 

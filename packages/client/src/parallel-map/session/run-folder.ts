@@ -12,6 +12,7 @@ import {
   type CallList,
   type ContainerContent,
   callsIn,
+  dropCopied,
   earlierAttributes,
   FolderWatch,
   holdsSeveral,
@@ -26,7 +27,6 @@ import {
   type RunWarning,
   readTaken,
   recordColumns,
-  removeCopied,
   removeIfEmpty,
   removeTemporaries,
   type SessionFacts,
@@ -58,7 +58,7 @@ import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
 import { discardRun, type OpenRun, openRun } from "./open-run.js";
 import { type MapOnDisk, mapOnDisk } from "./plan-run.js";
-import { damageNotes, StoredRun, warningsOfPlan } from "./run-warnings.js";
+import { damageNotes, manyFilesNotes, StoredRun, warningsOfPlan } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashHere, SessionFiles } from "./session-files.js";
 
@@ -111,7 +111,7 @@ export class RunFolder {
   private constructor(opened: Opened) {
     const { map, run, attributes } = opened;
     const { known, state, kept } = run;
-    const { paths, calls } = known;
+    const { calls } = known;
     const { runId, code, fsync, seed = 0 } = known.run;
     this.#opened = opened;
     this.isNew = run.isNew;
@@ -121,7 +121,7 @@ export class RunFolder {
     this.#stored = new StoredRun(known, opened.warnings);
     this.#shown = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
-    this.#errors = new ErrorFiles(paths, opened.errorFiles);
+    this.#errors = new ErrorFiles(known, opened.errorFiles);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
       this.done.set(at, written);
@@ -218,7 +218,8 @@ export class RunFolder {
 
   /** What makes the results doubtful, and what was wrong with their files; each only once. */
   takeWarnings(): string[] {
-    const all = [...warningsOf(this.#stored.run), ...damageNotes(this.#run)];
+    const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#opened.map, this.#run)];
+    const all = [...warningsOf(this.#stored.run), ...notes];
     return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
   }
 
@@ -266,7 +267,8 @@ export class RunFolder {
   /** What workers must know to store results. */
   get job(): StorePlace {
     const { name, written } = this.paths;
-    return { name, payload: written, ...this.#run.known.rules, origin: this.origin };
+    const { rules, run } = this.#run.known;
+    return { name, payload: written, ...rules, origin: this.origin, revision: run.revision };
   }
 
   /**
@@ -298,7 +300,7 @@ export class RunFolder {
 
   /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
   finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
-    const { codeHash: code = this.origin.codeHash, isRows: _, small: __, ...result } = written;
+    const { codeHash: code = this.origin.codeHash, isRows, small, packed, ...result } = written;
     const { ms, ...where } = facts;
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
@@ -363,6 +365,7 @@ export class RunFolder {
 
   /** Path of one result. */
   path({ file, shapes }: WrittenResult): string {
+    if (this.#run.known.rules.kind === "packed") return this.paths.container;
     const isInside = this.container.replacesFiles || this.isInside;
     return isInside && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
   }
@@ -398,7 +401,7 @@ export class RunFolder {
       await this.#letGo(outcome);
     }
     if (outcome !== "cancelled" && this.container.replacesFiles && isAllInside) {
-      await removeCopied(this.#run.known, { withRemoved: false });
+      await dropCopied(this.#run.known, { withRemoved: false });
     }
   }
 

@@ -15,6 +15,7 @@ import {
 } from "@acme/runs";
 import { spellingFor } from "@acme/runtime/text";
 import { earlierOptions } from "../options/earlier-options.js";
+import { manyFilesText } from "../report/file-count.js";
 import type { OpenRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
@@ -72,6 +73,16 @@ export function damageNotes({ calls }: OpenRun): string[] {
     return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${what}`];
   };
   return [...note(false, "computed again"), ...note(true, "restored from the container")];
+}
+
+/** That the calls which are left may exhaust a quota of files. */
+export function manyFilesNotes(
+  { inputs, rules, options }: MapOnDisk,
+  { calls }: OpenRun,
+): string[] {
+  const withFiles = calls.filter(({ newest }) => newest?.place === "payload").length;
+  const text = manyFilesText(inputs.count - withFiles, rules.kind, options.advice);
+  return text === undefined ? [] : [text];
 }
 
 /** `run.json` while a session goes on, in which it gets further warnings. */

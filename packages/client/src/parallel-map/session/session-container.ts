@@ -83,6 +83,10 @@ export class SessionContainer {
     return this.#content.kind === "serialized" ? undefined : this.#content.paths.container;
   }
 
+  get isPacked(): boolean {
+    return this.#content.kind === "packed";
+  }
+
   /** Of each call, by its position. */
   get results(): (WrittenResult | undefined)[] {
     return Array.from({ length: this.#content.count }, (_, i) => this.#done.get(i));

@@ -39,7 +39,7 @@ export interface RunDescription {
   /** Name of the user who owns the run; null if it is your own. */
   readonly owner: string | null;
   /** How the results are stored. */
-  readonly output: "files" | "single" | "serialized";
+  readonly output: "files" | "packed" | "single" | "serialized";
   /** Total number of calls; null until lazy inputs are exhausted. */
   readonly calls: number | null;
   /** Number of successful calls. */
@@ -80,7 +80,7 @@ export interface RunDescription {
   readonly failuresFile: string | null;
   /** Inputs by argument name: `inputs.subject[17]` belongs to call 17. Null if not recorded or too large. */
   readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
-  /** Paths of result files, by index of the call. */
+  /** Paths of result files, by index of the call; in a packed run, that of the container for each. */
   readonly paths: readonly string[];
 }
 
@@ -134,7 +134,7 @@ export async function describeRun(
     done: results.length,
     failed: failures.length,
     missing: calls === null ? null : calls - ended,
-    notHdf5: output === "files" ? objects.length : 0,
+    notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
     // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
     computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
@@ -152,7 +152,9 @@ export async function describeRun(
     inputs: given
       ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
       : null,
-    paths: inFiles.map(({ folder, written }) => join(folder, written.file)),
+    paths: inFiles.map(({ folder, written }) =>
+      written.packed ? paths.container : join(folder, written.file),
+    ),
     warnings: warningsOf(run),
   };
 }

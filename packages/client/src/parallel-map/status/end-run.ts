@@ -30,6 +30,7 @@ import { OtherUsersRunError } from "../errors/map-errors.js";
 import { describeRun, type RunDescription } from "./describe-run.js";
 import type { FolderHandle } from "./folder-handle.js";
 import {
+  freeReserve,
   logOf,
   progressOf,
   type Request,
@@ -74,7 +75,10 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
     await conclude(given, run, end).catch((error: Error) => warn(given, error));
   }
   try {
-    if (place !== undefined && read(place, "")?.id === given.id) await write(place, "-end", end);
+    if (place !== undefined && read(place, "")?.id === given.id) {
+      await freeReserve(place);
+      await write(place, "-end", end);
+    }
   } finally {
     await removePrivateFiles(given);
   }

@@ -1,10 +1,12 @@
 // What the processes of a detached run leave for each other. Each file has one writer at a time. The run
 // folder has what anybody may see; the environment and the jobs are in a private folder below ACME_HOME.
+import { randomBytes } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
+import { detachLimits } from "../../limits.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
 /** `detached.json` in the records of the run, written once by the submitter. */
@@ -138,11 +140,25 @@ export function read<P extends keyof Contents>(place: Place, part: P): Contents[
 export const write = <P extends keyof Contents>(place: Place, part: P, value: Contents[P]) =>
   writeJson(pathOf(place, part), value, part === "-state");
 
+const reservePath = ({ records }: Place): string => join(records, "detached-reserve");
+
+/** Occupies space and a file, so that the end of a run can be recorded when its disk or quota is full. */
+export async function reserveRoom(place: Place): Promise<void> {
+  const { publishBytes } = await import("@acme/hdf5");
+  // A file system that compresses would store zeros in no space.
+  await publishBytes(reservePath(place), [randomBytes(detachLimits.reserveBytes)], {
+    replace: true,
+  });
+}
+
+export const freeReserve = (place: Place): Promise<void> => rm(reservePath(place), { force: true });
+
 /** For a run that goes on after its detached part has ended. */
 export async function forgetDetached(place: Place): Promise<void> {
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
     await rm(pathOf(place, part), { force: true });
   }
+  await freeReserve(place);
 }
 
 export const requestPath = (folder: string): string => join(folder, "request.json");

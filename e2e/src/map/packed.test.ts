@@ -1,0 +1,46 @@
+// `acme map --pack` with real workers: kills, an update, programs that fail, and a detached run.
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { afterEach, beforeEach, expect, it } from "vitest";
+import { AcmeCommand } from "../harness/acme-command.js";
+import { killTwiceAndUpdate } from "./packed-kills.js";
+
+let acme: AcmeCommand;
+const put = (name: string, text = "") => writeFileSync(join(acme.cwd, name), text);
+
+beforeEach(() => {
+  const cwd = mkdtempSync(join(tmpdir(), "acme-packed-"));
+  acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+});
+afterEach(async () => {
+  await acme.run("cancel", "out");
+  rmSync(acme.cwd, { recursive: true, force: true });
+});
+
+it("has few files and the right values after two kills and an update", {
+  timeout: 180_000,
+}, async () => {
+  expect(await killTwiceAndUpdate(acme, 1_000)).toBeLessThan(50);
+});
+
+it("keeps results, failures and logs of programs when its coordinator changes", async () => {
+  const script =
+    'echo "began $1" >&2; while [ -e "holds.$1" ]; do sleep 0.1; done; [ $1 != 2 ] && echo $(($1 * $1))';
+  put("call.sh", script);
+  put("holds.3");
+  const map = ["map", "-c", "sh call.sh {0}", "--reads", "json", "-i", "0:4", "-o", "out"];
+  await acme.run(...map, "--local", "--pack", "--detach");
+  await expect
+    .poll(() => acme.describe("out"), { timeout: 30_000 })
+    .toMatchObject({ done: 2, failed: 1 });
+  process.kill(JSON.parse(acme.lines("out/.acme/detached-state.json")[0] ?? "{}").pid, "SIGKILL");
+  rmSync(join(acme.cwd, "holds.3"));
+  expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
+  expect((await acme.table("out")).map((row) => row.result_0)).toEqual([0, 1, null, 9]);
+  expect((await acme.run("results", "out", "--log", "2")).stdout).toBe("began 2");
+  const files = ["sh_payload", ".acme/logs"].flatMap((folder) =>
+    readdirSync(join(acme.cwd, "out", folder)),
+  );
+  expect(files.filter((name) => !name.endsWith(".pack"))).toEqual([]);
+});

@@ -1,0 +1,37 @@
+// What to say of a map that has very many calls, each of which leaves files.
+// Prints nothing itself.
+import { ArgumentError } from "@acme/protocol";
+import { type FileOutputKind, packLimits } from "@acme/runs";
+import { type Reader, spellingFor } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+
+/** @throws ArgumentError for more calls than a run folder can have */
+export function refuseTooManyCalls(count: number): void {
+  if (count <= mapLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
+  throw new ArgumentError(
+    (spell) =>
+      `${count} calls are more than the ${mapLimits.callsOnDisk} that a map with results in files may ` +
+      `have: let one call do more, split the map, or give ${spell('`output: "memory"`', "--output memory")}`,
+  );
+}
+
+/**
+ * The warning that a map may exhaust a quota of files. Whether calls print is not known before they run, so it
+ * is also given where only their logs would exceed the limit.
+ *
+ * @param calls - those that have no file yet; Infinity if that is not known
+ */
+export function manyFilesText(
+  calls: number,
+  kind: FileOutputKind | undefined,
+  reader: Reader,
+): string | undefined {
+  const withLogs = 2 * calls;
+  if (kind === "packed" || !Number.isFinite(calls) || withLogs <= packLimits.filesTold)
+    return undefined;
+  const option = spellingFor(reader)('output: "packed"', "--pack");
+  return (
+    `this map will create ${calls} files, or ${withLogs} if its calls print, and clusters often limit the ` +
+    `number of files per user: a run that is begun with ${option} needs only a few`
+  );
+}

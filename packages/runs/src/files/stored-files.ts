@@ -1,0 +1,55 @@
+// Where the bytes of a result's files are: in files of their own, or in a record of a pack. Whoever reads
+// results goes through this, and need not know which. Which results count is not known here.
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { type FileSummary, inspectFile } from "@acme/hdf5";
+import { type FilePart, type FileStart, readStart } from "./frame-files.js";
+import type { WrittenResult } from "./result-files.js";
+
+/** One file of a result. */
+export interface StoredFile {
+  /** Its own name, which tells its format. */
+  readonly name: string;
+  /** Of the file that has its bytes. */
+  readonly path: string;
+  /** Where they are in there; undefined if they are all of it. */
+  readonly part?: FilePart | undefined;
+  /** Its size and checksum as it was written, where those are known. */
+  readonly written?: Pick<WrittenResult, "bytes" | "crc32"> | undefined;
+}
+
+/** @param name - one of the files in `apart`; default: the result's own */
+export function storedFile(folder: string, result: WrittenResult, name = result.file): StoredFile {
+  const { file, bytes, apart = [], packed } = result;
+  const written = name === file ? result : undefined;
+  if (packed === undefined) return { name, path: join(folder, name), written };
+  const sizes = [bytes, ...(packed.apartBytes ?? [])];
+  const k = 1 + apart.indexOf(name);
+  const at = sizes.slice(0, k).reduce((sum, size) => sum + size, packed.at);
+  return { name, path: join(folder, packed.pack), part: { at, length: sizes[k] ?? 0 }, written };
+}
+
+/** @throws Error if the file has another size than was written, or is small and has another checksum */
+export function checkedStart({ name, path, part, written }: StoredFile): FileStart {
+  const start = readStart(path, part);
+  const { bytes, size } = start;
+  if (written === undefined) return start;
+  if (size === written.bytes && (bytes.length < size || crc32(bytes) === written.crc32))
+    return start;
+  throw new Error(`${name} has changed since it was written`);
+}
+
+/**
+ * What an HDF5 file holds. Its datasets are read from `file.path`.
+ *
+ * @returns undefined if it is no whole HDF5 file
+ * @throws as {@link checkedStart} does
+ */
+export function inspectStored(
+  file: StoredFile,
+  names?: readonly string[],
+): Promise<FileSummary | undefined> {
+  const { path, bytes, size, origin } = checkedStart(file);
+  const content = bytes.length === size ? bytes : undefined;
+  return inspectFile({ path, at: origin, size, content }, names);
+}

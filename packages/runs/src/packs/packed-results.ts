@@ -1,0 +1,146 @@
+// Stores results as records of a pack, where the call runs. They are encoded by the code that encodes result
+// files, and wait in memory until they may be published. How calls are made is not known here.
+import { basename } from "node:path";
+import { crc32 } from "node:zlib";
+import type { PublishedFile } from "@acme/hdf5";
+import { totalBytes } from "@acme/runtime/values";
+import {
+  type FileBatch,
+  ResultFiles,
+  type StorePlace,
+  type WrittenResult,
+} from "../files/result-files.js";
+import { storageLimits } from "../limits.js";
+import type { ResultNotes } from "./pack-format.js";
+import { type NewRecord, type PackPlace, threadWriter } from "./pack-writer.js";
+
+type Pieces = readonly Uint8Array[];
+
+export const checksumOf = (pieces: Pieces, before = 0): number =>
+  pieces.reduce((sum, piece) => crc32(piece, sum), before);
+
+/**
+ * The record of one result.
+ *
+ * @param files - the content of its file, and then of each in `apart`
+ */
+export function resultRecord(
+  call: { readonly id: number; readonly revision: number },
+  { small: _, isRows: __, packed: ___, ...written }: WrittenResult,
+  files: readonly Pieces[],
+): NewRecord & Pick<ResultNotes, "apartBytes"> {
+  const apart = files.slice(1);
+  const apartBytes = apart.length === 0 ? undefined : apart.map(totalBytes);
+  const data = files.flat();
+  const notes = JSON.stringify({ ...written, apartBytes } satisfies ResultNotes);
+  const sum = checksumOf(apart.flat(), written.crc32);
+  return {
+    ...call,
+    timeMs: Date.now(),
+    bytes: totalBytes(data),
+    crc32: sum,
+    notes,
+    data,
+    apartBytes,
+  };
+}
+
+/** Keeps the files of results in memory instead of writing them. */
+class FilesInMemory implements FileBatch {
+  bytes = 0;
+  /** The content of those that were published last, by their names. */
+  published = new Map<string, Pieces>();
+  #waiting: (readonly [path: string, Pieces])[] = [];
+
+  get size(): number {
+    return this.#waiting.length;
+  }
+
+  async addBytes(path: string, pieces: Pieces): Promise<void> {
+    const bytes = totalBytes(pieces);
+    // The next call may fill the same memory again. A large result is published before that call begins.
+    this.#waiting.push([
+      path,
+      bytes < storageLimits.bytesTogether ? [Buffer.concat(pieces)] : pieces,
+    ]);
+    this.bytes += bytes;
+  }
+
+  async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
+    const waiting = this.#waiting;
+    void this.discard();
+    this.published = new Map(waiting.map(([path, pieces]) => [basename(path), pieces]));
+    return waiting.map(([path, pieces]) => ({
+      status: "fulfilled",
+      value: { path, bytes: totalBytes(pieces), crc32: checksumOf(pieces), published: true },
+    }));
+  }
+
+  async discard(): Promise<void> {
+    this.#waiting = [];
+    this.bytes = 0;
+  }
+
+  keepName(): void {
+    throw new Error("a file in memory has no name to keep");
+  }
+}
+
+/**
+ * It does not look for what a lost worker has stored, which would mean reading all packs. Such a call is made
+ * again, and the journal says which of its records counts.
+ */
+export class PackedResults {
+  readonly #place: StorePlace;
+  readonly #memory = new FilesInMemory();
+  readonly #files: ResultFiles;
+  #ids: number[] = [];
+
+  constructor(place: StorePlace) {
+    this.#place = place;
+    this.#files = new ResultFiles(place, this.#memory);
+  }
+
+  /** @throws ResultShapeError, ResultValueError, Hdf5Error */
+  async put(id: number, value: unknown): Promise<void> {
+    await this.#files.put(id, value);
+    this.#ids.push(id);
+  }
+
+  get isDue(): boolean {
+    return this.#files.isDue;
+  }
+
+  discard(): Promise<void> {
+    this.#ids = [];
+    return this.#files.discard();
+  }
+
+  async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
+    const { payload: folder, name, origin, revision = 0 } = this.#place;
+    const ids = this.#ids;
+    this.#ids = [];
+    const encoded = (await this.#files.flush()) as PromiseFulfilledResult<WrittenResult>[];
+    if (encoded.length === 0) return [];
+    const { published } = this.#memory;
+    const records = encoded.map(({ value }, k) => {
+      const files = [value.file, ...(value.apart ?? [])].map(
+        (file) => published.get(file) as Pieces,
+      );
+      const written = { ...value, codeHash: origin.codeHash };
+      return resultRecord({ id: ids[k] as number, revision }, written, files);
+    });
+    published.clear();
+    try {
+      const writer = threadWriter({ folder, name, runId: origin.runId });
+      const places = await writer.publish(records, { syncs: origin.fsync });
+      return encoded.map(({ value }, k) => {
+        const apartBytes = records[k]?.apartBytes;
+        const packed = { ...(places[k] as PackPlace), ...(apartBytes && { apartBytes }) };
+        return { status: "fulfilled", value: { ...value, packed } };
+      });
+    } catch (reason) {
+      return encoded.map(() => ({ status: "rejected", reason }));
+    }
+  }
+}

@@ -1,0 +1,76 @@
+// The records in the packs of a run, by the numbers of their calls: for packs what `ResultListing` is for
+// files. It does not know which results count under a plan.
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { addTo } from "@acme/runtime/values";
+import { isFileName, type WrittenResult } from "../files/result-files.js";
+import type { PackRecord, ResultNotes } from "../packs/pack-format.js";
+import { notesOf, scanPack } from "../packs/pack-reader.js";
+import type { DoneEntry } from "../records/journal.js";
+import type { KnownRun } from "../records/run-file.js";
+
+export class PackListing {
+  /** One more than the highest number that has a record. */
+  end = 0;
+  readonly #folder: string;
+  readonly #byCall = new Map<number, PackRecord[]>();
+  readonly #modifiedMs = new Map<string, number>();
+
+  private constructor(folder: string) {
+    this.#folder = folder;
+  }
+
+  /** @param numbers - calls have numbers below this */
+  static async read(
+    { run, paths }: KnownRun,
+    packs: readonly string[],
+    numbers: number,
+  ): Promise<PackListing> {
+    const listing = new PackListing(paths.payload);
+    const place = { folder: paths.payload, name: paths.name, runId: run.runId };
+    const take = (record: PackRecord) => {
+      if (record.id >= numbers || record.revision > (run.revision ?? 0)) return;
+      addTo(listing.#byCall, record.id, record);
+      listing.end = Math.max(listing.end, record.id + 1);
+    };
+    for (const pack of packs)
+      listing.#modifiedMs.set(pack, (await scanPack(place, pack, take)) ?? 0);
+    return listing;
+  }
+
+  /** The newest first. */
+  recordsOf(id: number): readonly PackRecord[] {
+    const records = this.#byCall.get(id) ?? [];
+    return records.sort((a, b) => b.revision - a.revision || b.timeMs - a.timeMs);
+  }
+
+  modifiedMs({ pack }: PackRecord): number {
+    return this.#modifiedMs.get(pack) ?? 0;
+  }
+
+  /** The result in a record; undefined if its notes are not ours. @throws errors of the file system */
+  resultIn(record: PackRecord): WrittenResult | undefined {
+    const { apartBytes, ...written } = JSON.parse(notesOf(this.#folder, record)) as ResultNotes;
+    // Somebody else may have written the pack, and these names get into the journal.
+    if (![written.file, ...(written.apart ?? [])].every(isFileName)) return undefined;
+    const { pack, at } = record;
+    return { ...written, packed: { pack, at, ...(apartBytes && { apartBytes }) } };
+  }
+
+  /** Where the result is that a line of the journal describes, if that is in this record. */
+  placeOf(entry: DoneEntry, record: PackRecord): WrittenResult["packed"] {
+    const { pack, at, revision } = record;
+    if (revision !== entry.revision) return undefined;
+    // The header has the size and checksum of all files of a result together.
+    const found = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
+    return found?.bytes === entry.bytes && found.crc32 === entry.crc32 ? found.packed : undefined;
+  }
+}
+
+/** When a record was last appended to one of these packs. */
+export const lastAppendMs = (folder: string, packs: readonly string[]): number =>
+  packs.reduce(
+    (last, pack) =>
+      Math.max(last, statSync(join(folder, pack), { throwIfNoEntry: false })?.mtimeMs ?? 0),
+    0,
+  );

@@ -1,0 +1,63 @@
+// Frees the space of results once the container holds them all: deletes their files, or replaces the packs
+// of a run by one with what is still needed. Does not check that the container is whole.
+import { rm } from "node:fs/promises";
+import { join } from "node:path";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { removeCopied } from "../container/container.js";
+import { resultLimits } from "../limits.js";
+import { dataOf, notesOf } from "../packs/pack-reader.js";
+import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
+import type { KnownRun } from "../records/run-file.js";
+import { type CallState, RunState } from "../state/run-state.js";
+import { packedLogsOf } from "../table/call-logs.js";
+
+/**
+ * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
+ * @returns how many files were deleted
+ */
+export async function dropCopied(
+  known: KnownRun,
+  { withRemoved }: { readonly withRemoved: boolean },
+): Promise<number> {
+  if (known.rules.kind !== "packed") return removeCopied(known, { withRemoved });
+  const state = await RunState.load(known);
+  // Of two copies of a record, the one that is kept must be intact.
+  const scrutiny = { checksSinceMs: -1 };
+  const removed = withRemoved ? [] : await state.removedCalls(scrutiny);
+  const calls = [...(await state.calls(scrutiny)), ...removed];
+  const { place, packs, logs } = await packedLogsOf(known);
+  const results = { ...place, folder: known.paths.payload };
+  await replacePacks(results, state.payload.packs, calls, (call) => neededRecord(state, call));
+  await replacePacks(place, packs, calls, ({ id, newest }) =>
+    logs.merged(id, newest?.revision ?? 0),
+  );
+  return state.payload.packs.length + packs.length;
+}
+
+/** The record of a result that the container does not have in full. */
+function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord | undefined {
+  const { packed, shapes, apart } = newest?.written ?? {};
+  if (packed === undefined || (at !== undefined && shapes && !apart)) return undefined;
+  const { folder } = state.payload;
+  const record = state.packs
+    .recordsOf(id)
+    .find((one) => one.pack === packed.pack && one.at === packed.at);
+  return record && { ...record, notes: notesOf(folder, record), data: dataOf(folder, record) };
+}
+
+/** The old packs go only when the new one is on the disk; until then records are there twice. */
+async function replacePacks(
+  place: PackFolder,
+  packs: readonly string[],
+  calls: readonly CallState[],
+  recordOf: (call: CallState) => NewRecord | undefined,
+): Promise<void> {
+  const writer = new PackWriter(place);
+  for (let from = 0; from < calls.length; from += resultLimits.callsAtOnce) {
+    const some = calls.slice(from, from + resultLimits.callsAtOnce);
+    const records = some.flatMap((call) => recordOf(call) ?? []);
+    if (records.length > 0) await writer.publish(records, { syncs: true });
+    await nextTurn();
+  }
+  for (const pack of packs) await rm(join(place.folder, pack), { force: true });
+}
