@@ -14,14 +14,14 @@ const site = mapSite();
 
 const { here } = site;
 
-test("a full disk fails what does not fit, and the run goes on when there is room", async (context) => {
+test("a full disk stops the run, which goes on when there is room", async (context) => {
   await using disk = await SmallDisk.make(context, "2m");
   const outputDir = join(disk.path, "out");
   const large = (i: number) => new Float64Array(12_500).fill(i);
   const pmap = new ParallelMap(large, range(40));
   await expect(pmap.compute({ ...here(), outputDir })).rejects.toMatchObject({
-    code: "MAP_FAILED",
-    message: expect.stringContaining("not enough disk space"),
+    code: "DISK_FULL",
+    systemCode: "ENOSPC",
   });
   const there = readdirSync(join(outputDir, "large_payload"));
   expect(there.length).toBeGreaterThan(5);

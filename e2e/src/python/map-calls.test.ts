@@ -12,6 +12,7 @@ import {
   ParallelMap,
   PythonObject,
   python,
+  readResults,
   readSerialized,
 } from "@acme/client";
 import * as h5wasm from "h5wasm/node";
@@ -94,6 +95,22 @@ it("what a call prints is in its own log, in the report of its failure, and show
   const [failure] = (failed as MapError).failures;
   expect(failure?.logTail).toBe(printed(3).replace("\xff", "\ufffd"));
   for (const x of [1, 2, 3, 4]) expect(lines.join("")).toContain(`[chatty ${x - 1}] ${x} ends\n`);
+});
+
+it("a packed run has the logs in packs, and shows none unasked", async (context) => {
+  const client = await connected(context);
+  const outputDir = join(folder, "packed");
+  const spy = vi.spyOn(process.stderr, "write").mockImplementation(() => true);
+  const map = new ParallelMap(python.source(printing, "chatty"), [1, 3]);
+  const computing = map.compute({ client, outputDir, output: "packed", onError: "continue" });
+  const shown = await computing
+    .then(() => spy.mock.calls.join(""))
+    .finally(() => spy.mockRestore());
+  const results = await readResults(outputDir);
+  expect([await computing, await results.value(0)]).toEqual([join(outputDir, "chatty.h5"), 1]);
+  expect(await results.log(0)).toBe(printed(1).replace("\xff", "\ufffd"));
+  expect(Object.keys(logsOf(outputDir)).filter((name) => !name.endsWith(".pack"))).toEqual([]);
+  expect(shown).not.toContain("[chatty");
 });
 
 it("what a program writes belongs to the call that runs alone", async (context) => {

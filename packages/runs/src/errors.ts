@@ -119,7 +119,7 @@ export class RunInUseError extends AcmeError {
   }
 }
 
-/** Thrown when the run folder is deleted, fills up or is taken over by another process during a run. */
+/** Thrown when the run folder is deleted or is taken over by another process during a run. */
 export class RunFolderLostError extends AcmeError {
   readonly code = "RUN_FOLDER_LOST";
   /** Path of the run folder. */

@@ -255,7 +255,11 @@ export class RunCalls {
       }
       if (event.type !== "task-ended" || !this.#stopsForFullDisk(event)) this.#loop?.post(event);
     };
-    const onLog = (index: number, text: string) => this.#printer.callLog(task.idOf(index), text);
+    const onLog = (index: number, text: string) => {
+      // In a packed run, Dask's workers send back what a call printed even if it is not to be shown.
+      const { verbose, progress } = this.#plan.options;
+      if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
+    };
     const onMissing = (language: string | null) => this.#tellOfMissing(language);
     const onWarning = (text: string) => this.#folder?.warn(text);
     const listener = { onEvent, onLog, onWarning, onFatal, onMissing };

@@ -205,7 +205,12 @@ test("a packed run has a schema of its own, and cannot be mixed with files or li
   await expect(runHere([1], { ...packed, container: "linked" })).rejects.toThrow("leave one out");
 });
 
-test("a map warns if it may create more than 50,000 files", () => {
+test("a map warns if it may create more than 50,000 files", async () => {
+  const inputs = zipInputs(Math.sqrt, [Array.from({ length: 25_001 }, (_, i) => i)]);
+  const options = { outputDir: temporaryFolder() };
+  const folder = await RunFolder.open({ fn: Math.sqrt, inputs, options });
+  expect(folder.takeWarnings()).toEqual([manyFilesText(25_001, "files", "program")]);
+  await folder.discard();
   expect(manyFilesText(25_001, "single", "shell")).toMatch(/25001 files, or 50002 if .* --pack/);
   expect(manyFilesText(60_000, "files", "program")).toMatch(/60000 files.*output: "packed"/);
   expect(manyFilesText(25_000, "files", "shell")).toBeUndefined();
