@@ -1,14 +1,14 @@
 // The figures that people read first: the tables and the chart of docs/benchmarks.md, and the table of
-// the README, all taken from one run in e2e/results/bench.md. Measures nothing.
+// the README, all taken from one run in e2e/results/bench.md. The page's section on storing results has
+// a run of its own. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { factIn, repository } from "#e2e/harness/circumstances.js";
+import { repository } from "#e2e/harness/circumstances.js";
 import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
 import { type Bar, ratioChart } from "./chart.js";
+import { originOf } from "./origin.js";
+import { storageSection } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
-
-const opening = "<!-- headlines: made by e2e/bench/headlines.ts -->";
-const closing = "<!-- end of headlines -->";
 
 type Peer = readonly [system: string, label: string];
 type Headline = readonly [
@@ -89,25 +89,10 @@ const tableOf = (rows: readonly Row[]): string =>
     ...rows.map(({ cells }) => cells),
   ]);
 
-/** @throws Error unless all figures are of one commit on one machine */
-function originOf(sections: ReadonlyMap<string, string>) {
-  const distinct = (name: Parameters<typeof factIn>[1]) => [
-    ...new Set(headlineWorkloads.flatMap((one) => factIn(sections.get(one) ?? "", name))),
-  ];
-  const [machine, ...others] = distinct("machine");
-  if (others.length > 0 || distinct("commit").length > 1) {
-    throw new Error("the headlines are not from one run: pnpm bench headlines renews them");
-  }
-  const versions = new Set(distinct("versions").flatMap((line) => line.split(", ")));
-  const named = /^(node|python|distributed|dask-jobqueue|esi-acme|hyperqueue|ray) /;
-  const shown = [...versions].filter((one) => named.test(one)).sort();
-  return { machine, date: distinct("date")[0], versions: shown.join(", ") };
-}
-
 /** Each file that has such figures, by its path in the repository, as it should be. */
 export function headlineFiles(): Map<string, string> {
   const sections = readSections(summaryPath("bench"));
-  const { machine, date, versions } = originOf(sections);
+  const { machine, date, versions } = originOf(sections, "headlines", headlineWorkloads);
   const ofJobs = rowsOf(sections, jobs);
   const page = [
     `Measured on ${date} on ${machine}, with ${versions}.`,
@@ -121,19 +106,24 @@ export function headlineFiles(): Map<string, string> {
     tableOf(rowsOf(sections, overheads)),
   ];
   const readme = [tableOf(ofJobs.filter((_, at) => jobs[at]?.[4])), `Measured on ${machine}.`];
+  const storage = storageSection(readSections(summaryPath("bench-storage")));
   return new Map([
-    ["docs/benchmarks.md", withHeadlines("docs/benchmarks.md", page)],
-    ["README.md", withHeadlines("README.md", readme)],
+    ["docs/benchmarks.md", withParts("docs/benchmarks.md", { headlines: page, storage })],
+    ["README.md", withParts("README.md", { headlines: readme })],
     ["docs/images/benchmarks.svg", ratioChart(ofJobs)],
   ]);
 }
 
-/** @throws Error if the page has no place for them */
-function withHeadlines(path: string, paragraphs: readonly string[]): string {
-  const text = readFileSync(join(repository, path), "utf8");
-  const [from, to] = [text.indexOf(opening), text.indexOf(closing)];
-  if (from < 0 || to < from) throw new Error(`${path} has no place for the headlines`);
-  return [text.slice(0, from) + opening, ...paragraphs, text.slice(to)].join("\n\n");
+/** @param parts - paragraphs by the name of their place @throws Error if the page lacks a place */
+function withParts(path: string, parts: Readonly<Record<string, readonly string[]>>): string {
+  let text = readFileSync(join(repository, path), "utf8");
+  for (const [name, paragraphs] of Object.entries(parts)) {
+    const opening = `<!-- ${name}: made by e2e/bench/headlines.ts -->`;
+    const [from, to] = [text.indexOf(opening), text.indexOf(`<!-- end of ${name} -->`)];
+    if (from < 0 || to < from) throw new Error(`${path} has no place for the ${name}`);
+    text = [text.slice(0, from) + opening, ...paragraphs, text.slice(to)].join("\n\n");
+  }
+  return text;
 }
 
 export function writeHeadlines(): void {

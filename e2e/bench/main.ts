@@ -11,6 +11,7 @@ import { headlineWorkloads, writeHeadlines } from "./headlines.js";
 import { type Options, parseOptions, usage } from "./options.js";
 import { Repetition, type SystemName } from "./repetition.js";
 import { type Taken, takeTurns } from "./run-workload.js";
+import { storageWorkloads } from "./storage-section.js";
 import { format, tableOf } from "./table.js";
 import type { Workload } from "./workload.js";
 
@@ -55,16 +56,17 @@ async function run(workload: Workload, options: Options): Promise<void> {
 
   // Figures of a whole run are not replaced by those of a partial one.
   if (quick || options.insecure || options.systems !== undefined || failures.length > 0) return;
-  if (newest === undefined && headlineWorkloads.includes(workload.name) && !hasHeadlines(options))
-    return;
+  const suite = [headlineWorkloads, storageWorkloads].find((one) => one.includes(workload.name));
+  if (newest === undefined && suite !== undefined && !runsAll(suite, options)) return;
   const versions = Object.assign({}, ...[...environments.values()].map((one) => one.versions));
   const origin = circumstances({ ...versions, ...(before && { before: commitOf(before) }) });
-  const page = summaryPath(newest === undefined ? "bench" : "bench-newest");
+  const record = suite === storageWorkloads ? "bench-storage" : "bench";
+  const page = summaryPath(newest === undefined ? record : "bench-newest");
   renewSection(page, workload.name, [measures, origin, table, ...notes]);
 }
 
-const hasHeadlines = ({ workloads }: Options): boolean =>
-  headlineWorkloads.every((name) => workloads.some((one) => one.name === name));
+const runsAll = (names: readonly string[], { workloads }: Options): boolean =>
+  names.every((name) => workloads.some((one) => one.name === name));
 
 function optionsOrExit(): Options {
   try {
@@ -83,6 +85,7 @@ const options = optionsOrExit();
 if (options.help) console.log(usage);
 else {
   for (const workload of options.workloads) await run(workload, options);
-  if (hasHeadlines(options) && !process.exitCode) writeHeadlines();
+  const hasPages = runsAll(headlineWorkloads, options) || runsAll(storageWorkloads, options);
+  if (hasPages && !process.exitCode) writeHeadlines();
   console.log(`\nDone in ${Math.round(process.uptime())} s`);
 }

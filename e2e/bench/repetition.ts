@@ -12,10 +12,20 @@ export const workMs = 900_000;
 
 /**
  * `before` is acme from another checkout; `dask-inf` is Dask with `worker-saturation: inf`; `node` is
- * no scheduler, but the same work in plain Node; `attached` is acme without the detaching that is measured.
+ * no scheduler, but the same work in plain Node, and `floor` the same in plain Python; `attached` is acme
+ * without the detaching that is measured.
  */
 export type SystemName =
-  "acme" | "attached" | "before" | "dask-inf" | "node" | "piscina" | "sbatch" | EnvironmentName;
+  | "acme"
+  | "attached"
+  | "before"
+  | "dask-inf"
+  | "floor"
+  | "joblib"
+  | "node"
+  | "piscina"
+  | "sbatch"
+  | EnvironmentName;
 
 export interface RepetitionSettings {
   readonly system: SystemName;
@@ -95,6 +105,8 @@ export class Repetition extends ProcessCluster {
   commandFor(program: string, parameters: object = {}): Command {
     const files: Partial<Record<SystemName, string>> = {
       node: "with-node.js",
+      floor: "two-copies.py",
+      joblib: "with-joblib.py",
       sbatch: `${program}.js`,
       ray: "with-ray.py",
       hyperqueue: "with-hyperqueue.py",

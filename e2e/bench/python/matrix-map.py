@@ -30,7 +30,11 @@ if __name__ == "__main__":
     with ParallelMap(matrix, list(range(calls)), side, output_dir=folder, **options) as pmap:
         pmap.compute()
     milliseconds = (time.perf_counter() - start) * 1000
+    figures = {"milliseconds": milliseconds}
+    if parameters.get("syncs"):
+        os.sync()
+        figures["syncedMs"] = (time.perf_counter() - start) * 1000
     with h5py.File(pmap.results_container) as container:
         assert container["result_0"][calls - 1, 0, 0] == calls - 1
-    print("done " + json.dumps({"milliseconds": milliseconds}), flush=True)
+    print("done " + json.dumps(figures), flush=True)
     sys.stdin.readline()

@@ -18,6 +18,7 @@ import { rerun } from "./rerun.js";
 import { pythonResults, results } from "./results.js";
 import { requests, userCode } from "./single-process.js";
 import { start } from "./start.js";
+import { storage } from "./storage.js";
 import { zero } from "./zero.js";
 
 const byTopic: Readonly<Record<string, readonly Workload[]>> = {
@@ -26,6 +27,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "python-programs": pythonPrograms,
   "user-code": [userCode],
   requests: [requests],
+  storage,
   results,
   "python-functions": pythonResults,
   rerun,

@@ -9,13 +9,19 @@ import type { Sample, Workload } from "../workload.js";
 
 const file = join(repository, "e2e/bench/python/matrix-map.py");
 
-interface Size {
+export interface Size {
   readonly calls: number;
   readonly side: number;
+  /** ACME's program also reports how long it takes until its files are on the disk. */
+  readonly syncs?: true;
 }
 
 /** With new processes, and without the results of the run before, which the disk may still be writing. */
-async function mapOnce(repetition: Repetition, size: Size, options: object): Promise<Sample> {
+export async function mapOnce(
+  repetition: Repetition,
+  size: Size,
+  options: object,
+): Promise<Sample> {
   const folder = mkdtempSync(join(repetition.folder, "results-"));
   const parameters = { ...size, options, folder, ...("python" in options && { file }) };
   const command =
@@ -60,14 +66,18 @@ function matrices(name: string, { calls, side }: Size, slow?: true): Workload {
   };
 }
 
-/** From the command in a shell to the finished container. */
-async function commandSeconds(repetition: Repetition, size: Size): Promise<number> {
+/** From the command in a shell to the finished container. @param flags - further flags of `acme map` */
+export async function commandSeconds(
+  repetition: Repetition,
+  size: Size,
+  flags: readonly string[] = [],
+): Promise<number> {
   const folder = mkdtempSync(join(repetition.folder, "results-"));
   const { calls, side } = size;
   const words = [
     ...[join(repetition.checkout, "packages/acme/bin/acme.js"), "map", `${file}#matrix`],
     ...["-i", `0:${calls}`, "-s", `${side}`, "--result-shape", `_,${side},${side}`],
-    ...["--python", repetition.python, "--local", "-w", "2", "-o", "out"],
+    ...["--python", repetition.python, "--local", "-w", "2", "-o", "out", ...flags],
   ];
   const command = repetition.isOurs
     ? { file: process.execPath, args: words }

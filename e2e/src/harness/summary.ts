@@ -4,8 +4,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repository } from "./circumstances.js";
 
-export const summaryPath = (name: "bench" | "bench-newest" | "soaks" | "systems"): string =>
-  join(repository, "e2e/results", `${name}.md`);
+export const summaryPath = (
+  name: "bench" | "bench-newest" | "bench-storage" | "soaks" | "systems",
+): string => join(repository, "e2e/results", `${name}.md`);
 
 /** The text of each section by its title; what comes before the first has the title "". */
 export function readSections(path: string): Map<string, string> {
