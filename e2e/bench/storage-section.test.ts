@@ -1,0 +1,37 @@
+// The section on storing results compares each figure of acme with the peer's figure on the same terms.
+import { expect, it } from "vitest";
+import type { Result } from "./run-workload.js";
+import { storageSection, storageWorkloads } from "./storage-section.js";
+import { tableOf } from "./table.js";
+
+const spread = (median: number) => ({ median, min: median, max: median, count: 1 });
+
+const figures: Result["figures"] = {
+  "JavaScript (s)": { acme: spread(8) },
+  "Python (s)": { acme: spread(10) },
+  "JavaScript, linked and not synced (s)": { acme: spread(1) },
+  "Python, linked and not synced (s)": { acme: spread(4) },
+  "JavaScript, a worker's peak above idle (results per slot)": { acme: spread(1.2) },
+  "Python, a worker's peak above idle (results per slot)": { acme: spread(1.1) },
+  "returned (s)": { dask: spread(2), floor: spread(7) },
+  "on disk (s)": { dask: spread(5), floor: spread(7) },
+  "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3) },
+};
+
+const table = tableOf({ systems: ["acme", "dask", "floor", "joblib"], figures });
+const recordOf = (commit: string) => `- commit: ${commit}\n- machine: any\n\n${table}`;
+const record = new Map(storageWorkloads.map((name) => [name, recordOf("a")]));
+
+it("gives each ratio on its own terms", () => {
+  const text = storageSection(record).join("\n").replace(/ +/g, " ");
+  expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× | |");
+  expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× | 0.87× |");
+  expect(text).toContain("| 30 × 50 MB, JavaScript | 1 s | ACME | 2 s | 2.00× | 1.50× |");
+  expect(text).toContain("| 500 results | 2 s | ACME | 6 s | 3.00× | 2.50× |");
+  expect(text).toMatch(/1\.20 results per slot .* JavaScript, and at 1\.10 for Python/);
+});
+
+it("refuses figures of different runs", () => {
+  const mixed = new Map(record).set("storage-tiny", recordOf("b"));
+  expect(() => storageSection(mixed)).toThrow("pnpm bench storage renews them");
+});
