@@ -20,6 +20,7 @@ const fromShell = "from the shell (s)";
 const acme: Peer = ["ACME", "dask", "returned (s)"];
 const acmeOnDisk: Peer = ["ACME, until on disk", "dask", "on disk (s)"];
 const floor: Peer = ["two synced copies", "floor", "on disk (s)"];
+const joblib: Peer = ["joblib with `Memory`", "joblib", fromShell];
 const small = { size: "400 × 557 kB", workload: "storage-557kb" };
 const large = { size: "30 × 50 MB", workload: "storage-50mb" };
 
@@ -44,6 +45,7 @@ const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme, 1.5
 
 const tiny: readonly Comparison[] = [
   ["500 results", "storage-tiny", fromShell, ["ACME", "dask", fromShell], 2.5],
+  ["10,000 results, `--pack`", "storage-packed", fromShell, joblib, 1],
 ];
 
 /** The workloads of the suite `storage`. */

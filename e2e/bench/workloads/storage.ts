@@ -81,4 +81,14 @@ export const storage: readonly Workload[] = [
     insecure: true,
     run: (repetition) => fromShell(repetition, 500),
   },
+  {
+    name: "storage-packed",
+    measures:
+      `10,000 ${tinyCalls}, with --pack, from the shell command to its exit. ` +
+      '"joblib" is its Parallel with Memory',
+    others: ["joblib"],
+    environment: "functions",
+    insecure: true,
+    run: (repetition) => fromShell(repetition, 10_000, ["--pack"]),
+  },
 ];
