@@ -76,7 +76,9 @@ it.each([
   await using cluster = await LocalCluster.start(one);
   await using client = await Client.connect(cluster);
   const text = await client.submit(command("env", [], { output: "text" }), []).result();
-  expect(text.split("\n").filter((line) => /MALLOC_(TRIM|DEFAULT)/.test(line))).toEqual(seen);
+  expect(text.split("\n").filter((line) => /MALLOC_(TRIM|DEFAULT)|hugetlb/.test(line))).toEqual(
+    seen,
+  );
 });
 
 // V8 drops the code of such a loop when its thread first gives a buffer away, and makes slower code then.

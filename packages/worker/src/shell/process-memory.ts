@@ -7,13 +7,21 @@ import { totalmem } from "node:os";
 import { GarbageWatch, residentBytes } from "../exec/garbage.js";
 import { mallocLimits } from "../limits.js";
 
-/** Says that the threshold is ours, not the user's. */
+/** Says which variables are ours, not the user's: the threshold, or both that and the tunables. */
 const ourMark = "ACME_MALLOC_DEFAULT";
+
+/**
+ * Has glibc 2.35 and newer ask for huge pages for large blocks, as NumPy does. A new array otherwise costs
+ * a page fault for every 4 kB, which takes longer than filling it.
+ */
+const hugePages = "glibc.malloc.hugetlb=1";
 
 /** What a worker process gets in addition to this environment: nothing if the user has tuned malloc. */
 export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (own.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
-  return { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}`, [ourMark]: "1" };
+  const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}` };
+  if (own.GLIBC_TUNABLES !== undefined) return { ...threshold, [ourMark]: "threshold" };
+  return { ...threshold, GLIBC_TUNABLES: hugePages, [ourMark]: "both" };
 }
 
 /** The control thread's {@link GarbageWatch}, which also looks after malloc for the whole process. */
@@ -44,6 +52,7 @@ export class ProcessMemory extends GarbageWatch {
       env.MALLOC_MMAP_THRESHOLD_ === undefined &&
       !/malloc\.(trim|mmap)_threshold/.test(env.GLIBC_TUNABLES ?? "");
     if (env[ourMark] !== undefined) delete env.MALLOC_TRIM_THRESHOLD_;
+    if (env[ourMark] === "both") delete env.GLIBC_TUNABLES;
     delete env[ourMark];
   }
 
