@@ -3,7 +3,7 @@
 
 /** A case is `[dtype, byte order, layout, position]`, by their names in this module. */
 export const numpyCases = `
-import base64, itertools, json, pickle, random, tempfile
+import base64, itertools, json, os, pickle, random, tempfile
 import cloudpickle
 import numpy as np
 
@@ -57,6 +57,16 @@ LAYOUTS = {
     "subclass": lambda a: a.swapaxes(0, 1).view(Plain),
 }
 OPAQUE_LAYOUTS = {"masked": lambda a: np.ma.array(a, mask=np.arange(24) % 2), "unit": with_unit}
+# Of arrays that are large enough for Python to write them itself, if they need no converting.
+LARGE_LAYOUTS = {
+    "large C": lambda a: a,
+    "large rows": lambda a: a[1:],
+    "large flat": lambda a: a.ravel(),
+    "large read-only": lambda a: np.frombuffer(a.tobytes(), a.dtype).reshape(a.shape),
+    "large F": np.asfortranarray,
+    "large rolled": lambda a: a.transpose(1, 2, 0),
+    "large strided": lambda a: a[:, :, 1:],
+}
 SUBCLASSES = ["matrix", "memmap", "subclass"]
 
 # Dask serializes a collection item by item if its first one is an array, and else pickles it whole.
@@ -81,7 +91,11 @@ def array_of(case):
         flat = np.where(np.isnan(flat), 1, flat)
     else:
         flat = np.array([chance.randint(0, 1) for _ in range(24)])
-    return {**LAYOUTS, **OPAQUE_LAYOUTS}[layout](np.array(flat).astype(dtype).reshape(2, 3, 4))
+    array = np.array(flat).astype(dtype).reshape(2, 3, 4)
+    if layout in LARGE_LAYOUTS:
+        large = np.tile(array, (5, 8, 1 + 96 // dtype.itemsize)).astype(dtype)
+        return LARGE_LAYOUTS[layout](large)
+    return {**LAYOUTS, **OPAQUE_LAYOUTS}[layout](array)
 
 def returned(case):
     return POSITIONS[case[3]][0](array_of(case))
@@ -127,6 +141,25 @@ def sample(seed):
     cases += [[dtype, "<", "swapped", any_of(POSITIONS)] for dtype in OPAQUE_DTYPES]
     cases += [["f8", "<", *rest] for rest in itertools.product(OPAQUE_LAYOUTS, POSITIONS)]
     return json.dumps([described(case) for case in cases])
+
+def large_sample(seed):
+    """Every dtype in every layout, and the plainest one in every position; the rest by chance."""
+    chance = random.Random(seed)
+    any_of = lambda names: chance.choice(list(names))
+    cases = [[dtype, any_of("<<>"), layout, any_of(POSITIONS)] for dtype in DTYPES for layout in LARGE_LAYOUTS]
+    cases += [["f8", "<", "large C", position] for position in POSITIONS]
+    return json.dumps([described(case) for case in cases])
+
+pwrite = os.pwrite
+
+def returned_and_watched(case, folder):
+    """Leaves a file named by the call if this process writes the array."""
+    def watched(fd, data, at):
+        if len(data) > 10_000:
+            os.makedirs(os.path.join(folder, os.environ["ACME_TASK_ID"]), exist_ok=True)
+        return pwrite(fd, data, at)
+    os.pwrite = watched
+    return returned(case)
 
 def received(array):
     return json.dumps(contents(array))

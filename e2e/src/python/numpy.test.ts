@@ -1,6 +1,6 @@
 // A differential test against real NumPy, 1.x and the newest: whatever its dtype, byte order, layout and
 // place in the returned value, an array has here the values that it has there, or stays an opaque pickle.
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import {
@@ -71,7 +71,7 @@ async function start(context: SkippableContext, name: string, numpy: string) {
     await cluster.close();
     rmSync(folder, { recursive: true, force: true });
   };
-  return { client, folder, call, json, cases, map, [Symbol.asyncDispose]: close };
+  return { client, executable, folder, call, json, cases, map, [Symbol.asyncDispose]: close };
 }
 
 describe.each([
@@ -111,9 +111,8 @@ describe.each([
     }
   });
 
-  it("keeps its values in the files of a map", async (context) => {
-    const { client, cases, map, folder, call, json } = await site.for(context);
-    const paths = await map.compute({ client, outputDir: join(folder, "all"), progress: false });
+  async function checkFiles(context: SkippableContext, cases: Case[], paths: readonly string[]) {
+    const { call, json } = await site.for(context);
     const check = async (one: Case, i: number) => {
       const path = paths[i] as string;
       const [step = 0] = one.path;
@@ -126,6 +125,28 @@ describe.each([
       }
     };
     await Promise.all(cases.map(check));
+  }
+
+  it("keeps its values in the files of a map", async (context) => {
+    const { client, cases, map, folder } = await site.for(context);
+    const paths = await map.compute({ client, outputDir: join(folder, "all"), progress: false });
+    await checkFiles(context, cases, paths);
+  });
+
+  it("keeps its values if it is large, where Python writes what needs no converting", async (context) => {
+    const { client, executable, folder, json } = await site.for(context);
+    const cases = await json<Case[]>("large_sample", seed);
+    const marks = join(folder, "written");
+    const inputs = each(cases.map((one) => one.case));
+    const map = new ParallelMap(named("returned_and_watched"), inputs, marks);
+    const options = { client, python: executable, outputDir: join(folder, "large") };
+    await checkFiles(context, cases, await map.compute({ ...options, progress: false }));
+    for (const [i, one] of cases.entries()) {
+      const [dtype = "", order, layout = ""] = one.case;
+      const isLittle = order === "<" || /^.1$/.test(dtype);
+      const isPlain = /^[iufc]/.test(dtype) && isLittle && !/F|rolled|strided/.test(layout);
+      expect(existsSync(join(marks, `${i}`)), `${one.case}`).toBe(isPlain);
+    }
   });
 
   it("gives a scalar without a form in JavaScript as a handle", async (context) => {

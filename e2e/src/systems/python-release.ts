@@ -14,6 +14,7 @@ const files = [
   "typed-values",
   "earlier-floats",
   "exact-values",
+  "held-arrays",
 ];
 
 export async function testFunctionsOn(release: string): Promise<void> {

@@ -2,6 +2,7 @@
 // run, so that next to nothing is loaded here; who makes calls publishes the answer.
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import type { HeldArrays } from "@acme/python";
 import type { CallUsage, FileStamp, PythonEnvironment } from "@acme/runs";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
@@ -42,6 +43,12 @@ export interface ProgramContext extends TaskContext {
   usage?: CallUsage | undefined;
   /** Undefined where nobody asks what the call does with files. */
   files?: CallFiles | undefined;
+  /**
+   * Present where a Python process may keep the large arrays of the result, to write them itself.
+   *
+   * @param done - is called once the result is stored or dropped
+   */
+  holdArrays?: ((arrays: HeldArrays, done: () => void) => void) | undefined;
   /** A call whose time is over waits for this. */
   stopsWith?(programEnded: Promise<unknown>): void;
 }

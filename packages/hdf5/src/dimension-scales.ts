@@ -86,7 +86,7 @@ export class DimensionScales implements ScaleAddresses {
     const [name = ""] = [...this.#scales].find(([, scale]) => scale === node) ?? [];
     const elements = elementBlocks(array, context.heap);
     const bytes = totalBytes(elements);
-    const address = bytes === 0 ? UNDEFINED : context.body.appendAll(elements);
+    const address = bytes === 0 ? UNDEFINED : context.body.appendElements(elements);
     const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(address).u64(bytes);
     const uses = this.#uses.get(name) ?? 0;
     const header = new ObjectHeader()

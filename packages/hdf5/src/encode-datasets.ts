@@ -41,7 +41,7 @@ export function encodeDataset(node: DatasetNode, context: FileContext): number {
     addChunk(header, node, elements[0]!, context);
   } else {
     header.addConstant(MessageType.fillValue, encodeFill(fill, Allocate.late));
-    const address = bytes === 0 ? undefined : context.body.appendAll(elements);
+    const address = bytes === 0 ? undefined : context.body.appendElements(elements, node.copiedTo);
     const isNumbers = isNumericDtype(array.dtype);
     context.places?.values.push({ address: address ?? 0, bytes, isNumbers, header: undefined });
     const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS);
@@ -134,7 +134,7 @@ export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileCo
     .addConstant(MessageType.datatype, datatype)
     .addConstant(MessageType.fillValue, encodeFill(fill, Allocate.late));
   const part = { length: bytes, blocks: node.blocks };
-  const address = bytes === 0 ? UNDEFINED : context.body.appendLater(part);
+  const address = bytes === 0 ? UNDEFINED : context.body.appendElements([part]);
   const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(address).u64(bytes);
   header.add(MessageType.layout, layout.finish());
   addAttributes(header, node.attributes, context.heap);

@@ -1,7 +1,7 @@
 // The list of byte blocks a file is made of, and the address of each. Large blocks are kept by
 // reference, so an array is never copied on its way to the disk.
 import { ByteWriter } from "./bytes.js";
-import { COALESCE_BELOW_BYTES } from "./limits.js";
+import { COALESCE_BELOW_BYTES, SHARED_BLOCK_BYTES, SHARED_MIN_BYTES } from "./limits.js";
 import type { StreamedDatasetOptions } from "./tree.js";
 
 const ALIGNMENT = 8;
@@ -53,23 +53,38 @@ export class FileBody {
     return { address, copy: all.subarray(all.length - bytes.length) };
   }
 
-  /** Adds blocks that lie one after another (all but the last are a multiple of 8 bytes). */
-  appendAll(blocks: readonly Uint8Array[]): number {
-    const [address] = blocks.map((block) => this.append(block));
-    return address!;
+  /**
+   * Adds the elements of an array. All parts of a large one are kept by reference, also a short last
+   * one: another process may have its bytes.
+   *
+   * @param copiedTo - as in `DatasetOptions`
+   */
+  appendElements(parts: readonly Part[], copiedTo = 0): number {
+    const first = parts[0] as Part;
+    if (first.length < SHARED_MIN_BYTES) {
+      return first instanceof Uint8Array ? this.append(first) : this.#appendLater(first);
+    }
+    this.#padTo(SHARED_BLOCK_BYTES, copiedTo % SHARED_BLOCK_BYTES);
+    const address = this.#end;
+    for (const part of parts) this.#push(part);
+    return address;
   }
 
   /** Adds a block by reference: it may still be filled in until the file is written. */
   appendShared(bytes: Uint8Array): number {
-    return this.appendLater(bytes);
+    return this.#appendLater(bytes);
   }
 
-  appendLater(part: Part): number {
+  #appendLater(part: Part): number {
     const address = this.align();
+    this.#push(part);
+    return address;
+  }
+
+  #push(part: Part): void {
     this.#flush();
     this.#parts.push(part);
     this.#end += part.length;
-    return address;
   }
 
   finish(): Part[] {
@@ -79,10 +94,15 @@ export class FileBody {
 
   /** Where the next block begins. */
   align(): number {
-    const padding = (ALIGNMENT - (this.#end % ALIGNMENT)) % ALIGNMENT;
+    this.#padTo(ALIGNMENT, 0);
+    return this.#end;
+  }
+
+  /** Up to the next address that is so many bytes past a multiple of the unit. */
+  #padTo(unit: number, past: number): void {
+    const padding = (unit + past - (this.#end % unit)) % unit;
     this.#pending.zeros(padding);
     this.#end += padding;
-    return this.#end;
   }
 
   #flush(): void {

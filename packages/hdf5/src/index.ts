@@ -41,6 +41,7 @@ export { isStorableText } from "./elements.js";
 export { missingElement } from "./encode-datasets.js";
 export { encodeFile, FileDraft, Stencil } from "./encode-file.js";
 export { type ErrorFields, Hdf5Error, type Hdf5ErrorCode } from "./errors.js";
+export { type FileRange, readInto } from "./file-range.js";
 export {
   type DatasetSummary,
   type EmbeddedFile,
@@ -50,7 +51,7 @@ export {
   inspectFile,
   isCompleteFile,
 } from "./inspect-file.js";
-export { RANK_MAX, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
+export { RANK_MAX, SHARED_MIN_BYTES, VIRTUAL_SOURCES_SAFE_MAX } from "./limits.js";
 export {
   type ArrayInput,
   type AsArrayOptions,
@@ -68,7 +69,7 @@ export {
   syncFolder,
   writeFile,
 } from "./publish-file.js";
-export { arrayOfBytes, copyDataset, readDataset, readInto } from "./read-dataset.js";
+export { arrayOfBytes, copyDataset, readDataset } from "./read-dataset.js";
 export { isTemporaryName } from "./temporary-files.js";
 export {
   type Attributes,
@@ -102,3 +103,4 @@ export {
   type WrittenGroupNode,
 } from "./tree.js";
 export { writeError } from "./write-errors.js";
+export type { PartHolder } from "./write-with-holder.js";

@@ -46,6 +46,12 @@ export const STREAM_BUFFER_BYTES = 2 ** 22;
 /** A large file is flushed in the background after so many bytes, so the disk works while more is written. */
 export const FLUSH_AHEAD_BYTES = 2 ** 24;
 
+/** The usual block of XFS and Btrfs. Two files can share data that lie at the same offset within one. */
+export const SHARED_BLOCK_BYTES = 4096;
+
+/** From this size on an array is aligned to such blocks, at under 2 % more space, and copied by the kernel. */
+export const SHARED_MIN_BYTES = 2 ** 18;
+
 /** Node 20 cannot view more than 4 GiB as bytes, so larger arrays become several blocks. */
 export const BLOCK_MAX_BYTES = 2 ** 30;
 

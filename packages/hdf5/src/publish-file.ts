@@ -1,5 +1,6 @@
 // Durable publication: a file appears under its name whole and on the disk, or not at all.
 // It decides who wins when two publish the same name. What is inside the file is not its business.
+import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
@@ -22,6 +23,7 @@ import {
   type Written,
   writeParts,
 } from "./write-parts.js";
+import { type PartHolder, writeWithHolder } from "./write-with-holder.js";
 
 export interface PublishOptions {
   /** Distinguishes the temporary files of attempts at one result, e.g. a run counter. Default 0. */
@@ -226,15 +228,23 @@ export class PublishBatch {
     return this.addBytes(path, encodeParts(root));
   }
 
-  /** The same for bytes of any kind. @throws Hdf5Error */
-  async addBytes(path: string, parts: readonly Part[]): Promise<void> {
+  /**
+   * The same for bytes of any kind.
+   *
+   * @param holder - another process, which writes the parts that it has
+   * @throws Hdf5Error
+   */
+  async addBytes(path: string, parts: readonly Part[], holder?: PartHolder): Promise<void> {
+    // The holder of a failed attempt may still live, and must not find a later file by its name.
+    const attempt = holder ? `${this.#attempt}-${randomBytes(4).toString("hex")}` : this.#attempt;
     try {
-      const temporary = openTemporary(path, this.#attempt, blockingCalls) as Waiting["temporary"];
+      const temporary = openTemporary(path, attempt, blockingCalls) as Waiting["temporary"];
       try {
         const { handle } = temporary;
-        const written = isOneBlock(parts)
-          ? handle.writeWhole(parts[0])
-          : await writeParts(handle, parts);
+        let written: Written;
+        if (holder !== undefined) written = await writeWithHolder(temporary, parts, holder);
+        else if (isOneBlock(parts)) written = handle.writeWhole(parts[0]);
+        else written = await writeParts(handle, parts);
         this.#waiting.push({ path, temporary, written });
         this.#bytes += written.bytes;
       } catch (error) {

@@ -1,37 +1,12 @@
 // The elements of a dataset that inspect-file.ts has found: as an array in memory, or as a member of
 // another file, copied while that is written.
-import { closeSync, openSync, readSync } from "node:fs";
 import { type Dtype, isNumericDtype, itemBytes, type NDArray, numericInfo } from "./dtype.js";
-import { Hdf5Error } from "./errors.js";
+import { readInto } from "./file-range.js";
 import { type DatasetSummary, readTexts } from "./inspect-file.js";
-import { WRITE_CALL_MAX_BYTES } from "./limits.js";
 import { dataset, type Member, streamedDataset } from "./tree.js";
 
 /** Class of text of variable length, whose elements only refer to a heap. */
 const VARIABLE_LENGTH = 9;
-
-/**
- * Fills a buffer with the bytes of a file from a position on.
- *
- * @throws Hdf5Error `read-failed` if the file ends before; errors of the file system
- * @example
- * await publishFile("f.h5", file());
- * const signature = readInto("f.h5", 0, new Uint8Array(8));
- */
-export function readInto(path: string, start: number, buffer: Uint8Array): Uint8Array {
-  const fd = openSync(path, "r");
-  try {
-    for (let done = 0; done < buffer.length; ) {
-      const wanted = Math.min(buffer.length - done, WRITE_CALL_MAX_BYTES);
-      const got = readSync(fd, buffer, done, wanted, start + done);
-      if (got === 0) throw new Hdf5Error("read-failed", `${path} is shorter than it was`, { path });
-      done += got;
-    }
-    return buffer;
-  } finally {
-    closeSync(fd);
-  }
-}
 
 /**
  * The array that elements stand for, as they lie in a file. Numbers are not copied.
@@ -103,10 +78,5 @@ export async function copyDataset(
     return dataset((await readDataset(path, summary)) as NDArray);
   }
   const { at = 0, bytes } = contiguous;
-  function* blocks(buffer: Uint8Array): Generator<Uint8Array> {
-    for (let done = 0; done < bytes; done += buffer.length) {
-      yield readInto(path, at + done, buffer.subarray(0, bytes - done));
-    }
-  }
-  return streamedDataset({ shape, dtype: datatype, blocks });
+  return streamedDataset({ shape, dtype: datatype, blocks: () => [{ path, at, length: bytes }] });
 }

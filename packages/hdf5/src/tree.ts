@@ -1,6 +1,7 @@
 // The declarative description of a file: plain nodes made by small constructors.
 // It knows what may be in a file, not how it is written.
 import type { NDArray, TypedArray } from "./dtype.js";
+import type { FileRange } from "./file-range.js";
 import { type ArrayInput, asArray } from "./ndarray.js";
 
 /** Attributes by name. Strings become UTF-8 text, numbers float64; use {@link asArray} for more. */
@@ -42,6 +43,7 @@ export interface DatasetNode {
   readonly fill: number | bigint | boolean | undefined;
   readonly dimensions: readonly string[] | undefined;
   readonly isScale: boolean;
+  readonly copiedTo: number;
 }
 
 export interface RepeatedDatasetNode {
@@ -57,9 +59,12 @@ export interface StreamedDatasetOptions {
   readonly dtype: string | Uint8Array;
   /**
    * Makes the elements in C order, little-endian, in pieces of any size; asked for once. A piece is
-   * written before the next is asked for, so all of them can be made in `buffer`.
+   * written before the next is asked for, so all of them can be made in `buffer`. A piece may also
+   * be a range of another file, which the kernel copies if it can.
    */
-  readonly blocks: (buffer: Uint8Array) => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly blocks: (
+    buffer: Uint8Array,
+  ) => AsyncIterable<Uint8Array | FileRange> | Iterable<Uint8Array | FileRange>;
   readonly attributes?: Attributes;
   /** As in {@link DatasetOptions}. */
   readonly dimensions?: readonly string[] | undefined;
@@ -133,6 +138,11 @@ export interface DatasetOptions {
   readonly dimensions?: readonly string[] | undefined;
   /** It is the scale of a dimension, which other datasets name; for vectors in the root. */
   readonly isScale?: boolean;
+  /**
+   * Byte offset of these elements in a larger dataset into which they will be copied. A large array is
+   * placed so that the two files can share its blocks. Default 0.
+   */
+  readonly copiedTo?: number;
 }
 
 export interface VirtualDatasetOptions {
@@ -224,6 +234,7 @@ export function dataset(value: ArrayInput | NDArray, options: DatasetOptions = {
     fill: options.fill,
     dimensions: options.dimensions,
     isScale: options.isScale ?? false,
+    copiedTo: options.copiedTo ?? 0,
   };
 }
 

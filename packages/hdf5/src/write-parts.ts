@@ -3,6 +3,7 @@
 import {
   closeSync,
   fdatasync,
+  fstatSync,
   fsyncSync,
   linkSync,
   openSync,
@@ -14,9 +15,12 @@ import {
 } from "node:fs";
 import { link, open, rename, stat, unlink } from "node:fs/promises";
 import { crc32 } from "node:zlib";
+import { copyInKernel } from "@acme/runtime";
 import type { Part } from "./file-body.js";
+import { type CopyFrom, copyRange, type FileRange, readInto } from "./file-range.js";
 import {
   FLUSH_AHEAD_BYTES,
+  SHARED_MIN_BYTES,
   STREAM_BUFFER_BYTES,
   WRITE_CALL_MAX_BYTES,
   WRITE_PIECES_MAX,
@@ -30,10 +34,10 @@ export interface Written {
 /**
  * Writes all parts at the end of what `handle` wrote before.
  *
- * @param checksums - false: `crc32` is 0
+ * @param checksums - false: `crc32` is 0, and ranges of other files need not pass through this process
  */
 export async function writeParts(
-  handle: Pick<OpenFile, "writev">,
+  handle: Pick<OpenFile, "writev" | "copyFrom">,
   parts: readonly Part[],
   checksums = true,
 ): Promise<Written> {
@@ -49,13 +53,24 @@ export async function writeParts(
       await writeBatch(handle, batch);
     }
   };
+  const copy = async (range: FileRange, through: Uint8Array) => {
+    const { path, at, length } = range;
+    const copyFrom = checksums || length < SHARED_MIN_BYTES ? undefined : handle.copyFrom;
+    const copied = copyFrom === undefined ? 0 : await copyRange(range, copyFrom);
+    bytes += copied;
+    for (let done = copied; done < length; done += through.length) {
+      await write([readInto(path, at + done, through.subarray(0, length - done))]);
+    }
+  };
   let from = 0;
   for (const [at, part] of parts.entries()) {
     if (part instanceof Uint8Array) continue;
     await write(parts.slice(from, at) as Uint8Array[]);
     const end = bytes + part.length;
     buffer ??= new Uint8Array(STREAM_BUFFER_BYTES);
-    for await (const block of part.blocks(buffer)) await write([block]);
+    for await (const block of part.blocks(buffer)) {
+      await ("path" in block ? copy(block, buffer) : write([block]));
+    }
     if (bytes !== end)
       throw new Error(`${bytes - end + part.length} bytes came, not ${part.length}`);
     from = at + 1;
@@ -78,15 +93,23 @@ export function flushingAhead(handle: OpenFile): OpenFile {
       failure ??= { error };
     }
   };
+  const wrote = (bytes: number) => {
+    unflushed += bytes;
+    if (unflushed < FLUSH_AHEAD_BYTES) return;
+    flushing ??= flush().finally(() => {
+      flushing = undefined;
+    });
+  };
   return {
     async writev(pieces) {
       const written = await handle.writev(pieces);
-      unflushed += written.bytesWritten;
-      if (unflushed < FLUSH_AHEAD_BYTES) return written;
-      flushing ??= flush().finally(() => {
-        flushing = undefined;
-      });
+      wrote(written.bytesWritten);
       return written;
+    },
+    async copyFrom(range) {
+      const copied = (await handle.copyFrom?.(range)) ?? 0;
+      wrote(copied);
+      return copied;
     },
     async sync() {
       await flushing;
@@ -175,6 +198,7 @@ interface FileId {
 
 export interface OpenFile {
   writev(pieces: readonly Uint8Array[]): Maybe<{ readonly bytesWritten: number }>;
+  readonly copyFrom?: CopyFrom;
   sync(): Maybe<void>;
   close(): Maybe<void>;
 }
@@ -183,6 +207,9 @@ export interface OpenFile {
 export interface FlushedFile extends OpenFile {
   /** Writes what one call of the system can take. */
   writeWhole(bytes: Uint8Array): Written;
+  /** Writes from a position on, and leaves the position of the file itself. */
+  from(position: number): Pick<OpenFile, "writev">;
+  size(): number;
   /** Several at once wait for one and the same transaction of a journaling file system. */
   syncBeside(done: (error: Error | null) => void): void;
   close(): void;
@@ -196,7 +223,13 @@ export interface FileCalls<F extends OpenFile = OpenFile> {
   stat(path: string): Maybe<FileId>;
 }
 
-export const backgroundCalls: FileCalls = { open, link, rename, unlink, stat };
+async function openInBackground(path: string, flags: "wx" | "r"): Promise<OpenFile> {
+  const handle = await open(path, flags);
+  const copyFrom: CopyFrom = (range) => copyInKernel(range, handle.fd);
+  return Object.assign(handle, { copyFrom });
+}
+
+export const backgroundCalls: FileCalls = { open: openInBackground, link, rename, unlink, stat };
 
 export const blockingCalls: FileCalls<FlushedFile> = {
   open: (path, flags) => {
@@ -208,6 +241,8 @@ export const blockingCalls: FileCalls<FlushedFile> = {
         writeFileSync(fd, bytes);
         return { bytes: bytes.length, crc32: crc32(bytes) };
       },
+      from: (position) => writerFrom(fd, position),
+      size: () => fstatSync(fd).size,
       syncBeside: (done) => fdatasync(fd, done),
       close: () => closeSync(fd),
     };
@@ -217,3 +252,14 @@ export const blockingCalls: FileCalls<FlushedFile> = {
   unlink: unlinkSync,
   stat: statSync,
 };
+
+function writerFrom(fd: number, start: number): Pick<OpenFile, "writev"> {
+  let position = start;
+  return {
+    writev(pieces) {
+      const bytesWritten = writevSync(fd, pieces, position);
+      position += bytesWritten;
+      return { bytesWritten };
+    },
+  };
+}

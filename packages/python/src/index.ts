@@ -54,6 +54,7 @@ export {
   type FunctionProcessOptions,
   type FunctionPython,
 } from "./processes/function-process.js";
+export type { HeldArrays } from "./processes/held-arrays.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {
   type PythonCallRules,

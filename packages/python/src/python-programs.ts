@@ -19,6 +19,7 @@ export type PythonTextName =
   | "fields"
   | "functions"
   | "guard"
+  | "held"
   | "helper"
   | "hollow"
   | "imports"

@@ -20,8 +20,6 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
-#: Memory from this size on is sent as it is, beside the pickle.
-OUT_OF_BAND_BYTES = 65_536
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
@@ -33,8 +31,9 @@ OWN_FILES = (
 )
 
 
-def serve(wire: Any, *programs: Any) -> None:
+def serve(wire: Any, held: Any, *programs: Any) -> None:
     source, results, fields, modules, pools, draws, endings, places, openers, observe = programs
+    holder = held.Holder(wire)
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
@@ -46,18 +45,19 @@ def serve(wire: Any, *programs: Any) -> None:
     step: Callable[[Sequence[bytes]], Any] = calls.load
     request = wire.receive()
     while request is not None:
-        buffers: list[memoryview] = []
-        head: dict[str, Any] = {"outcome": "done"}
+        sent: list[memoryview] = []
+        kept: list[memoryview] = []
+        head: dict[str, Any] = {"outcome": "done", "buffers": []}
         has_result = False
         try:
-            body = _pickled(step(request), buffers)
+            body, head["buffers"], sent, kept = held.pickled(step(request), calls.holds_arrays)
             has_result = step == calls.call
             step = calls.call
             # Those of a failed call wait for the next result, since only results are compared.
             head["randomStates"] = calls.draws.take() or None
         except BaseException as error:
-            buffers.clear()
-            head["outcome"] = "failed"
+            sent, kept = [], []
+            head.update(outcome="failed", buffers=[])
             body = json.dumps(_described(error, source)).encode()
         flush()
         if os.getpid() != pid:
@@ -69,11 +69,12 @@ def serve(wire: Any, *programs: Any) -> None:
         with ending.between_calls():
             # Before the usage, whose reset would count as something that the call wrote.
             head["files"] = calls.reports and calls.reports.take(has_result)
-            answer_bytes = len(body) + sum(buffer.nbytes for buffer in buffers)
-            head.update(buffers=len(buffers), usage=usage.take(answer_bytes))
+            answer_bytes = len(body) + sum(buffer.nbytes for buffer in sent + kept)
+            head["usage"] = usage.take(answer_bytes)
             wire.answer(json.dumps(head).encode(), body)
-            while buffers:
-                wire.write(buffers.pop(0))
+            while sent:
+                wire.write(sent.pop(0))
+            holder.hand_over(kept)
             request = wire.receive()
             ending.has_begun = request is None
 
@@ -93,6 +94,8 @@ class Calls:
         #: The programs that process pools get too.
         self._shared = shared
         self.reports: Any = None
+        #: Whether the worker lets this process write the large arrays of the current call.
+        self.holds_arrays = False
         self._pools = pools
         self._draws = draws
         self._ending = ending
@@ -124,6 +127,7 @@ class Calls:
 
     def call(self, request: Sequence[bytes]) -> Any:
         head = json.loads(request[0])
+        self.holds_arrays = head["holdsArrays"]
         pieces = iter(request[1:])
         self._pickles = [
             [next(pieces) for _ in range(count)] if count else self._pickles[at]
@@ -149,16 +153,6 @@ def _awaiting_signal(ending: Any) -> Iterator[None]:
     yield
     if ending.has_users_handler or resource.getrusage(resource.RUSAGE_CHILDREN) != children:
         time.sleep(min((time.perf_counter() - start) * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
-
-
-def _pickled(value: Any, buffers: list[memoryview]) -> bytes:
-    def stays_inside(buffer: pickle.PickleBuffer) -> bool:
-        memory = buffer.raw()
-        if memory.nbytes >= OUT_OF_BAND_BYTES:
-            buffers.append(memory)
-        return memory.nbytes < OUT_OF_BAND_BYTES
-
-    return pickle.dumps(value, protocol=5, buffer_callback=stays_inside)
 
 
 def _described(error: BaseException, source: Any, depth: int = 0) -> dict[str, Any]:

@@ -5,6 +5,7 @@ export { type FileStamp, hasSameSizeAndTime, isUntouched } from "./core/file-ver
 export type { FileRead, FilesLine, ObservedLine } from "./core/observed-lines.js";
 export { ResultValueError, systemCodeOf } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
+export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";
 export {
   describeResult,

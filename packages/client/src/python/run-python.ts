@@ -2,7 +2,13 @@
 // it works on, and stops it as it stops a program. Sent by reference: workers import this module.
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
-import { CallProcess, KeywordArguments, PythonException, type ServedFunction } from "@acme/python";
+import {
+  CallProcess,
+  type HeldArrays,
+  KeywordArguments,
+  PythonException,
+  type ServedFunction,
+} from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
 import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
@@ -51,7 +57,9 @@ export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<Pyth
       ACME_OUTPUT_DIR: outputDir,
     };
     const keywords = { ...spec.keywords, ...own };
-    return [...((await process.call({ args, keywords, environment })) as PythonResult), ""];
+    const holdsArrays = context.holdArrays !== undefined;
+    const result = await process.call({ args, keywords, environment, holdsArrays });
+    return [...(result as PythonResult), ""];
   });
 }
 
@@ -144,6 +152,7 @@ class SlotProcess implements ObservedProcess {
       onAbort(signal, () => void this.#group?.stop()),
       task && onAbort(task.signal, () => task.cleansUp?.(this.#graceMs)),
     ];
+    let held: HeldArrays | undefined;
     try {
       if (!this.#isLoaded) {
         await this.#python.load(this.#spec.served).finally(() => this.#reportFiles(true));
@@ -152,16 +161,28 @@ class SlotProcess implements ObservedProcess {
         await this.#meter.stop(this.#python.usage);
       }
       this.#meter.start();
-      return await use(this, context);
+      const value = await use(this, context);
+      held = this.#python.held;
+      return value;
     } finally {
       const { usage, randomStates } = this.#python;
       context.usage = { ...(await this.#meter.stop(usage)), ...(randomStates && { randomStates }) };
-      for (const stopListening of listening) stopListening?.();
-      if (!this.#isLoaded || this.#python.hasEnded || signal.aborted) await this.#end();
-      else if (this.#isSpent) this.#retire();
-      else this.#rest();
+      const finish = () => {
+        for (const stopListening of listening) stopListening?.();
+        return this.#afterUse(signal);
+      };
+      // It has yet to write the arrays, so it must neither end nor make another call.
+      if (held !== undefined && !signal.aborted) context.holdArrays?.(held, () => void finish());
+      else await finish();
       signal.throwIfAborted();
     }
+  }
+
+  async #afterUse(signal: AbortSignal): Promise<void> {
+    this.#python.release();
+    if (!this.#isLoaded || this.#python.hasEnded || signal.aborted) await this.#end();
+    else if (this.#isSpent) this.#retire();
+    else this.#rest();
   }
 
   /** Makes one call, during `use`, and decides whether the process makes another. */

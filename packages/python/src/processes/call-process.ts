@@ -14,6 +14,7 @@ import {
 import { type ExceptionFacts, PythonException } from "../values/exceptions.js";
 import { readPython } from "../values/read-value.js";
 import { valueWriting } from "../values/write-value.js";
+import { HeldArrays, type HoldingProcess } from "./held-arrays.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
 /** The package around a Python file. */
@@ -75,6 +76,8 @@ interface Call {
   readonly keywords: Readonly<Record<string, unknown>>;
   /** Variables that are set for it. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Large arrays of the result may stay in Python; see {@link CallProcess.held}. */
+  readonly holdsArrays?: boolean | undefined;
 }
 
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
@@ -94,6 +97,10 @@ export class CallProcess {
   randomStates: Readonly<Record<string, string>> | undefined;
   /** With the last answer; undefined if the last request got none. */
   files: ProcessFiles | undefined;
+  /** The arrays of the last result that have stayed in Python; undefined: none. */
+  held: HeldArrays | undefined;
+  /** For the answers that come next. */
+  #memory: Uint8Array[] = [];
   /** Since the last request. */
   #printedBytes = 0;
   /** The arguments of the call before, which Python still has. */
@@ -110,13 +117,14 @@ export class CallProcess {
         onOutput(bytes);
       },
       programs: [
-        ...(["serve", "source", "results", "fields", "modules", "pools", "draws"] as const),
+        ...(["serve", "held", "source", "results", "fields", "modules", "pools", "draws"] as const),
         ...(["ending", "places", "openers", "observe"] as const),
       ],
       onAnswer: (answer) => {
         this.#answers.push(answer);
         this.#wake();
       },
+      memoryFor: () => this.#memory.shift(),
       onEnd: (why) => {
         this.#end ??= why;
         this.#wake();
@@ -139,7 +147,7 @@ export class CallProcess {
   }
 
   /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
-  call({ args, keywords, environment }: Call): Promise<unknown> {
+  call({ args, keywords, environment, holdsArrays = false }: Call): Promise<unknown> {
     this.files = undefined;
     const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...named.map(([, value]) => value)];
@@ -151,8 +159,14 @@ export class CallProcess {
     });
     this.#sent = values;
     const pieces = pickles.map(({ length }) => length);
-    const head = { pieces, keywords: named.map(([name]) => name), environment };
+    const head = { pieces, keywords: named.map(([name]) => name), environment, holdsArrays };
     return this.#ask([json(head), ...pickles.flat()]);
+  }
+
+  /** Lets it free the arrays that it holds, which it must before another call. */
+  release(): void {
+    this.held?.release();
+    this.held = undefined;
   }
 
   /** Lets it end by itself. */
@@ -164,22 +178,46 @@ export class CallProcess {
     this.#child.kill();
   }
 
-  async #ask(request: readonly Uint8Array[]): Promise<unknown> {
-    this.#child.keepAlive(true);
+  #ask(request: readonly Uint8Array[]): Promise<unknown> {
     this.#printedBytes = 0;
-    try {
-      this.#child.write(request);
+    return this.#exchange(request, async () => {
       const [head, body] = splitPieces(await this.#next());
       const { outcome, buffers, usage, randomStates, files } = parsed(head);
       this.usage = usage;
       this.randomStates = randomStates ?? undefined;
       const frames = [body as Uint8Array];
-      while (frames.length <= buffers) frames.push(await this.#next());
+      const held: Uint8Array[] = [];
+      for (const heldBytes of buffers as readonly (number | null)[]) {
+        // Not filled with zeros, which could make the system provide its pages.
+        const frame = heldBytes === null ? await this.#next() : Buffer.allocUnsafeSlow(heldBytes);
+        if (heldBytes !== null) held.push(frame);
+        frames.push(frame);
+      }
+      if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
       // What it printed before it answered comes through another pipe, in the same turn at the latest.
       await nextTurn();
       if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#printedBytes };
       if (outcome === "failed") throw exceptionOf(parsed(body));
       return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
+    });
+  }
+
+  readonly #holding: HoldingProcess = {
+    ask: (request) =>
+      this.#exchange([json(request)], async () => parsed(splitPieces(await this.#next())[0])),
+    askInto: (request, memory) =>
+      this.#exchange([json(request)], async () => {
+        this.#memory = [...memory];
+        for (const _ of memory) await this.#next();
+      }),
+    tell: (request) => this.#child.write([json(request)]),
+  };
+
+  async #exchange<T>(request: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
+    this.#child.keepAlive(true);
+    try {
+      this.#child.write(request);
+      return await read();
     } finally {
       this.#child.keepAlive(false);
     }

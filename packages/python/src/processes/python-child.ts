@@ -17,6 +17,8 @@ interface ChildOptions {
   /** It leads a process group of its own, in this folder. */
   readonly group?: { readonly cwd: string } | undefined;
   readonly onAnswer: (answer: Uint8Array) => void;
+  /** Memory for the answer that begins, if that is not to be new. */
+  readonly memoryFor?: (() => Uint8Array | undefined) | undefined;
   /** It cannot be started, has ended, or says what makes no sense; maybe more than once. */
   readonly onEnd: (why: string) => void;
   /** What it writes to standard error; without this it is shown where the scheduler was started. */
@@ -29,13 +31,14 @@ type Child = ChildProcessByStdio<Writable, Readable, Readable | null>;
 export class PythonChild {
   readonly #child: Child;
 
-  constructor({ executable, programs, env, group, onAnswer, onEnd, onSaid }: ChildOptions) {
+  constructor(options: ChildOptions) {
+    const { executable, programs, env, group, onAnswer, memoryFor, onEnd, onSaid } = options;
     const args = ["-c", pythonText("wire"), ...programs.map(pythonTextPath)];
     const errors = onSaid === undefined ? "inherit" : "pipe";
     const place = group && { ...group, detached: true };
     const stdio = ["pipe", "pipe", errors] as const;
     this.#child = spawn(executable, args, { ...place, stdio: [...stdio], env }) as Child;
-    const reader = new AnswerReader(onAnswer);
+    const reader = new AnswerReader(onAnswer, memoryFor);
     this.#child.stdout.on("data", (bytes: Buffer) => {
       try {
         reader.push(bytes);
@@ -89,12 +92,14 @@ export class PythonChild {
 /** Cuts what a process writes into answers; copies each once into memory of its own. */
 export class AnswerReader {
   readonly #onAnswer: (answer: Uint8Array) => void;
+  readonly #memoryFor: ChildOptions["memoryFor"];
   readonly #head = Buffer.alloc(8);
   #headBytes = 0;
   #answer: Uint8Array | undefined;
   #filled = 0;
 
-  constructor(onAnswer: (answer: Uint8Array) => void) {
+  constructor(onAnswer: (answer: Uint8Array) => void, memoryFor?: ChildOptions["memoryFor"]) {
+    this.#memoryFor = memoryFor;
     this.#onAnswer = onAnswer;
   }
 
@@ -113,12 +118,13 @@ export class AnswerReader {
     this.#headBytes += taken;
     if (this.#headBytes < 8) return taken;
     const size = Number(this.#head.readBigUInt64LE());
-    if (size > pythonLimits.answerBytes) {
+    const memory = this.#memoryFor?.();
+    if (size > pythonLimits.answerBytes || (memory !== undefined && memory.length !== size)) {
       throw new PythonError("PYTHON_FAILED", `an answer claims to have ${size} bytes`);
     }
     this.#headBytes = 0;
     this.#filled = 0;
-    this.#answer = new Uint8Array(size);
+    this.#answer = memory ?? new Uint8Array(size);
     if (size === 0) this.#finish(this.#answer);
     return taken;
   }

@@ -18,20 +18,23 @@ import {
   Stencil,
   type TypedArray,
 } from "@acme/hdf5";
+import { isAcmeError } from "@acme/protocol";
 import { runningTask } from "@acme/runtime/task";
 import { encodeValue } from "@acme/serialize";
 import { ResultValueError, systemCodeOf } from "../errors.js";
 import { storageLimits } from "../limits.js";
 import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
+import { type ArrayHolder, HeldParts } from "./held-parts.js";
 import {
   isListOfRows,
   PickledResult,
+  passesOnUnread,
   pythonTupleNames,
   type StorageRules,
   type StoredOutputs,
   storedOutputs,
 } from "./result-values.js";
-import { inFixedWidth, type SmallArray, smallArrays } from "./stacked-arrays.js";
+import { inFixedWidth, offsetInStack, type SmallArray, smallArrays } from "./stacked-arrays.js";
 
 /** How and where the results of a run are stored. */
 export interface StorePlace extends StorageRules {
@@ -91,20 +94,26 @@ interface Unnamed {
 /** What takes the files of results. */
 export interface FileBatch
   extends Pick<PublishBatch, "size" | "bytes" | "publish" | "discard" | "keepName"> {
-  addBytes(path: string, parts: readonly Uint8Array[]): Promise<void>;
+  /** @param holder - only a {@link PublishBatch} gets one */
+  addBytes(path: string, parts: readonly Uint8Array[], holder?: ArrayHolder): Promise<void>;
 }
 
 export class ResultFiles {
+  /** Only a file of its own can be filled in by another process. */
+  readonly takesHeldArrays: boolean;
   readonly #place: StorePlace;
   readonly #batch: FileBatch;
   #waiting: Unnamed[] = [];
   #sinceMs = 0;
   #hasOwn = false;
+  /** Of the result that is being put. */
+  #held: HeldParts | undefined;
   readonly #host = hostname();
 
   constructor(place: StorePlace, batch?: FileBatch) {
     const { fsync } = place.origin;
     this.#place = place;
+    this.takesHeldArrays = batch === undefined;
     this.#batch = batch ?? new PublishBatch({ syncs: fsync, syncsFolders: fsync });
   }
 
@@ -130,8 +139,35 @@ export class ResultFiles {
     return undefined;
   }
 
-  /** @throws ResultShapeError, ResultValueError, Hdf5Error */
-  put(index: number, value: unknown): Promise<void> {
+  /**
+   * One result at a time.
+   *
+   * @param holder - has the elements of the value's large arrays, and writes them unless they need converting
+   * @throws ResultShapeError, ResultValueError, Hdf5Error; PythonCrashError if the holder dies
+   */
+  put(index: number, value: unknown, holder?: ArrayHolder): Promise<void> {
+    return holder === undefined ? this.#put(index, value) : this.#putHeld(index, value, holder);
+  }
+
+  async #putHeld(index: number, value: unknown, holder: ArrayHolder): Promise<void> {
+    const { layout, dtype, kind } = this.#place;
+    const isUnread =
+      kind === "serialized" ||
+      passesOnUnread(value, { index, layout, dtype }, (data) => holder.holds(data));
+    if (isUnread) this.#held = new HeldParts(holder);
+    else await holder.fetch();
+    try {
+      await this.#put(index, value);
+    } catch (error) {
+      // The disk is not at fault, and the map may give the call more memory.
+      const { cause } = error as Error;
+      throw isAcmeError(cause, "PYTHON_CRASHED") ? cause : error;
+    } finally {
+      this.#held = undefined;
+    }
+  }
+
+  #put(index: number, value: unknown): Promise<void> {
     const { layout, dtype, kind, name } = this.#place;
     this.#hasOwn = true;
     if (this.#batch.size === 0) this.#sinceMs = performance.now();
@@ -169,7 +205,7 @@ export class ResultFiles {
     { arrays: given }: StoredOutputs,
     { isRows, apart, names }: OutputFacts & { readonly isRows: boolean },
   ): Promise<void> {
-    const { name, origin } = this.#place;
+    const { name } = this.#place;
     const file = payloadFile(name, index);
     const outputs = given.map((array) => array && inFixedWidth(array));
     const arrays = outputs.filter((array) => array !== undefined);
@@ -181,7 +217,7 @@ export class ResultFiles {
       ...(names.length === 0 ? {} : { names }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
     };
-    const parts = resultParts(origin, index, outputs, { apart, names });
+    const parts = resultParts(this.#place, index, outputs, { apart, names });
     return this.#add({ name: file, contents }, parts);
   }
 
@@ -190,9 +226,10 @@ export class ResultFiles {
   }
 
   #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
+    this.#held?.place(parts, file.partOf === undefined);
     // One that cannot be written is no part of the batch, and the next takes its place.
     this.#waiting[this.#batch.size] = file;
-    return this.#batch.addBytes(this.#place.payload + sep + file.name, parts);
+    return this.#batch.addBytes(this.#place.payload + sep + file.name, parts, this.#held?.holder);
   }
 
   get isDue(): boolean {
@@ -269,18 +306,19 @@ const namesAttribute = "output_names";
  * @throws Hdf5Error for what HDF5 cannot hold
  */
 function resultParts(
-  origin: ResultOrigin,
+  place: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
   facts: OutputFacts,
 ): readonly Uint8Array[] {
+  const { origin } = place;
   const arrays = outputs as readonly NDArray[];
   const isAlike = facts.apart.length === 0 && arrays.every(isFewNumbers);
-  if (!isAlike) return encodeFile(resultTree(origin, index, outputs, facts));
+  if (!isAlike) return encodeFile(resultTree(place, index, outputs, facts));
   const kind = [...arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`), ...facts.names].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
-    pattern = { kind, stencil: new Stencil(resultTree(origin, index, arrays, facts)) };
+    pattern = { kind, stencil: new Stencil(resultTree(place, index, arrays, facts)) };
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
@@ -291,14 +329,16 @@ const isFewNumbers = ({ data }: NDArray): boolean =>
   ArrayBuffer.isView(data) && data.byteLength <= patternArrayBytesMax;
 
 function resultTree(
-  { runId, codeHash }: ResultOrigin,
+  { origin: { runId, codeHash }, layout }: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
   facts: OutputFacts,
 ): GroupNode {
   const members = new Map<string, Member>();
   for (const [k, array] of outputs.entries()) {
-    if (array !== undefined) members.set(`result_${k}`, dataset(array));
+    if (array === undefined) continue;
+    const copiedTo = k === 0 ? offsetInStack(layout, index, array) : 0;
+    members.set(`result_${k}`, dataset(array, { copiedTo }));
   }
   const own = { task_id: BigInt(index), host: hostname(), run_id: runId, code_hash: codeHash };
   return file({ members, attributes: { ...own, ...outputAttributes(facts) } });

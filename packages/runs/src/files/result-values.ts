@@ -8,10 +8,12 @@ import {
   isStorableText,
   type NDArray,
   parseDtype,
+  type TypedArray,
   textWidth,
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { type Wording, worded } from "@acme/runtime/text";
+import { orElse } from "@acme/runtime/values";
 import { ResultShapeError, ResultValueError } from "../errors.js";
 
 const brand = Symbol.for("acme.tuple");
@@ -220,6 +222,40 @@ export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs 
   const dtype = rules.dtype ?? (isOwn ? first.dtype : "float64");
   return { arrays: [converted(first, dtype, index), ...arrays.slice(1)], others };
 }
+
+/**
+ * Whether {@link storedOutputs} passes on some arrays of a value without reading their elements. In doubt
+ * it does not.
+ *
+ * @param isMeant - picks those arrays
+ */
+export function passesOnUnread(
+  value: unknown,
+  { layout, dtype }: ValueRules,
+  isMeant: (data: ArrayBufferView) => boolean,
+): boolean {
+  return outputsOf(value, layout).every((output, k) => {
+    // The rows of a list are copied together.
+    if (Array.isArray(output)) return typeof firstLeaf(output) !== "object";
+    if (typeof output !== "object" || output === null) return true;
+    const isBare = ArrayBuffer.isView(output);
+    // Any other object is serialized, which leaves its large arrays where they are.
+    if (!isBare && !("data" in output && "shape" in output)) return true;
+    const { data, ...layoutFields } = (isBare ? { data: output } : output) as { data: unknown };
+    // A dict of the user's may look like an array, and have others in its fields.
+    if (!ArrayBuffer.isView(data) || !Object.values(layoutFields).flat().every(isPlain))
+      return false;
+    if (!isMeant(data)) return true;
+    if ("strides" in layoutFields || "stride" in layoutFields) return false;
+    const array = orElse(() => asArray(output), undefined);
+    if ((array?.data as TypedArray | undefined)?.byteLength !== data.byteLength) return false;
+    // Booleans are checked for other values than 0 and 1.
+    if (array?.dtype === "bool") return false;
+    return k > 0 || dtype === null || parseDtype(dtype) === array?.dtype;
+  });
+}
+
+const firstLeaf = (value: unknown): unknown => (Array.isArray(value) ? firstLeaf(value[0]) : value);
 
 /**
  * Whether a value is a list of equally long lists of numbers, which many mean as a matrix; by ACME's rules

@@ -97,7 +97,7 @@ test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end",
   const results = [matrix(1, 2, 1), undefined, matrix(2, 2, 3), matrix(3, 2, 0), matrix(4, 2, 2)];
   const sources = results.map((outputs) => outputs && elementsOf(outputs[0]!));
   const blocks = stackedElements(layout, sources).blocks(new Uint8Array(bytes));
-  const all = Buffer.concat(Array.from(blocks, (block) => Buffer.from(block)));
+  const all = Buffer.concat(Array.from(blocks, (block) => Buffer.from(block as Uint8Array)));
   expect([...new Float64Array(new Uint8Array(all).buffer)]).toEqual([
     ...[10, nan, nan, 11, nan, nan],
     ...[nan, nan, nan, nan, nan, nan],
@@ -105,4 +105,23 @@ test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end",
     ...[nan, nan, nan, nan, nan, nan],
     ...[40, 41, nan, 42, 43, nan],
   ]);
+});
+
+test("large results in files are named as ranges, unless they are padded", () => {
+  const length = 2 ** 18;
+  const inMemory = (count: number) =>
+    elementsOf({ data: new Uint8Array(count).fill(7), shape: [count], dtype: "uint8" });
+  const inFile = (count: number) => ({ ...inMemory(count), file: { path: "f.h5", at: 40 } });
+  const layout = { slot: [Number.POSITIVE_INFINITY], stackAt: 0, dtype: null };
+  const { blocks } = stackedElements(layout, [
+    undefined,
+    inFile(length),
+    inFile(3),
+    inFile(length),
+  ]);
+  const pieces = Array.from(blocks(new Uint8Array(4 * length)), (block) =>
+    "path" in block ? block : [block.length, block.reduce((sum, byte) => sum + byte, 0)],
+  );
+  const range = { path: "f.h5", at: 40, length };
+  expect(pieces).toEqual([[length, 0], range, [length, 21], range, [0, 0]]);
 });

@@ -5,10 +5,12 @@ import {
   arrayOfBytes,
   convert,
   type Dtype,
+  type FileRange,
   missingElement,
   type NDArray,
   parseDtype,
   readInto,
+  SHARED_MIN_BYTES,
   type TypedArray,
   textWidth,
 } from "@acme/hdf5";
@@ -41,7 +43,8 @@ export function stackValues(
   const bytes = new Uint8Array(stream.length);
   let at = 0;
   for (const chunk of stream.blocks(new Uint8Array(storageLimits.blockBytes))) {
-    bytes.set(chunk, at);
+    // No source is in a file.
+    bytes.set(chunk as Uint8Array, at);
     at += chunk.length;
   }
   const lengths = raggedLengths(
@@ -65,6 +68,8 @@ export interface ElementSource {
   readonly shape: readonly number[];
   /** Fills `into` with the bytes from byte `at` on. */
   read(at: number, into: Uint8Array): void;
+  /** Where they begin, if they lie in a file exactly as they are read. */
+  readonly file?: Omit<FileRange, "length">;
 }
 
 /** A result per call; undefined where there is none. */
@@ -90,7 +95,7 @@ export interface StackedElements {
   /** How many bytes they are. */
   readonly length: number;
   /** Each is valid until the next is asked for. */
-  blocks(buffer: Uint8Array): Iterable<Uint8Array>;
+  blocks(buffer: Uint8Array): Iterable<Uint8Array | FileRange>;
 }
 
 /** All elements, a limited number of bytes at a time. */
@@ -168,6 +173,12 @@ function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Arra
   const block = whole === 0 ? new Uint8Array(fill.length) : buffer.subarray(0, whole);
   let used = 0;
   for (const source of sources) {
+    if (source?.file && rowBytes >= SHARED_MIN_BYTES && !needsPadding(source, plan)) {
+      yield block.subarray(0, used);
+      used = 0;
+      yield { ...source.file, length: rowBytes };
+      continue;
+    }
     const read = paddedReader(source, plan);
     for (let at = 0; at < rowBytes; ) {
       const into = block.subarray(used, used + rowBytes - at);
@@ -208,13 +219,25 @@ function* interleaved(sources: ElementSources, plan: Plan) {
   }
 }
 
+const needsPadding = ({ shape }: ElementSource, { slot, growsAt }: Plan): boolean =>
+  growsAt >= 0 && shape[growsAt] !== slot[growsAt];
+
+/**
+ * The byte offset of a result in the array over all calls, as far as its worker can tell. Where that is
+ * wrong, as after an update that has moved calls, the container's copy only takes more time and space.
+ */
+export function offsetInStack(layout: ResultLayout | null, index: number, array: NDArray): number {
+  const isOnePiece = layout !== null && sizeOf(layout.slot.slice(0, layout.stackAt)) === 1;
+  return isOnePiece && ArrayBuffer.isView(array.data) ? index * array.data.byteLength : 0;
+}
+
 /** Reads one result as if it had the shape of the longest; a missing one is all padding. */
 function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSource["read"] {
   const { slot, growsAt, fill } = plan;
   const pad = (into: Uint8Array) =>
     Buffer.from(into.buffer, into.byteOffset, into.length).fill(fill);
   if (source === undefined) return (_, into) => pad(into);
-  if (growsAt < 0 || source.shape[growsAt] === slot[growsAt]) return source.read;
+  if (!needsPadding(source, plan)) return source.read;
   // A line: the elements for one index of the dimensions in front of the one that grows.
   const [used = 0, room = 0] = [source.shape, slot].map(
     (shape) => sizeOf(shape.slice(growsAt)) * fill.length,
@@ -246,7 +269,12 @@ export const elementsInFile = (
   path: string,
   start: number,
   { shape, dtype }: Omit<ElementSource, "read">,
-): ElementSource => ({ shape, dtype, read: (at, into) => void readInto(path, start + at, into) });
+): ElementSource => ({
+  shape,
+  dtype,
+  read: (at, into) => void readInto(path, start + at, into),
+  file: { path, at: start },
+});
 
 /** The elements of an array in memory; text has to be in fields of one width. */
 export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {

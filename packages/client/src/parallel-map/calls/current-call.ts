@@ -7,6 +7,7 @@ import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
 import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
+import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
 import { appendLog, type LogPacks } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
@@ -29,6 +30,8 @@ interface CallFacts {
   readonly index: number;
   readonly attempt: number;
   readonly timeLimitMs: number | undefined;
+  /** Its result goes to a store that takes arrays which a Python process still holds. */
+  readonly mayHoldArrays?: boolean | undefined;
 }
 
 /** One call; what costs something is made only when it is asked for. */
@@ -41,6 +44,10 @@ export class CurrentCall implements ProgramContext {
   needsNewProcess = false;
   usage: CallUsage | undefined;
   files: CallWatch | undefined;
+  /** The arrays of its result that are still in Python, until it is closed. */
+  held: HeldArrays | undefined;
+  readonly holdArrays: ProgramContext["holdArrays"];
+  #endHolding: (() => void) | undefined;
   readonly #rules: ContextRules;
   readonly #timeUp: AbortController | undefined;
   #programs: Promise<void> | undefined;
@@ -49,11 +56,18 @@ export class CurrentCall implements ProgramContext {
   #shown = "";
   #isOver = false;
 
-  constructor(rules: ContextRules, { index, attempt, timeLimitMs }: CallFacts) {
+  constructor(rules: ContextRules, { index, attempt, timeLimitMs, mayHoldArrays }: CallFacts) {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;
     this.#timeUp = timeLimitMs === undefined ? undefined : new AbortController();
+    if (mayHoldArrays) this.holdArrays = this.#hold;
+  }
+
+  #hold(arrays: HeldArrays, done: () => void): void {
+    this.held = arrays;
+    this.#endHolding = done;
+    if (this.#isOver) this.close();
   }
 
   get seed(): number {
@@ -139,6 +153,8 @@ export class CurrentCall implements ProgramContext {
   close(): void {
     this.#isOver = true;
     this.#log?.close();
+    this.#endHolding?.();
+    this.#endHolding = undefined;
   }
 }
 

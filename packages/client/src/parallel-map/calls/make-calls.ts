@@ -6,6 +6,7 @@ import { hostname } from "node:os";
 import { AcmeError, isAcmeError } from "@acme/protocol";
 import type { CallUsage } from "@acme/runs";
 import {
+  type ArrayHolder,
   assembleArguments,
   type CallLayout,
   copyOf,
@@ -113,7 +114,9 @@ export interface Whereabouts {
 export interface ResultStore {
   /** What is there of the call already; undefined: it is to be made. */
   find?(index: number): unknown;
-  put(index: number, value: unknown): unknown;
+  /** @param holder - has the elements of the value's large arrays; only with `takesHeldArrays` */
+  put(index: number, value: unknown, holder?: ArrayHolder): unknown;
+  readonly takesHeldArrays?: boolean;
   /** Of what it has given for values, where that is large. */
   readonly bytes?: number;
   /** Of a store that holds values up: enough is waiting, or it has waited long enough. */
@@ -194,6 +197,7 @@ class TaskCalls {
     // Calls that share a task are short, and without a journal nobody asks what they used.
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
+    const mayHoldArrays = store?.takesHeldArrays;
     // A call that is to run again adds nothing to the report.
     while (this.report.values.length < rows.length) {
       const [index, ...own] = rows[this.report.values.length] as SentCalls["rows"][number];
@@ -203,7 +207,7 @@ class TaskCalls {
       const startMs = performance.now();
       runningTask()?.beginCall?.(index);
       if (this.#job.notesBegun) noteBegun(index);
-      const call = new CurrentCall(context, { index, attempt, timeLimitMs });
+      const call = new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays });
       let value: unknown;
       try {
         const found = store?.find?.(index);
@@ -275,7 +279,7 @@ class TaskCalls {
       call.show(shown);
       value = this.#store === undefined ? [kind, given] : resultToStore([kind, given]);
     }
-    if (this.#store !== undefined) return this.#store.put(call.taskId, value);
+    if (this.#store !== undefined) return this.#store.put(call.taskId, value, call.held);
     if (calls === 1 || isPlain(value)) return value;
     return encodeValue(value, { isResult: true }).then(({ frames }) => {
       this.report.encoded.push({ at: this.report.values.length, frames: this.#hold(frames) });
