@@ -75,6 +75,8 @@ class Holder:
     def __init__(self, wire: Any) -> None:
         self._wire = wire
         self._open = os.open
+        #: Kept, because new memory for each chunk would cost page faults.
+        self._chunk = memoryview(bytearray(CHUNK_BYTES))
 
     def hand_over(self, held: list[memoryview]) -> None:
         """Follows the worker's requests until it has no more use for the arrays."""
@@ -101,7 +103,8 @@ class Holder:
             try:
                 if not _resize(fd, request["size"]):
                     return {}
-                sums = [_write_at(fd, held[k][start:end], at) for k, start, end, at in ranges]
+                parts = [(held[k][start:end], at) for k, start, end, at in ranges]
+                sums = [_write_at(fd, memory, at, self._chunk) for memory, at in parts]
             finally:
                 # Network file systems report a full quota only now.
                 os.close(fd)
@@ -120,12 +123,13 @@ def _resize(fd: int, size: int) -> bool:
     return True
 
 
-def _write_at(fd: int, memory: memoryview, position: int) -> int:
+def _write_at(fd: int, memory: memoryview, position: int, chunk: memoryview) -> int:
     """Gives the CRC-32 of what was written."""
     total = 0
     for start in range(0, len(memory), CHUNK_BYTES):
         # A copy, so that checksum and file agree even if a thread still changes the array.
-        rest = memoryview(memory[start : start + CHUNK_BYTES].tobytes())
+        rest = chunk[: len(memory) - start]
+        rest[:] = memory[start : start + CHUNK_BYTES]
         total = binascii.crc32(rest, total)
         while rest:
             written = os.pwrite(fd, rest, position)
