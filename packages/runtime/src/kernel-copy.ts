@@ -10,7 +10,7 @@ type CopyFileRange = (
     toAt: null,
     bytes: number,
     flags: number,
-    done: (error: unknown, copied: number | bigint) => void,
+    done: () => void,
   ]
 ) => void;
 
@@ -35,9 +35,10 @@ export function copyInKernel(
   if (copyFileRange === undefined) copyFileRange = load();
   return new Promise((resolve) => {
     if (copyFileRange === null || copyFileRange === undefined) return resolve(0);
-    copyFileRange(fd, BigInt64Array.of(BigInt(at)), target, null, length, 0, (error, copied) =>
-      resolve(error ? 0 : Math.max(0, Number(copied))),
-    );
+    // The kernel reads and advances it in another thread, and koffi holds no reference to it. The callback
+    // does, so it cannot be garbage-collected before.
+    const position = BigInt64Array.of(BigInt(at));
+    copyFileRange(fd, position, target, null, length, 0, () => resolve(Number(position[0]) - at));
   });
 }
 
