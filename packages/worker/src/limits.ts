@@ -176,6 +176,8 @@ export const execLimits = Object.freeze({
   garbageFraction: 0.05,
   /** … in at most this part of the time. */
   collectShare: 0.25,
+  /** After a large result in more of it, since the next call would otherwise need memory for two. */
+  resultCollectShare: 0.5,
   /** Above this part of the memory limit, whenever `garbageFraction` of it has come or gone. */
   urgentFraction: workerLimits.pauseFraction,
   /** Between two samples of what a thread computes, as in dask, … */

@@ -99,6 +99,8 @@ export class CallProcess {
   files: ProcessFiles | undefined;
   /** The arrays of the last result that have stayed in Python; undefined: none. */
   held: HeldArrays | undefined;
+  /** What stood for the held arrays of the call before, and was never written to. */
+  #placeholders: ArrayBufferLike[] = [];
   /** For the answers that come next. */
   #memory: Uint8Array[] = [];
   /** Since the last request. */
@@ -165,6 +167,7 @@ export class CallProcess {
 
   /** Lets it free the arrays that it holds, which it must before another call. */
   release(): void {
+    this.#placeholders = [...(this.held?.buffers ?? [])];
     this.held?.release();
     this.held = undefined;
   }
@@ -188,8 +191,7 @@ export class CallProcess {
       const frames = [body as Uint8Array];
       const held: Uint8Array[] = [];
       for (const heldBytes of buffers as readonly (number | null)[]) {
-        // Not filled with zeros, which could make the system provide its pages.
-        const frame = heldBytes === null ? await this.#next() : Buffer.allocUnsafeSlow(heldBytes);
+        const frame = heldBytes === null ? await this.#next() : this.#placeholder(heldBytes);
         if (heldBytes !== null) held.push(frame);
         frames.push(frame);
       }
@@ -200,6 +202,14 @@ export class CallProcess {
       if (outcome === "failed") throw exceptionOf(parsed(body));
       return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
     });
+  }
+
+  /** Reused, because even untouched memory makes the garbage collector run when it is allocated. */
+  #placeholder(bytes: number): Uint8Array {
+    const at = this.#placeholders.findIndex(({ byteLength }) => byteLength === bytes);
+    // Not filled with zeros, which could make the system provide its pages.
+    if (at < 0) return Buffer.allocUnsafeSlow(bytes);
+    return Buffer.from(this.#placeholders.splice(at, 1)[0] as ArrayBufferLike);
   }
 
   readonly #holding: HoldingProcess = {

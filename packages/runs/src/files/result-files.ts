@@ -108,6 +108,8 @@ export class ResultFiles {
   #hasOwn = false;
   /** Of the result that is being put. */
   #held: HeldParts | undefined;
+  /** Of the batch: they have never been in this process. */
+  #heldBytes = 0;
   readonly #host = hostname();
 
   constructor(place: StorePlace, batch?: FileBatch) {
@@ -158,6 +160,7 @@ export class ResultFiles {
     else await holder.fetch();
     try {
       await this.#put(index, value);
+      for (const { byteLength } of holder.buffers) this.#heldBytes += byteLength;
     } catch (error) {
       // The disk is not at fault, and the map may give the call more memory.
       const { cause } = error as Error;
@@ -248,7 +251,8 @@ export class ResultFiles {
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
     const waiting = this.#waiting;
     this.#waiting = [];
-    runningTask()?.dropped?.(this.#batch.bytes);
+    runningTask()?.dropped?.(this.#batch.bytes - this.#heldBytes);
+    this.#heldBytes = 0;
     const outcomes = await this.#batch.publish();
     const failed = new Map<string, unknown>();
     const written: PromiseSettledResult<WrittenResult>[] = [];

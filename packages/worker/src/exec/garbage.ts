@@ -32,7 +32,9 @@ export class GarbageWatch {
   #uncollectedBytes = 0;
   /** The least that the process took since garbage was collected. */
   #lowBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
-  #notBeforeMs = 0;
+  /** When the last collection began, and how long it took. */
+  #collectedAtMs = 0;
+  #collectTookMs = 0;
 
   /** @param limitBytes - memory limit of the process; undefined: that of the machine */
   constructor(limitBytes: number | undefined) {
@@ -59,7 +61,7 @@ export class GarbageWatch {
     const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);
     // A little more and the nanny kills the process, which costs more than any collecting.
     const isUrgent = bytesNow > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
-    if (isUrgent) this.#notBeforeMs = 0;
+    if (isUrgent) this.#collectTookMs = 0;
     // What it takes after this is known later: V8's own threads give back what was shared.
     if ((hasGrown || isUrgent) && this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
     return true;
@@ -67,21 +69,21 @@ export class GarbageWatch {
 
   /** V8 would keep several large arrays that are garbage, each as large as the next result. */
   dropped(bytes: number): void {
-    if (bytes >= this.#limits.lookEveryBytes) this.collect();
+    if (bytes >= this.#limits.lookEveryBytes) this.collect(this.#limits.resultCollectShare);
   }
 
   /**
-   * Collects at once, unless that took much of the time lately.
+   * Collects at once, unless that would take more than this share of the time.
    *
    * @returns whether it did
    */
-  collect(): boolean {
+  collect(share: number = this.#limits.collectShare): boolean {
     const startedMs = performance.now();
-    if (startedMs < this.#notBeforeMs) return false;
+    if (startedMs < this.#collectedAtMs + this.#collectTookMs / share) return false;
     garbageCollector()();
     this.#uncollectedBytes = 0;
-    const tookMs = performance.now() - startedMs;
-    this.#notBeforeMs = startedMs + tookMs / this.#limits.collectShare;
+    this.#collectedAtMs = startedMs;
+    this.#collectTookMs = performance.now() - startedMs;
     return true;
   }
 }
