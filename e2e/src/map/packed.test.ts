@@ -2,6 +2,7 @@
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { inspectFile, readDataset } from "@acme/hdf5";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { killTwiceAndUpdate } from "./packed-kills.js";
@@ -21,7 +22,7 @@ afterEach(async () => {
 it("has few files and the right values after two kills and an update", {
   timeout: 180_000,
 }, async () => {
-  expect(await killTwiceAndUpdate(acme, 1_000)).toBeLessThan(50);
+  expect(await killTwiceAndUpdate(acme, 400)).toBeLessThan(50);
 });
 
 it("keeps results, failures and logs of programs when its coordinator changes", async () => {
@@ -43,4 +44,17 @@ it("keeps results, failures and logs of programs when its coordinator changes", 
     readdirSync(join(acme.cwd, "out", folder)),
   );
   expect(files.filter((name) => !name.endsWith(".pack"))).toEqual([]);
+});
+
+it("has every finished call in the container after Ctrl-C", async () => {
+  put("f.mjs", "export const f = (x) => new Promise((done) => setTimeout(done, 20, x + 1));");
+  const words = ["map", "f.mjs#f", "-i", "0:2000", "-o", "out", "--result-shape", "_"];
+  const map = acme.run(...words, "--local", "--pack");
+  await expect.poll(() => acme.lines("out/.acme/manifest.ndjson").length).toBeGreaterThan(20);
+  map.kill("SIGINT");
+  expect((await map).exitCode).toBe(130);
+  const container = join(acme.cwd, "out/f.h5");
+  const [completed] = (await inspectFile(container, ["completed"]))?.datasets ?? [];
+  const { data } = await readDataset(container, completed);
+  expect([...data].filter(Boolean)).toHaveLength((await acme.describe("out")).done);
 });

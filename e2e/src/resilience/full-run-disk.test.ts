@@ -40,3 +40,18 @@ test.for([
   const values = (await acme.table(out)).map((row) => row.result_0);
   expect(values).toEqual(Array.from({ length: calls }, (_, x) => x * 2));
 });
+
+test("no room for the container of a packed run", async (context) => {
+  await using disk = await SmallDisk.make(context, "10m");
+  const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+  writeFileSync(join(cwd, "f.mjs"), source);
+  const out = join(disk.path, "out");
+  const map = await acme.run("map", "f.mjs#f", "-i", `0:${calls}`, "-o", out, "--local", "--pack");
+  expect(map.stderr).toMatch(/is full.*acme resume \S+$/);
+  expect(map.stderr).not.toContain("results are in");
+  expect((await acme.run("results", out)).stderr).toContain("the container is missing");
+  const tidied = await acme.run("results", out, "--tidy");
+  expect(tidied.stderr).toMatch(/^acme: not enough disk space .* needs room for all results$/);
+});

@@ -160,5 +160,10 @@ try {
   else if (isAcmeError(error)) {
     tell(`acme: ${error.message}\n`);
     process.exitCode = ["MAP_USAGE", "BAD_ARGUMENT"].includes(error.code) ? 2 : 1;
+  } else if (error instanceof Error && "code" in error && error.code === "disk-full") {
+    tell(
+      `acme: ${error.message}. The container is a copy, so writing it needs room for all results\n`,
+    );
+    process.exitCode = 1;
   } else throw error;
 }

@@ -41,11 +41,9 @@ export async function resultsCommand(
   }
   await updateContainer(folder, { name });
   if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
-  if (tidies) {
-    const { container, removed } = await tidy(folder, { name });
-    tell(`tidied: ${removed} files removed, all results are in ${container}\n`);
-  }
+  const tidied = tidies ? await tidy(folder, { name }) : undefined;
   const run = await describeRun(folder, { name });
+  if (tidied !== undefined) tell(tidiedText(tidied.removed, run));
   const checked = verifies ? await verify(folder, { name }) : undefined;
   const isWhole = checked?.ok ?? true;
   const exitCode = isWhole ? 0 : 1;
@@ -63,6 +61,14 @@ export async function resultsCommand(
     tell(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
   }
   return { lines: paths ? run.paths : [], exitCode };
+}
+
+function tidiedText(removed: number, { container, notHdf5, name }: RunDescription): string {
+  const rest =
+    notHdf5 === 0
+      ? `all results are in ${container}`
+      : `keep ${name}_payload: ${notHdf5} results are complete only there`;
+  return `tidied: ${removed} files removed, ${rest}\n`;
 }
 
 /** Waits for the end of a run. @returns what `acme map` would have exited with */
@@ -203,7 +209,11 @@ const adviceText = (run: RunDescription, name?: string): string =>
 const isUnderWay = ({ detached }: RunDescription): boolean =>
   detached?.state === "waiting" || detached?.state === "running";
 
-function linksText({ folder, holdsResults, lost }: RunDescription): string {
+function linksText(run: RunDescription): string {
+  const { folder, holdsResults, lost, output, done, computedBy } = run;
+  if (output === "packed" && holdsResults === null && done > 0 && computedBy === null) {
+    return `the container is missing, perhaps for lack of room: npx @acme/acme resume ${folder} writes it\n`;
+  }
   if (holdsResults !== false) return "";
   if (lost > 0) {
     return (
@@ -220,7 +230,7 @@ function linksText({ folder, holdsResults, lost }: RunDescription): string {
 function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): string {
   if (fields?.leftOut.length) {
     const lacking = namesText(fields.leftOut);
-    return `the container lacks ${lacking} of the results: readSerialized reads all from the calls' files\n`;
+    return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
   const how = computedBy === null ? `: npx @acme/acme results ${folder} --consolidate` : "";

@@ -16,7 +16,7 @@ export function writeError(path: string, bytes: number, error: unknown): Hdf5Err
   const fields = { path, bytes, systemCode: system };
   if (DISK_FULL.has(system)) {
     const message = `not enough disk space for the ${bytes} bytes of ${path} (${system}); free space or quota`;
-    return new Hdf5Error("disk-full", `${message} and run the task again`, fields, error);
+    return new Hdf5Error("disk-full", `${message} and try again`, fields, error);
   }
   const reason = error instanceof Error ? error.message : String(error);
   return new Hdf5Error(

@@ -161,7 +161,7 @@ function positionOf({ known, count }: RunState, id: number): number {
   // Most calls keep their position in an update, and searching for each would take quadratic time.
   const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
   if (Number.isInteger(at) && at >= 0 && at < count) return at;
-  throw new NoResultError(id, "give the field call of one of the rows");
+  throw new NoResultError(id, "the run has no such call; its table lists them in the column call");
 }
 
 async function callNumbered(state: RunState, id: number): Promise<CallState> {

@@ -2,6 +2,7 @@
 // Does not know how a run is stopped.
 import { sep } from "node:path";
 import { AcmeError } from "@acme/protocol";
+import { shellQuote } from "@acme/runtime/text";
 
 /** Thrown when a run stops because the disk of its folder, or a quota of bytes or files, is exhausted. */
 export class DiskFullError extends AcmeError {
@@ -19,7 +20,7 @@ export class DiskFullError extends AcmeError {
     super(
       (spell) =>
         `the run has stopped because ${what} (${systemCode}). Finished results are kept: make room, and ` +
-        `resume the run. A run that is begun with ${spell('output: "packed"', "--pack")} needs only a few files`,
+        `resume the run with ${spell("ParallelMap.resume()", `acme resume ${shellQuote(folder)}`)}`,
       { cause },
     );
     this.folder = folder;
@@ -45,7 +46,8 @@ export function diskFullOfCall(error: unknown, folder: string): DiskFullError | 
 
 /** The same error, unless the system has refused this process a write for lack of room. */
 export function namingFullDisk(error: unknown, folder: string | undefined): unknown {
+  if (folder === undefined) return error;
   const { code }: WriteFailure = Object(error);
-  const isFull = code === "ENOSPC" || code === "EDQUOT";
-  return isFull && folder !== undefined ? new DiskFullError(folder, code, error) : error;
+  if (code === "ENOSPC" || code === "EDQUOT") return new DiskFullError(folder, code, error);
+  return diskFullOfCall(error, folder) ?? error;
 }

@@ -171,7 +171,10 @@ export class RunPrinter {
     if (pickles.length === 0) return;
     if (isPacked) {
       const text = `${pickles.length} results are Python-only objects, stored as pickles in the packs in ${payload}`;
-      this.say(`${text}: docs/reference/run-folder.md shows how to read them in Python`, "WARNING");
+      this.say(
+        `${text}: docs/reference/run-folder.md shows how to read them in Python after tidying`,
+        "WARNING",
+      );
       return;
     }
     const example = JSON.stringify(join(payload, pickles[0] as string));

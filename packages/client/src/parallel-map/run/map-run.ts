@@ -362,8 +362,7 @@ export class MapRun<R, O extends Output = "files">
       this.#report.end("complete");
       unfinished = await this.#tryToClose("complete");
     }
-    if (unfinished !== undefined) throw unfinished.error;
-    this.#conclude();
+    this.#conclude(unfinished);
   }
 
   async #onCluster(calls: RunCalls, stop: AbortSignal): Promise<void> {
@@ -417,8 +416,7 @@ export class MapRun<R, O extends Output = "files">
     }
     if (end === "cancelled") throw stopOrLost.reason;
     // What failed first is what people want to know: a disk that is full fails the container too.
-    this.#conclude();
-    if (unfinished !== undefined) throw unfinished.error;
+    this.#conclude(unfinished);
   }
 
   /** The container first: with its records the run is let go, and others may go on with it. */
@@ -438,7 +436,7 @@ export class MapRun<R, O extends Output = "files">
     );
   }
 
-  #conclude(): void {
+  #conclude(unfinished: Unfinished): void {
     const advice = this.#calls?.advice;
     if (advice !== undefined) this.#printer.say(advice);
     this.#tellOfLinks();
@@ -454,6 +452,7 @@ export class MapRun<R, O extends Output = "files">
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);
     }
+    if (unfinished !== undefined) throw unfinished.error;
     if (this.#folder !== undefined) this.#printer.results(this.#folder, this.#plan.options.advice);
   }
 

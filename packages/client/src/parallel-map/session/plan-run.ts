@@ -32,6 +32,7 @@ import {
   storedRules,
 } from "@acme/runs";
 import type { Wording } from "@acme/runtime/text";
+import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import { pythonFacts, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
@@ -149,7 +150,7 @@ export async function allCalls(state: RunState, checksSinceMs: number): Promise<
   return [...(await state.calls(scrutiny)), ...(await state.removedCalls(scrutiny))];
 }
 
-/** Results that were stored or made otherwise do not belong together. @throws InputsChangedError */
+/** Results that were stored or made otherwise do not belong together. @throws InputsChangedError, ArgumentError */
 function otherStorage(
   { rules, options }: MapOnDisk,
   { run, paths }: KnownRun,
@@ -163,13 +164,18 @@ function otherStorage(
   if (hasSamePlaces && calls.every(({ newest, entry }) => !newest && !entry)) {
     return { ...storedRules(rules), seed: options.seed ?? seed };
   }
-  const why: Wording = (spell) => {
-    if (isSame) return `the seed was ${seed}, not ${options.seed}`;
-    if ((now.output === "packed") === (output === "packed")) {
-      return `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
-    }
-    return `it was begun ${output === "packed" ? "with" : "without"} ${spell('output: "packed"', "--pack")}`;
-  };
+  if ((now.output === "packed") !== (output === "packed")) {
+    const [how, step] = output === "packed" ? ["with", "add"] : ["without", "leave out"];
+    throw new ArgumentError(
+      (spell) =>
+        `the run in ${paths.folder} was begun ${how} ${spell('output: "packed"', "--pack")}: ${step} ` +
+        `that option to continue it, or give another folder (${spell("outputDir")})`,
+    );
+  }
+  const why: Wording = (spell) =>
+    isSame
+      ? `the seed was ${seed}, not ${options.seed}`
+      : `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
   throw new InputsChangedError(paths.records, why);
 }
 

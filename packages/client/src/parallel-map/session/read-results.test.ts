@@ -134,7 +134,7 @@ test("after an update each row has the result of its own inputs", async () => {
   ]);
   expect(await results.value(2)).toBe(30);
   await expect(results.value(0)).rejects.toMatchObject({ code: "NO_RESULT", call: 0 });
-  await expect(results.value(3)).rejects.toThrow("give the field call of one of the rows");
+  await expect(results.value(3)).rejects.toThrow("the run has no such call");
 });
 
 test("a damaged result is no number, and one without a line in the journal counts", async () => {

@@ -389,7 +389,7 @@ export class RunFolder {
       if (!this.lost.aborted) {
         await this.accept();
         // Only a container has to list late results; without one their files are enough.
-        if (goesOn && kind === "files") {
+        if (goesOn && (kind === "files" || kind === "packed")) {
           await collectLateResults(this.#run.known, this.done, (i, late) => this.finished(i, late));
         }
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
