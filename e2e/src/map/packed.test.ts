@@ -55,6 +55,6 @@ it("has every finished call in the container after Ctrl-C", async () => {
   expect((await map).exitCode).toBe(130);
   const container = join(acme.cwd, "out/f.h5");
   const [completed] = (await inspectFile(container, ["completed"]))?.datasets ?? [];
-  const { data } = await readDataset(container, completed);
+  const { data } = (await readDataset(container, completed!))!;
   expect([...data].filter(Boolean)).toHaveLength((await acme.describe("out")).done);
 });
