@@ -8,7 +8,7 @@ import { checkClusterName } from "@acme/credentials";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { isAcmeError } from "@acme/protocol";
-import { isUnderNohup } from "@acme/runtime";
+import { commandText, isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { cleanJobs } from "./clean-jobs.js";
 import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
@@ -71,7 +71,8 @@ const actions: Actions = {
   async runs({ json, all }) {
     const runs = await listRuns({ limit: all ? Number.POSITIVE_INFINITY : undefined });
     if (json) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
-    else tell(runs.length > 0 ? runsText(runs) : "There are no runs. npx acme map starts one.\n");
+    else if (runs.length > 0) tell(runsText(runs));
+    else tell(`There are no runs. ${commandText("acme")} map starts one.\n`);
   },
 
   async env(name) {
@@ -86,7 +87,7 @@ const actions: Actions = {
     const clusters = await listedClusters();
     if (json) process.stdout.write(`${JSON.stringify(clusters, null, 2)}\n`);
     else if (clusters.length > 0) tell(listText(clusters));
-    else tell("There are no clusters. npx acme-scheduler --name NAME starts one.\n");
+    else tell(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
   },
 
   async status(given, { json }) {
@@ -122,8 +123,10 @@ const actions: Actions = {
     tell(
       `The cluster ${name} of ${target} is now available as ${localName}, at ${tunnel.address}.\n` +
         `JavaScript: Client.connect({ name: "${localName}" })\n` +
-        `Python:     eval "$(npx @acme/acme env ${localName})"\n` +
-        (tunnel.httpPort === null ? "" : `Browser:    npx @acme/acme status ${localName}\n`) +
+        `Python:     eval "$(${commandText("acme")} env ${localName})"\n` +
+        (tunnel.httpPort === null
+          ? ""
+          : `Browser:    ${commandText("acme")} status ${localName}\n`) +
         "Press Ctrl-C to close the tunnel.\n",
     );
     // The tunnel ends on this machine, for all of its users.

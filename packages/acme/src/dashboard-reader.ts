@@ -1,7 +1,9 @@
 // Asks the dashboard of a scheduler for its numbers. The token goes to a scheduler that has proved to be the
 // cluster's own, nowhere else. Must not know what the numbers mean.
+
 import { hostname } from "node:os";
 import { type Dashboard, dashboardOf, tunnelTo } from "@acme/credentials/dashboard-link";
+import { commandText } from "@acme/runtime";
 import { StatusError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 import { answers, elsewhere, nobodyAnswers, type RunningCluster } from "./running-cluster.js";
@@ -75,6 +77,6 @@ async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
 
 const seenFrom = (name: string, { link, machine }: Dashboard): StatusError =>
   new StatusError(
-    `The dashboard of ${name} is only reachable on ${machine}. There, npx @acme/acme status ${name} ` +
+    `The dashboard of ${name} is only reachable on ${machine}. There, ${commandText("acme")} status ${name} ` +
       `prints its link; to open that here: ${tunnelTo(link, machine)}`,
   );

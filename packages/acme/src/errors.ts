@@ -1,6 +1,8 @@
 // What can go wrong in the command beyond what other packages say; `code` is what programs look at,
 // the message tells people what to do.
+
 import { AcmeError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 
 /** The cluster has a directory but no scheduler. */
 export class NoSchedulerError extends AcmeError {
@@ -8,7 +10,7 @@ export class NoSchedulerError extends AcmeError {
   readonly cluster: string;
 
   constructor(cluster: string, why: string) {
-    super(`${why}. Start it with: npx acme-scheduler --name ${cluster}`);
+    super(`${why}. Start it with: ${commandText("acme-scheduler")} --name ${cluster}`);
     this.cluster = cluster;
   }
 }
@@ -37,8 +39,8 @@ export class FunctionEditedError extends AcmeError {
     const change = `--function FILE#${name} --accept-new-code`;
     super(
       `${file} was edited after this run started. To keep its results and compute the rest with ` +
-        `the new version: npx @acme/acme resume ${run} ${change}. To recompute everything: ` +
-        `npx @acme/acme resume ${run} --update`,
+        `the new version: ${commandText("acme")} resume ${run} ${change}. To recompute everything: ` +
+        `${commandText("acme")} resume ${run} --update`,
       { cause },
     );
   }

@@ -14,6 +14,7 @@ import {
   waitForRun,
 } from "@acme/client";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { commandText } from "@acme/runtime";
 import { formatBytes, formatClock, shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
@@ -212,7 +213,7 @@ const isUnderWay = ({ detached }: RunDescription): boolean =>
 function linksText(run: RunDescription): string {
   const { folder, holdsResults, lost, output, done, computedBy } = run;
   if (output === "packed" && holdsResults === null && done > 0 && computedBy === null) {
-    return `the container is missing, perhaps for lack of room: npx @acme/acme resume ${folder} writes it\n`;
+    return `the container is missing, perhaps for lack of room: ${commandText("acme")} resume ${folder} writes it\n`;
   }
   if (holdsResults !== false) return "";
   if (lost > 0) {
@@ -223,7 +224,7 @@ function linksText(run: RunDescription): string {
   }
   return (
     "the container links to the per-call files, which must stay next to it; to copy them into one " +
-    `file: npx @acme/acme results ${folder} --consolidate\n`
+    `file: ${commandText("acme")} results ${folder} --consolidate\n`
   );
 }
 
@@ -233,7 +234,7 @@ function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): str
     return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
-  const how = computedBy === null ? `: npx @acme/acme results ${folder} --consolidate` : "";
+  const how = computedBy === null ? `: ${commandText("acme")} results ${folder} --consolidate` : "";
   return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
 }
 
@@ -245,7 +246,7 @@ function goOnText(run: RunDescription, name?: string): string {
   }
   if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
-  return `to resume: npx @acme/acme resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
+  return `to resume: ${commandText("acme")} resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
 }
 
 const percent = (part: number, all: number): string =>

@@ -5,6 +5,7 @@ import { existsSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { plaintextWarning, type Security, TlsRequiredError } from "@acme/comm";
 import type { Config } from "@acme/config";
+import { commandText } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { type ClusterDirectory, openClusterDirectory } from "./cluster-directory.js";
 import { type Contact, isPlain, readContactFile } from "./contact-file.js";
@@ -32,7 +33,7 @@ export function accessByName(nameOrFolder: string): Access {
   if (contact !== null) return accessOf(contact.address, directory);
   throw new ContactFileError(
     directory.files.contact,
-    `The cluster ${directory.name} has no scheduler now: npx acme-scheduler --name ${directory.name}`,
+    `The cluster ${directory.name} has no scheduler now: ${commandText("acme-scheduler")} --name ${directory.name}`,
   );
 }
 

@@ -2,6 +2,7 @@
 // two peers is the business of their connection.
 
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { commandText } from "@acme/runtime";
 import { CredentialsError } from "./errors.js";
 import { nameOf } from "./places.js";
 
@@ -31,7 +32,9 @@ interface CertificateOrigin {
 export const inFolder = (folder: string): CertificateOrigin => ({
   folder,
   where: `in ${folder}`,
-  remedy: `Start its scheduler again (npx acme-scheduler --name ${nameOf(folder)}), which makes new ones`,
+  remedy:
+    `Start its scheduler again (${commandText("acme-scheduler")} --name ${nameOf(folder)}), ` +
+    "which makes new ones",
 });
 
 /** Of the command line, for a cluster in this folder. */

@@ -3,6 +3,7 @@
 
 import { hostname, userInfo } from "node:os";
 import { isLoopback, isWildcard, parseAddress, urlHost } from "@acme/comm";
+import { commandText } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import type { Contact } from "./contact-file.js";
 
@@ -93,7 +94,7 @@ export function wayToDashboard(
 export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: boolean): string[] {
   const { link } = dashboard;
   const page = link.replace(/\?.*/, "");
-  const token = `npx @acme/acme status ${cluster} prints the link with the token`;
+  const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
   const way = wayToDashboard(dashboard);
   return [`dashboard: ${isSeen ? link : `${page} (${token})`}`, ...(way === null ? [] : [way])];
 }

@@ -1,6 +1,8 @@
 // What can be wrong with the credentials of a cluster; `code` is what programs look at, the message
 // tells people what to do.
+
 import { AcmeError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 
 /** There is no such cluster directory, or something in it is missing. */
 export class ClusterNotFoundError extends AcmeError {
@@ -8,7 +10,7 @@ export class ClusterNotFoundError extends AcmeError {
   readonly folder: string;
 
   constructor(folder: string, why: string, cause?: unknown) {
-    super(`${why}. Clusters are made by npx acme-scheduler --name NAME`, { cause });
+    super(`${why}. Clusters are made by ${commandText("acme-scheduler")} --name NAME`, { cause });
     this.folder = folder;
   }
 }

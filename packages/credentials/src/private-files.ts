@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { dirname } from "node:path";
 import { homeFolder } from "@acme/config";
+import { commandText } from "@acme/runtime";
 import { shellQuote } from "@acme/runtime/text";
 import { ClusterNotFoundError, LooseCredentialsError } from "./errors.js";
 import { credentialLimits } from "./limits.js";
@@ -121,7 +122,7 @@ function checkOwner(path: string, { uid }: Stats): void {
   throw new LooseCredentialsError(
     path,
     `${path} belongs to user ${uid}, not to you (user ${own}), so it is not used: ` +
-      "start a cluster of your own with npx acme-scheduler --name NAME",
+      `start a cluster of your own with ${commandText("acme-scheduler")} --name NAME`,
   );
 }
 

@@ -1,10 +1,12 @@
 // The flags of `acme-scheduler`: those of `dask scheduler`, by the same names. What cannot apply
 // here is refused by name. Turns flags into options and starts nothing.
+
 import { interfaceAddress, plaintextWarning, readSecurity, type SecurityFiles } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
 import type { JobLife } from "@acme/credentials";
 import { dashboardLink, tunnelTo } from "@acme/credentials/dashboard-link";
 import { AcmeError, UsageError, valueOfFlag } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 import { Command, Option } from "commander";
 import { type HttpAddress, parseHttpAddress } from "./shell/http-door.js";
 import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
@@ -211,7 +213,7 @@ function addressOf(text: string, protocol: string, port: number, asked: readonly
 /** @param cluster - name of the cluster whose directory has the token */
 export function httpLines(place: HttpAddress, cluster: string): string[] {
   const link = dashboardLink(place);
-  const token = `npx @acme/acme status ${cluster} prints the link with the token`;
+  const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
   return [
     `Status page at: ${link} (${token})`,
     `To see it from another machine: ${tunnelTo(link)}`,

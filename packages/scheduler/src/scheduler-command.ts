@@ -11,7 +11,7 @@ import {
 } from "@acme/credentials";
 import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
-import { leaveLostFolder } from "@acme/runtime";
+import { commandText, leaveLostFolder } from "@acme/runtime";
 import { CommanderError } from "commander";
 import { command, type Flags, httpLines, jobOf, optionsOf } from "./cli-flags.js";
 import { clusterOf, type SchedulersCluster } from "./cluster-of.js";
@@ -170,8 +170,8 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
   const lines = [
     `Scheduler at: ${addresses.join(", ")}`,
     `Cluster: ${name} (credentials in ${folder})`,
-    `Workers: npx acme-worker --cluster ${name}`,
-    `Clients: Client.connect({ name: "${name}" }); for Python: npx @acme/acme env ${name}`,
+    `Workers: ${commandText("acme-worker")} --cluster ${name}`,
+    `Clients: Client.connect({ name: "${name}" }); for Python: ${commandText("acme")} env ${name}`,
     ...(httpPort === null ? [] : httpLines({ host, port: httpPort }, name)),
     ...(flags.insecure ? insecureLines(addresses) : []),
   ];

@@ -4,6 +4,7 @@ import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { PythonError, pythonText, pythonTextPath } from "@acme/python";
+import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { placedFunction } from "./package-place.js";
@@ -79,9 +80,16 @@ export async function findModules(facts: PythonFacts, cwd: string): Promise<void
 const oldestMinor = 9;
 
 function pathOf(given: string | true): string | undefined {
-  const { VIRTUAL_ENV } = process.env;
-  const usual = [...(VIRTUAL_ENV ? [join(VIRTUAL_ENV, "bin", "python")] : []), "python3", "python"];
-  return (given === true ? usual : [given]).flatMap(placesOf).find(existsSync);
+  return (given === true ? usualInterpreters() : [given]).flatMap(placesOf).find(existsSync);
+}
+
+/** An active conda environment is first on the PATH. The wheel's environment counts if none is active. */
+function usualInterpreters(): string[] {
+  const { VIRTUAL_ENV, CONDA_PREFIX } = process.env;
+  const onPath = ["python3", "python"];
+  if (VIRTUAL_ENV) return [join(VIRTUAL_ENV, "bin", "python"), ...onPath];
+  const own = CONDA_PREFIX ? undefined : wheelInterpreter();
+  return own === undefined ? onPath : [own, ...onPath];
 }
 
 /** Links are not followed: a virtual environment is known by the path of its interpreter. */

@@ -2,6 +2,7 @@
 // application's own driver (texts/acme_spark.py), which answers in lines of JSON.
 // Must not know how it is reached.
 
+import { commandText } from "@acme/runtime";
 import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";
 import { unreported } from "../drivers/driver.js";
 import { scriptText } from "../drivers/script-text.js";
@@ -85,7 +86,7 @@ function statusOf(line: string): JobStatus {
 
 const whatToDo = (host: string, missing: string): string =>
   `on ${host} ${missing}. Install it there and name it by the option nodePath, or let Spark bring it: ` +
-  'npx acme spark pack acme-node.tar.gz, and the option archive: "acme-node.tar.gz"';
+  `${commandText("acme")} spark pack acme-node.tar.gz, and the option archive: "acme-node.tar.gz"`;
 
 /** From Spark's message, whose first lines say what happened to the task and the last ones where. */
 function endOfTask(error: string): { outcome: BatchOutcome; reason: string } {

@@ -130,7 +130,8 @@ async function loadKoffi(): Promise<Koffi> {
   } catch (cause) {
     throw new MpiStartError(
       "The package koffi is missing, through which node calls MPI\n" +
-        "  what to do: npm install koffi, where @acme/acme is installed",
+        "  what to do: npm install koffi, where @acme/acme is installed; if pip has installed " +
+        "acme, install it again from its repository, on this kind of machine",
       cause,
     );
   }

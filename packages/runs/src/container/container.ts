@@ -226,7 +226,7 @@ function linksText({ paths }: ContainerContent, hasView: boolean): string {
   const missing = hasView ? "; where one is missing, result_0 shows NaN or 0" : "";
   return (
     `the files of ${paths.payloadName}/, which have to stay beside this one${missing}. ` +
-    "To have them in this file: npx @acme/acme results FOLDER --consolidate"
+    "To have them in this file: acme results FOLDER --consolidate"
   );
 }
 

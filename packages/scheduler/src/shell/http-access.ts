@@ -13,8 +13,8 @@ type Verdict =
   | { type: "refused"; text: string };
 
 const remedy =
-  "Run `npx @acme/acme status NAME` where the cluster was started: it prints the link with the " +
-  "token.\nPrograms send the token as `Authorization: Bearer TOKEN`.\n";
+  "Run `acme status NAME` (with npm: `npx @acme/acme status NAME`) where the cluster was started: " +
+  "it prints the link with the token.\nPrograms send the token as `Authorization: Bearer TOKEN`.\n";
 
 export class HttpAccess {
   readonly #token: Buffer;

@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
 import { nameText, OwnerToken } from "@acme/runs";
-import { standardError } from "@acme/runtime";
+import { commandText, standardError } from "@acme/runtime";
 import { counted, shellQuote } from "@acme/runtime/text";
 import { providerFor, startLocalCluster } from "../../cluster-provider.js";
 import { commandNotes } from "../../command/command.js";
@@ -99,9 +99,9 @@ export async function detachRun(
   const run = `${options.advice === "shell" ? asTyped(request.folder) : shellQuote(request.folder)}${which}`;
   const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
   say(`submitted ${calls}${placeText(submitted)}`);
-  say(`state and progress: npx @acme/acme results ${run}`);
-  say(`wait until it ends: npx @acme/acme results ${run} --wait`);
-  say(`cancel it:          npx @acme/acme cancel ${run}`);
+  say(`state and progress: ${commandText("acme")} results ${run}`);
+  say(`wait until it ends: ${commandText("acme")} results ${run} --wait`);
+  say(`cancel it:          ${commandText("acme")} cancel ${run}`);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }

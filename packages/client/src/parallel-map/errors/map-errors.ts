@@ -3,6 +3,7 @@
 
 import { AcmeError } from "@acme/protocol";
 import { systemCodeOf } from "@acme/runs/write";
+import { commandText } from "@acme/runtime";
 import { type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
 
 /** A failed call of a map. */
@@ -206,8 +207,8 @@ export class RunDetachedError extends AcmeError {
 
   constructor(path: string, state: string) {
     super(
-      `${path} holds a detached run whose state is ${state}: wait for it with npx @acme/acme results ` +
-        `${shellQuote(path)} --wait, or end it with npx @acme/acme cancel ${shellQuote(path)}`,
+      `${path} holds a detached run whose state is ${state}: wait for it with ${commandText("acme")} results ` +
+        `${shellQuote(path)} --wait, or end it with ${commandText("acme")} cancel ${shellQuote(path)}`,
     );
     this.path = path;
   }

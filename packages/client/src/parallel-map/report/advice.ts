@@ -5,6 +5,7 @@ import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
 import type { ContainerFields, LinkReason, RunPaths } from "@acme/runs";
 import { firstOf, nameText } from "@acme/runs";
+import { commandText } from "@acme/runtime";
 import type { Reader } from "@acme/runtime/text";
 import { shellQuote, spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
@@ -17,7 +18,7 @@ import { mapLimits } from "../../limits.js";
 export function howToGoOn(folder: string, reader?: Reader, name?: string): string {
   if (reader === "shell") {
     const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
-    return `to resume: npx @acme/acme resume ${asTyped(folder)}${which}`;
+    return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
   }
   const text = JSON.stringify(folder);
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
@@ -37,7 +38,7 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
     `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
-    `copy the results in with npx @acme/acme results ${paths.folder} --consolidate${lacksView ? view : ""}`
+    `copy the results in with ${commandText("acme")} results ${paths.folder} --consolidate${lacksView ? view : ""}`
   );
 }
 
@@ -45,7 +46,8 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 export function fieldsText(folder: string, { stored }: ContainerFields, name?: string): string {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   const names = firstOf(stored, ", ", mapLimits.fallbacksTold);
-  return `its "results" group has ${names}; as a table: npx @acme/acme results ${asTyped(folder)}${which} --table`;
+  const command = `${commandText("acme")} results ${asTyped(folder)}${which} --table`;
+  return `its "results" group has ${names}; as a table: ${command}`;
 }
 
 /** That a function came out of the records of its run, whatever has become of its file since. */

@@ -4,6 +4,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join, relative, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 import { checkEmrFlags, type EmrFlags } from "./flags.js";
 import { emrScripts } from "./scripts.js";
 
@@ -32,7 +33,7 @@ export function emrRender(
   });
   if (!existsSync(program)) tell(`There is no ${program} yet.\n`);
   if (!existsSync(archive)) {
-    tell(`There is no ${archive} yet: npx acme spark pack ${basename(archive)}\n`);
+    tell(`There is no ${archive} yet: ${commandText("acme")} spark pack ${basename(archive)}\n`);
   }
   if (output === undefined) {
     for (const [name, text] of scripts) print(`# ==== ${name} ====\n${text}\n`);

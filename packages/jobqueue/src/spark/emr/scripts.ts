@@ -78,7 +78,7 @@ function bootstrapScript(plan: EmrPlan): string {
     `${aws(plan, "s3", "cp", "--only-show-errors", archive, "-")} | tar -xz -C ${place}`,
     `if ! ${place}/node/bin/node --version; then`,
     `  echo "acme: the node of the archive does not run on this machine ($(uname -m)): make another one with" \\`,
-    '    "npx acme spark pack --node" >&2',
+    '    "acme spark pack --node" >&2',
     "  exit 1",
     "fi",
     "",

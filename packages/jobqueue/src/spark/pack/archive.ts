@@ -1,5 +1,6 @@
 // `acme spark pack`: one archive with node and all that a program has installed, for machines of Spark
 // that have neither. What goes in is chosen elsewhere.
+
 import {
   createReadStream,
   createWriteStream,
@@ -13,6 +14,7 @@ import { createRequire } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip } from "node:zlib";
+import { commandText } from "@acme/runtime";
 import { type Pack, pack } from "tar-stream";
 import { PackError } from "../errors.js";
 import { modulesWith, type PackedEntry, packedModules, programModules } from "./packed-modules.js";
@@ -141,7 +143,7 @@ function report(
     ...warnings.filter((each) => each !== null).map((each) => `WARNING: ${each}`),
     `In a program:      SparkCluster.start({ archive: ${JSON.stringify(archive)} })`,
     `With spark-submit: --archives ${name}#acme-node`,
-    `On Amazon EMR:     npx acme emr render --help`,
+    `On Amazon EMR:     ${commandText("acme")} emr render --help`,
     `By hand:           tar -xzf ${name} && node/bin/node node_modules/@acme/worker/bin/acme-worker.js --help`,
     "",
   ].join("\n");
