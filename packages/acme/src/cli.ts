@@ -75,6 +75,14 @@ const actions: Actions = {
     else tell(`There are no runs. ${commandText("acme")} map starts one.\n`);
   },
 
+  async serve({ fd }) {
+    const { signal } = stoppedBySignals();
+    const { serve } = await import("./serve/serve.js");
+    await serve({ fd, version, signal });
+    // Waiting for a run, or for the first workers, cannot be cancelled in any other way.
+    process.exit();
+  },
+
   async env(name) {
     const cluster = openRunningCluster(name);
     process.stdout.write(exportLines(pythonEnvironment(cluster)));

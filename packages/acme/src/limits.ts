@@ -33,6 +33,15 @@ export const commandLimits = Object.freeze({
   topInputChars: 20,
   topMs: 1_000,
   topAwayMs: 60_000,
+  /** `acme serve` tells the progress of a map this often, and looks this often whether its parent lives. */
+  servedProgressMs: 200,
+  parentMs: 1_000,
+  /** It looks at a run that it waits for this often, in at most this share of the time. */
+  servedLookMs: 2_000,
+  servedLookShare: 0.1,
+  /** Bytes of a pickle in one of its lines, and of the values after which a request for several ends. */
+  servedPieceBytes: 768 * KiB,
+  servedValuesBytes: 16 * 2 ** 20,
   /** What ssh may send of a remote cluster directory. */
   remoteBytes: 512 * KiB,
   /** Ports tried for one end of a tunnel, since another program may take one in between. */

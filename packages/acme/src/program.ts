@@ -13,6 +13,7 @@ const watchedCluster =
 /** What each command does. */
 export interface Actions extends MapActions, SparkActions {
   runs(options: { json?: boolean; all?: boolean }): Promise<void>;
+  serve(options: { fd?: number }): Promise<void>;
   env(name: string): Promise<void>;
   list(options: { json?: boolean }): Promise<void>;
   status(name: string | undefined, options: { json?: boolean }): Promise<void>;
@@ -69,6 +70,11 @@ export function program(actions: Actions, version: string): Command {
     .option("--as <name>", "local name for the cluster (default: its remote name)")
     .option("--ssh-config <file>", "ssh configuration file to use instead of your own")
     .action((target: string, name: string, options) => actions.connect(target, name, options));
+  acme
+    .command("serve")
+    .description("answer requests in JSON lines on stdin; the Python package uses this")
+    .option("--fd <number>", "write the answers to this pipe instead of stdout", Number)
+    .action((options) => actions.serve(options));
   addJobs(acme, actions);
   addSparkCommands(acme, actions);
   return acme;

@@ -22,6 +22,8 @@ export abstract class AcmeError extends Error {
 
   /** The message with the flags of `acme map` in place of options, if it names any. Not enumerable. */
   declare readonly shellMessage?: string;
+  /** @internal The same with the keywords of Python. */
+  declare readonly pythonMessage?: string;
 
   constructor(message: Wording, options?: { cause?: unknown }) {
     // An undefined cause would be shown as one.
@@ -30,8 +32,10 @@ export abstract class AcmeError extends Error {
       options?.cause === undefined ? undefined : options,
     );
     this.name = new.target.name;
-    const value = worded(message, spellingFor("shell"));
-    if (value !== this.message) Object.defineProperty(this, "shellMessage", { value });
+    for (const reader of ["shell", "python"] as const) {
+      const value = worded(message, spellingFor(reader));
+      if (value !== this.message) Object.defineProperty(this, `${reader}Message`, { value });
+    }
   }
 
   /** True on every acme error, whichever copy of the package made it. */

@@ -143,6 +143,14 @@ export type {
   UnplacedShuffle,
   UploadedFile,
 } from "./python-side.js";
+export type {
+  MappedArgument,
+  PickledFunction,
+  PickledMap,
+  PlaceRequest,
+  ServeEvent,
+  ServeRequest,
+} from "./serve-messages.js";
 export {
   LongValue,
   type PackedPart,

@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import type { PickledFunction } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { type PickleNode, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { writePickle } from "./pickle/write-pickle.js";
@@ -28,6 +29,7 @@ export type PythonTextName =
   | "modules"
   | "observe"
   | "openers"
+  | "pickled"
   | "places"
   | "pools"
   | "results"
@@ -153,6 +155,8 @@ export interface PythonSource {
   readonly filename: string;
   /** Its name in the text; dots lead into classes. */
   readonly name: string;
+  /** The function itself, if Python has pickled it. The text then only imports the modules that it uses. */
+  readonly pickled?: PickledFunction | undefined;
 }
 
 /** A function that workers import. */
@@ -173,9 +177,9 @@ export interface PythonCallRules {
   readonly shown: number;
   /**
    * `value`: as it is. `datasets`: as ACME stores it; `stacked`: the same for a result that is part of
-   * a larger array. `nothing`: nobody wants it.
+   * a larger array. `nothing`: nobody wants it. `bytes`: the bytes of its pickle, for pickled functions only.
    */
-  readonly form: "value" | "datasets" | "stacked" | "nothing";
+  readonly form: "value" | "datasets" | "stacked" | "nothing" | "bytes";
 }
 
 interface Called {

@@ -57,6 +57,9 @@ def examine(request: "dict[str, Any]") -> "dict[str, object]":
         # The first call reports a module that cannot be read.
         with contextlib.suppress(OSError, SyntaxError, ValueError), tokenize.open(path) as file:
             text = file.read()
+    if "pickled" in facts:
+        # Its text has only imports.
+        text = None
     problem = "" if text is None else problem_of(text, place, facts["name"].partition(".")[0])
     # A finder that a package has installed may fail; calls still record what they import.
     with contextlib.suppress(Exception):

@@ -41,7 +41,7 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
         raise TypeError(_unstorable_text(stored, value, error)) from None
     if kind == "pickle":
         return kind, _pickle_with_fields(content, value)
-    if not isinstance(value, tuple) or form != "datasets":
+    if not isinstance(value, tuple) or form != "datasets" or kind == "typed":
         return kind, content
     if kind == "value":
         return "outputs", content

@@ -117,6 +117,7 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
         sys.path.insert(0, os.getcwd())
         return facts["module"], StoredModules(texts, {})
 
+    sys.path[:0] = _users_folders(facts)
     path = facts.get("path", facts["filename"])
     folder = os.path.dirname(path) if "path" in facts else os.getcwd()
     texts[path] = facts["text"]
@@ -125,7 +126,8 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
     package = facts.get("package")
     if package is None or not package["isMember"]:
         # As `python file.py`. Absolute imports from the file's own package work as well.
-        sys.path.insert(0, folder)
+        if "pickled" not in facts:
+            sys.path.insert(0, folder)
         if package is not None:
             sys.path.append(package["root"])
         name = _free_name(stem)
@@ -147,7 +149,13 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
 
 def project_of(facts: dict[str, Any]) -> list[str]:
     """The folders that certainly hold the user's files."""
-    return [os.getcwd(), *([os.path.dirname(facts["path"])] if "path" in facts else [])]
+    own = [os.path.dirname(facts["path"])] if "path" in facts else []
+    return [os.getcwd(), *own, *_users_folders(facts)]
+
+
+def _users_folders(facts: dict[str, Any]) -> list[str]:
+    """Those on ``sys.path`` of the process that has pickled the function."""
+    return [os.path.abspath(one) for one in facts.get("pickled", {}).get("path", ())]
 
 
 def _free_name(wanted: str) -> str:

@@ -31,16 +31,22 @@ OWN_FILES = (
 )
 
 
-def serve(wire: Any, held: Any, *programs: Any) -> None:
-    source, results, fields, modules, pools, draws, endings, places, openers, observe = programs
+def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others: Any) -> None:
+    modules, pools, draws, endings, places, openers, observe, pickled = others
     holder = held.Holder(wire)
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
     ending = endings.Ending()
-    stored = functools.partial(fields.with_fields, results.stored)
+
+    def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
+        if "pickled" in facts:
+            stored = pickled.Results(results, facts.get("rank")).stored
+            return pickled.Function(source, facts), functools.partial(fields.with_fields, stored)
+        return source.Function(None, facts), functools.partial(fields.with_fields, results.stored)
+
     shared = {"modules": modules, "places": places, "openers": openers, "observe": observe}
-    calls = Calls(source, stored, shared, pools, draws, ending)
+    calls = Calls(function_of, shared, pools, draws, ending)
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
     request = wire.receive()
@@ -82,15 +88,14 @@ def serve(wire: Any, held: Any, *programs: Any) -> None:
 class Calls:
     def __init__(
         self,
-        source: Any,
-        stored: Callable[[Any, str], Any],
+        function_of: Callable[[dict[str, Any]], tuple[Any, Callable[[Any, str], Any]]],
         shared: dict[str, Any],
         pools: Any,
         draws: Any,
         ending: Any,
     ) -> None:
-        self._source = source
-        self._stored = stored
+        #: Gives the function, and the rule for storing its results.
+        self._function_of = function_of
         #: The programs that process pools get too.
         self._shared = shared
         self.reports: Any = None
@@ -110,9 +115,9 @@ class Calls:
         self._variables, observer = self._pools.share(self._shared, finder, project)
         self.reports = self._shared["observe"].Reports(observer, finder)
         self.draws = self._draws.Draws(module)
-        self._function = self._source.Function(None, {**facts, "module": module})
+        self._function, self._stored = self._function_of({**facts, "module": module})
         try:
-            if "text" in facts:
+            if "text" in facts and "pickled" not in facts:
                 # Without the advice for a missing module, which is to name its file.
                 importlib.import_module(module)
             self._function.find()

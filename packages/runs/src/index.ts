@@ -73,7 +73,12 @@ export {
 } from "./files/result-values.js";
 export { type StackedResults, stackValues } from "./files/stacked-arrays.js";
 export { argumentsRecord, argumentsText, wholeArgumentsText } from "./inputs/arguments-text.js";
-export { type ArgumentSource, assembleArguments, type CallLayout } from "./inputs/call-layout.js";
+export {
+  type ArgumentSource,
+  assembleArguments,
+  type CallLayout,
+  shownArguments,
+} from "./inputs/call-layout.js";
 export {
   argumentColumns,
   plainEntries,
@@ -171,6 +176,7 @@ export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
 export { columnNames } from "./table/column-names.js";
+export { PythonValues } from "./table/python-values.js";
 export { type ResultRow, type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
@@ -182,6 +188,7 @@ export {
   tidyRunFolders,
 } from "./upkeep/cleanup.js";
 export { dropCopied } from "./upkeep/drop-copied.js";
+export { dropObjects } from "./upkeep/drop-objects.js";
 export {
   consolidateRun,
   damagedFiles,

@@ -16,7 +16,9 @@ export {
 export {
   fitsSlot,
   markPythonTuple,
+  markPythonTypes,
   PickledResult,
+  type PythonTypes,
   type ResultLayout,
   type ResultShape,
   resultArrays,

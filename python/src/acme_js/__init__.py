@@ -1,6 +1,8 @@
-"""JavaScript functions as tasks of Dask, run by the workers of acme.
+"""acme from Python: maps with ACME's interface, and JavaScript functions as tasks of Dask.
 
-A function is named by its module and export. What is submitted is
+For maps, see :class:`ParallelMap` and :func:`open_run`.
+
+A JavaScript function is named by its module and export. What is submitted is
 ``operator.methodcaller("__js__", "module#export")``: this package is needed where the name is
 written, and nowhere else.
 
@@ -21,19 +23,49 @@ from collections.abc import Callable, Iterable, Mapping
 from contextlib import AbstractContextManager
 from typing import TYPE_CHECKING, Any, Final
 
+from acme_js._arguments import each, grid, shared
+from acme_js._clusters import (
+    Cluster,
+    bic_cluster_setup,
+    cluster_cleanup,
+    esi_cluster_setup,
+    local_cluster_setup,
+    slurm_cluster_setup,
+)
+from acme_js._errors import AcmeError, MapError
+from acme_js._map import ParallelMap
+from acme_js._node import NodeError
+from acme_js._run import Results, Run, open_run
+
 if TYPE_CHECKING:
     from dask.delayed import Delayed
     from distributed import Client, Future
 
 __all__ = [
+    "AcmeError",
+    "Cluster",
     "JS",
-    "PYTHON",
     "JsFunction",
+    "MapError",
+    "NodeError",
+    "PYTHON",
+    "ParallelMap",
+    "Results",
+    "Run",
     "annotate",
+    "bic_cluster_setup",
+    "cluster_cleanup",
     "delayed",
+    "each",
+    "esi_cluster_setup",
     "fn",
+    "grid",
+    "local_cluster_setup",
     "map",
+    "open_run",
     "python_only",
+    "shared",
+    "slurm_cluster_setup",
     "submit",
 ]
 __version__ = "0.2.0"

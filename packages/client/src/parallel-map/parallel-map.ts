@@ -1,13 +1,14 @@
 // A function and its calls, ready to be computed on a cluster as often as one likes.
 // Making one does nothing but read the arguments.
 
-import { checkOptions, expectKind } from "@acme/protocol";
+import { checkOptions, expectKind, type PickledMap } from "@acme/protocol";
 import type { ResultShape, StackedResults } from "@acme/runs";
 import { findRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { spellingFor } from "@acme/runtime/text";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
+import { pythonFromText } from "../python/python-function.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import { MapError } from "./errors/map-errors.js";
 import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
@@ -19,6 +20,7 @@ import {
   takeInputs,
   zipInputs,
 } from "./inputs/inputs.js";
+import { labelledInputs } from "./inputs/labelled-inputs.js";
 import {
   type Computed,
   type ComputeMapOptions,
@@ -185,6 +187,14 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const { name, fn, reload = update || plan || acceptNewCode, ...rest } = options;
     const pmap = await ParallelMap.open(dir, { name, fn, reload, interactive: rest.interactive });
     return pmap.compute<"files", E>(rest as ComputeMapOptions<"files", E>);
+  }
+
+  /** @internal The map of a function and arguments that Python has pickled. */
+  static fromPython(map: PickledMap): ParallelMap<readonly unknown[], unknown> {
+    const { name, imports, pickled, count } = map;
+    const text = imports.map((module) => `import ${module}\n`).join("");
+    const fn = pythonFromText({ text, filename: "<pickled function>", name, pickled });
+    return ParallelMap.#of(fn, () => labelledInputs(count, map.arguments));
   }
 
   static #of<A extends readonly unknown[], R>(

@@ -4,7 +4,7 @@
 import { basename, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { readPythonFile } from "@acme/config";
-import { expectKind } from "@acme/protocol";
+import { expectKind, type PickledFunction } from "@acme/protocol";
 import { KeywordArguments, type PythonCallRules, type PythonSource } from "@acme/python";
 import { ArgumentError } from "../errors.js";
 import { registerPacker } from "../graph/packers.js";
@@ -28,6 +28,12 @@ const facts = new WeakMap<object, PythonFacts>();
 
 /** What a function stands for if it is one of Python's; else undefined. */
 export const pythonFacts = (fn: object): PythonFacts | undefined => facts.get(fn);
+
+/** Undefined unless it is a function that Python has pickled. */
+export function pickledOf(fn: object): PickledFunction | undefined {
+  const target = facts.get(fn)?.target;
+  return target?.type === "source" ? target.source.pickled : undefined;
+}
 
 /** The files of texts, as users wrote them; of others nobody has to know. */
 const places = new WeakMap<PythonTarget, string>();

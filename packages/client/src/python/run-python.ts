@@ -46,7 +46,9 @@ export function startPython(spec: PythonSpec): Promise<void> {
 export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
   const last = inputs.at(-1);
   const own = last instanceof KeywordArguments ? last.entries : undefined;
-  const args = own === undefined ? inputs : inputs.slice(0, -1);
+  const given = own === undefined ? inputs : inputs.slice(0, -1);
+  // The others only label what the last one refers to.
+  const args = "pickled" in spec.served ? given.slice(-1) : given;
   return withProcess(spec, async (process, context) => {
     const { taskId, seed, seed31, attempt, outputDir = "" } = context;
     const environment = {

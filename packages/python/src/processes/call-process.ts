@@ -35,6 +35,8 @@ export type ServedFunction = (PythonImport | ServedFile) &
   Pick<PythonCallRules, "form"> & {
     /** By absolute path: texts that are imported in place of these files, also in child processes. */
     readonly texts?: Readonly<Record<string, string>> | undefined;
+    /** The dimensions of one result, if results are stacked. */
+    readonly rank?: number | undefined;
   };
 
 interface ProcessUsage {
@@ -120,7 +122,7 @@ export class CallProcess {
       },
       programs: [
         ...(["serve", "held", "source", "results", "fields", "modules", "pools", "draws"] as const),
-        ...(["ending", "places", "openers", "observe"] as const),
+        ...(["ending", "places", "openers", "observe", "pickled"] as const),
       ],
       onAnswer: (answer) => {
         this.#answers.push(answer);

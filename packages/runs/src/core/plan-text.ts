@@ -1,7 +1,7 @@
 // Says how a map differs from the run in its folder: as a plan, and as the reason for a refusal.
 // Pure: it is told the differences, and finds none itself.
 
-import type { Reader } from "@acme/runtime/text";
+import { type Reader, spellingFor } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
 import type { CallsByReason, Plan } from "./plan-types.js";
 
@@ -35,8 +35,10 @@ export function firstOf(
 /** The ways on after a refusal. @param isCode - the code is all that differs */
 export function updateText(reader: Reader, isCode: boolean): string {
   const [update, plan, accept, place] =
-    reader === "shell"
-      ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"]
+    reader === "shell" || reader === "python"
+      ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"].map((flag) =>
+          spellingFor(reader)(flag),
+        )
       : [
           "`resume: { update: true }`",
           "`plan: true`",

@@ -28,8 +28,10 @@ import { type ArrayHolder, HeldParts } from "./held-parts.js";
 import {
   isListOfRows,
   PickledResult,
+  type PythonTypes,
   passesOnUnread,
   pythonTupleNames,
+  pythonTypesOf,
   type StorageRules,
   type StoredOutputs,
   storedOutputs,
@@ -62,6 +64,8 @@ export interface WrittenResult {
   readonly apart?: readonly string[];
   /** What a named tuple of Python calls the datasets. */
   readonly names?: readonly string[];
+  /** Of a function that Python has pickled. */
+  readonly types?: PythonTypes;
   /** It was a list of equally long lists of numbers, each of which is an output now. */
   readonly isRows?: boolean;
   /** Where its files are instead, one after the other, if they are in a pack. */
@@ -186,7 +190,9 @@ export class ResultFiles {
     }
     const isRows = layout === null && isListOfRows(value);
     const names = pythonTupleNames(value) ?? [];
-    const putArrays = (apart: string[]) => this.#putArrays(index, found, { isRows, apart, names });
+    const types = pythonTypesOf(value);
+    const putArrays = (apart: string[]) =>
+      this.#putArrays(index, found, { isRows, apart, names, types });
     // Named before the file that speaks of them, and that alone says that the call is done.
     return found.others.size === 0 ? putArrays([]) : this.#putApart(index, found).then(putArrays);
   }
@@ -206,7 +212,7 @@ export class ResultFiles {
   #putArrays(
     index: number,
     { arrays: given }: StoredOutputs,
-    { isRows, apart, names }: OutputFacts & { readonly isRows: boolean },
+    { isRows, apart, names, types }: OutputFacts & { readonly isRows: boolean },
   ): Promise<void> {
     const { name } = this.#place;
     const file = payloadFile(name, index);
@@ -218,9 +224,10 @@ export class ResultFiles {
       ...shapesAndDtype(arrays),
       ...(apart.length === 0 ? {} : { apart }),
       ...(names.length === 0 ? {} : { names }),
+      ...(types && { types }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
     };
-    const parts = resultParts(this.#place, index, outputs, { apart, names });
+    const parts = resultParts(this.#place, index, outputs, { apart, names, types });
     return this.#add({ name: file, contents }, parts);
   }
 
@@ -295,15 +302,19 @@ interface Pattern {
 const patterns = new WeakMap<ResultOrigin, Pattern>();
 
 /** What the attributes of a result say of its outputs. */
-type OutputFacts = Required<Pick<WrittenResult, "apart" | "names">>;
+type OutputFacts = Required<Pick<WrittenResult, "apart" | "names">> & {
+  readonly types: PythonTypes | undefined;
+};
 
 /** The attributes that say so. */
-export const outputAttributes = ({ apart, names = [] }: Partial<OutputFacts>) => ({
+export const outputAttributes = ({ apart, names = [], types }: Partial<OutputFacts>) => ({
   ...outputsApart(apart),
   ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
+  ...(types && { [typesAttribute]: JSON.stringify(types) }),
 });
 
 const namesAttribute = "output_names";
+const typesAttribute = "python_types";
 
 /**
  * @param outputs - by their numbers; undefined for those that are in files of their own
@@ -319,7 +330,8 @@ function resultParts(
   const arrays = outputs as readonly NDArray[];
   const isAlike = facts.apart.length === 0 && arrays.every(isFewNumbers);
   if (!isAlike) return encodeFile(resultTree(place, index, outputs, facts));
-  const kind = [...arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`), ...facts.names].join();
+  const forms = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
+  const kind = [...forms, ...facts.names, facts.types?.recipe].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
     pattern = { kind, stencil: new Stencil(resultTree(place, index, arrays, facts)) };
@@ -359,6 +371,7 @@ export async function describeResult(
   if (found === undefined) return undefined;
   const codeHash = found.attributes.get("code_hash");
   const names = found.attributes.get(namesAttribute);
+  const types = found.attributes.get(typesAttribute);
   return {
     file,
     bytes: found.bytes,
@@ -369,6 +382,7 @@ export async function describeResult(
     ...(typeof codeHash === "string" ? { codeHash } : {}),
     ...apartIn(found),
     ...(typeof names === "string" ? { names: JSON.parse(names) } : {}),
+    ...(typeof types === "string" ? { types: JSON.parse(types) } : {}),
   };
 }
 

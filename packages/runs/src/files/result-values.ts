@@ -53,6 +53,22 @@ export const markPythonTuple = <T extends readonly unknown[]>(
 export const pythonTupleNames = (value: unknown): readonly string[] | undefined =>
   Array.isArray(value) ? Reflect.get(value, pythonTuple) : undefined;
 
+/** How a result from Python gets its exact types back. */
+export interface PythonTypes {
+  /** A pickle in base64 that refers to the datasets; only Python reads it. */
+  readonly recipe: string;
+  /** The result was a tuple of single values, which ACME stores as one dataset: the column of each. */
+  readonly columns?: readonly string[] | undefined;
+}
+
+const pythonTypes = Symbol.for("acme.pythonTypes");
+
+export const markPythonTypes = <T extends object>(outputs: T, types: PythonTypes): T =>
+  Object.defineProperty(outputs, pythonTypes, { value: types });
+
+export const pythonTypesOf = (value: unknown): PythonTypes | undefined =>
+  Array.isArray(value) ? Reflect.get(value, pythonTypes) : undefined;
+
 /** The outputs that leave files of ours. */
 export type FileOutputKind = "files" | "packed" | "single" | "serialized";
 

@@ -16,7 +16,16 @@ export type ArgumentSource =
 export interface CallLayout {
   readonly ownCount: number;
   readonly arguments: readonly ArgumentSource[];
+  /**
+   * The arguments are Python's, and the ones here only label them for people. One more comes last, which
+   * is never shown: an object with a text for each, from which Python gets its exact value.
+   */
+  readonly isLabelled?: true;
 }
+
+/** Those of the arguments of a call, or of their sources, that people are shown. */
+export const shownArguments = <T>({ isLabelled }: CallLayout, all: readonly T[]): readonly T[] =>
+  isLabelled ? all.slice(0, -1) : all;
 
 /** The arguments of one call. */
 export function assembleArguments(layout: CallLayout, values: readonly unknown[]): unknown[] {

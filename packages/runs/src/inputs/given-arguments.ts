@@ -21,7 +21,7 @@ import { inFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
 import { argumentsText, isLittle } from "./arguments-text.js";
 import type { ArgumentSource, CallInputs } from "./call-layout.js";
-import { areLazy, rawNumber } from "./call-layout.js";
+import { areLazy, rawNumber, shownArguments } from "./call-layout.js";
 import { jsonText } from "./json-text.js";
 
 /** One argument of all calls. */
@@ -64,7 +64,7 @@ function jsonOf(value: unknown): string {
 export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] | undefined {
   if (areLazy(inputs)) return undefined;
   const names = argumentNames(inputs);
-  const columns = inputs.layout.arguments.flatMap((source, k) => {
+  const columns = shownArguments(inputs.layout, inputs.layout.arguments).flatMap((source, k) => {
     const name = names[k] as string;
     if (source.from === "shared") {
       return column(name, [entryOf(inputs.shared[source.at])], { isShared: true });
@@ -153,7 +153,7 @@ export function argumentNames({
   const notes = description.split(" · ").map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
   // Fields of one argument are told one after the other.
   const names = notes.filter((name, at) => name !== notes[at - 1]);
-  const { length } = layout.arguments;
+  const { length } = shownArguments(layout, layout.arguments);
   const isClear = names.length === length && new Set(names).size === length;
   return Array.from({ length }, (_, k) => {
     return isClear ? (names[k] as string).replaceAll(/[\s/]/g, "_") : `argument_${k + 1}`;

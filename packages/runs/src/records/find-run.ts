@@ -79,6 +79,7 @@ async function guestsOf(folder: string): Promise<(string | undefined)[]> {
 
 /** Which of the runs in a folder is meant. */
 export function nameText(name: string, reader?: Reader): string {
+  if (reader === "python") return `name=${JSON.stringify(name)}`;
   return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
 }
 

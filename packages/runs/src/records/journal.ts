@@ -27,7 +27,10 @@ export interface CallFacts extends CallUsage {
 
 export interface DoneEntry
   extends CallFacts,
-    Pick<WrittenResult, "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names"> {
+    Pick<
+      WrittenResult,
+      "file" | "bytes" | "crc32" | "shapes" | "dtype" | "apart" | "names" | "types"
+    > {
   readonly state: "done";
   readonly t: number;
   readonly i: number;

@@ -31,6 +31,8 @@ export interface RunPaths {
   /** What workers record of the files of their calls, and the stored texts of the user's modules. */
   readonly observed: string;
   readonly sources: string;
+  /** The pickles of a function from Python, and of its arguments. */
+  readonly objects: string;
   /**
    * Where workers write results: under the first plan that is `payload`, under later ones a folder in it.
    * Packs are always in `payload`, since each record names its revision.
@@ -82,6 +84,8 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
+    // Python writes them before it is known whether the run is a guest.
+    objects: join(main, `.objects-${name}`),
     written:
       revision === 0 || kind === "packed" ? payload : stagingFolder({ payload, name }, revision),
     taken: join(records, "arguments.msgpack"),

@@ -351,7 +351,7 @@ export class RunState {
   }
 
   #resultOf(entry: DoneEntry, place: StoredResult["place"], folder: string): StoredResult {
-    const { file, bytes, crc32, shapes, dtype, apart, names, t: endedMs } = entry;
+    const { file, bytes, crc32, shapes, dtype, apart, names, types, t: endedMs } = entry;
     const revision = this.#revisionOf(entry);
     const codeHash = entry.code || this.#codeOf(revision);
     const written: WrittenResult = {
@@ -363,6 +363,7 @@ export class RunState {
       ...(dtype && { dtype }),
       ...(apart && { apart }),
       ...(names && { names }),
+      ...(types && { types }),
     };
     return { written, revision, codeHash, endedMs, place, folder, entry };
   }

@@ -5,7 +5,7 @@ import { shortenEnd } from "@acme/runtime/text";
 import { isWholeFloat } from "@acme/runtime/values";
 import { type Field, fieldsOf, scalarOf } from "../container/fields.js";
 import { argumentsText, isLittle } from "../inputs/arguments-text.js";
-import { argumentsAt, type CallInputs } from "../inputs/call-layout.js";
+import { argumentsAt, type CallInputs, shownArguments } from "../inputs/call-layout.js";
 import { argumentNames, plainEntries } from "../inputs/given-arguments.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import type { KnownRun } from "../records/run-file.js";
@@ -28,9 +28,10 @@ export async function readInputFields(
 }
 
 function fieldsOfInputs(inputs: CallInputs): InputFields {
+  const { layout } = inputs;
   const names = argumentNames(inputs);
   // What all calls share is in every row, so a long text is shortened.
-  const shared = inputs.layout.arguments.map((source, k) => {
+  const shared = shownArguments(layout, layout.arguments).map((source, k) => {
     if (source.from !== "shared") return undefined;
     return fieldsOf(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
       const cell = cellOf(value);
@@ -39,7 +40,7 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
     });
   });
   return (at) =>
-    argumentsAt(inputs, at).flatMap(
+    shownArguments(layout, argumentsAt(inputs, at)).flatMap(
       (value, k) => shared[k] ?? fieldsOf(value, [names[k] as string]),
     );
 }

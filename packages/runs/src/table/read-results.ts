@@ -10,12 +10,12 @@ import { NoResultError } from "../errors.js";
 import { resultLimits } from "../limits.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { warningsOf } from "../records/run-description.js";
-import { type CallState, RunState, type StoredResult } from "../state/run-state.js";
+import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { readInputFields } from "./input-columns.js";
 import { readObject } from "./read-serialized.js";
 import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
-import { arrayShapes, arraysOf } from "./stored-calls.js";
+import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
 import { TableRows } from "./table-rows.js";
 
 /** One call of a run, with an additional field for each input and scalar result (null if missing). */
@@ -135,7 +135,7 @@ async function* textOf(table: TableRows, format: TableFormat): AsyncGenerator<st
 }
 
 async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
-  const call = await callNumbered(state, id);
+  const call = await finishedCall(state, positionOf(state, id));
   const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
   const outputs = new Map<string, unknown>();
@@ -162,15 +162,6 @@ function positionOf({ known, count }: RunState, id: number): number {
   const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);
   if (Number.isInteger(at) && at >= 0 && at < count) return at;
   throw new NoResultError(id, "the run has no such call; its table lists them in the column call");
-}
-
-async function callNumbered(state: RunState, id: number): Promise<CallState> {
-  const at = positionOf(state, id);
-  const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
-  if (call.result !== undefined) return call;
-  const { failure, broken } = call;
-  if (failure !== undefined) throw new NoResultError(id, `it failed with ${failure.error}`);
-  throw new NoResultError(id, broken ? "its file is damaged: resume the run" : "resume the run");
 }
 
 /** An array in the form in which functions return one. */

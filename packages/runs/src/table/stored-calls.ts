@@ -2,9 +2,19 @@
 // their place. Which results there are is the state's to say. Changes nothing.
 
 import { type NDArray, readDataset } from "@acme/hdf5";
+import { NoResultError } from "../errors.js";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import { inspectStored, storedFile } from "../files/stored-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+
+/** The call at a position, whose checksum has been compared. @throws NoResultError unless it is done */
+export async function finishedCall(state: RunState, at: number): Promise<CallState> {
+  const [call] = (await state.callsAt([at], { checksSinceMs: -1 })) as [CallState];
+  if (call.result !== undefined) return call;
+  const { id, failure, broken } = call;
+  if (failure !== undefined) throw new NoResultError(id, `it failed with ${failure.error}`);
+  throw new NoResultError(id, broken ? "its file is damaged: resume the run" : "resume the run");
+}
 
 /** The outputs of a result that are arrays, by their names. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {

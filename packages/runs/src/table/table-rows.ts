@@ -89,8 +89,9 @@ export class TableRows {
 
   #noteResult(result: StoredResult, survey: Survey): void {
     const shapes = arrayShapes(result.written);
-    for (const [name, output] of outputColumns(result.written)) {
-      survey.note([name], sizeOf(shapes.get(output) ?? []) === 1 ? "scalar" : "array");
+    for (const [name, output, element] of outputColumns(result.written)) {
+      const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
+      survey.note([name], isSingle ? "scalar" : "array");
     }
     try {
       for (const { path, value } of this.#objectFields(result)) {
@@ -188,15 +189,21 @@ export class TableRows {
     if (columns.length === 0) return [];
     const outputs = new Set(columns.map(([, output]) => output));
     const arrays = await arraysOf(this.#state, call, [...outputs]);
-    return columns.map(([name, output]) => {
-      const array = arrays.get(output) as NDArray;
+    return columns.map(([name, output, element]) => {
+      const whole = arrays.get(output) as NDArray;
+      const array =
+        element === undefined ? whole : { ...whole, data: whole.data.slice(element, element + 1) };
       return { path: [name], value: onlyElement(array) ?? array.data };
     });
   }
 }
 
 /** Each dataset is a column, and that of a named tuple is one under its own name too. */
-function outputColumns(result: WrittenResult): [column: string, output: string][] {
+function outputColumns(
+  result: WrittenResult,
+): [column: string, output: string, element?: number][] {
+  const columns = result.types?.columns;
+  if (columns !== undefined) return columns.map((name, element) => [name, "result_0", element]);
   const outputs = [...arrayShapes(result).keys()];
   const named = outputs.flatMap((output, k): [string, string][] => {
     const name = result.names?.[k];

@@ -71,7 +71,9 @@ export async function tidyRunFolders(
   if (olderThanDays === undefined) {
     const count = (await readdir(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
-    const how = reader === "shell" ? "rm -r" : "cleanupThresholdDays, or cleanup(),";
+    const others = { shell: "rm -r", python: "cleanup_threshold_days" };
+    const how =
+      reader && reader !== "program" ? others[reader] : "cleanupThresholdDays, or cleanup(),";
     return [`${count} run folders ACME_… are here: ${how} removes them`];
   }
   const { removed, kept } = await cleanup({ olderThanDays });

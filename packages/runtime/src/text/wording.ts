@@ -1,8 +1,8 @@
-// Messages that name options. A program and the command `acme map` spell those differently, and code on
-// a worker does not know which of the two has started the map: so a message is a function of the spelling.
+// Messages that name options. A program, the command `acme map` and Python spell those differently, and code
+// on a worker does not know which of them has started the map: so a message is a function of the spelling.
 
 /** Whom a message is for; default: the author of a program. */
-export type Reader = "program" | "shell" | undefined;
+export type Reader = "program" | "shell" | "python" | undefined;
 
 /** Spells an option for one reader. `flag` is for what the table below does not have. */
 export type Spelling = (option: string, flag?: string) => string;
@@ -51,10 +51,34 @@ const flags: Readonly<Record<string, string>> = {
   walltime: "--walltime",
 };
 
+/** Where Python's keyword is not the flag with underscores. */
+const keywords: Readonly<Record<string, string>> = {
+  "--accept-new-code": "accept_new_code=True",
+  "--allocation": "allocation=True",
+  "--container linked": 'container="linked"',
+  "--coordinator-option": "coordinator_options",
+  "--dry-run": "plan()",
+  "--job-option": "job_options",
+  "--local": "local=True",
+  "--mem": "mem_per_worker",
+  "--output memory": "write_worker_results=False",
+  "--pack": "pack=True",
+  "--update": "update=True",
+  "--workers": "n_workers",
+};
+
+function inPython(flag: string): string {
+  if (Object.hasOwn(keywords, flag)) return keywords[flag] as string;
+  if (/^--[a-z-]+$/.test(flag)) return flag.slice(2).replaceAll("-", "_");
+  return /^\w+$/.test(flag) ? flag.replaceAll(/[A-Z]/g, (one) => `_${one.toLowerCase()}`) : flag;
+}
+
 export const spellingFor =
   (reader: Reader): Spelling =>
-  (option, flag = flags[option] ?? option) =>
-    reader === "shell" ? flag : option;
+  (option, flag = flags[option] ?? option) => {
+    if (reader === "python") return inPython(flag);
+    return reader === "shell" ? flag : option;
+  };
 
 export const worded = (wording: Wording, spell: Spelling): string =>
   typeof wording === "function" ? wording(spell) : wording;

@@ -82,7 +82,7 @@ function partOf(thrown: unknown, depth: number): ErrorPart {
     if (key === "cause" || key === "errors" || key === "__proto__") continue;
     properties[key] = shippable(read(thrown, key));
   }
-  for (const key of ["code", "shellMessage"]) {
+  for (const key of ["code", "shellMessage", "pythonMessage"]) {
     const value = read(thrown, key);
     if (value !== undefined && !(key in properties)) properties[key] = shippable(value);
   }
@@ -154,7 +154,7 @@ function errorOf(record: ErrorRecord): Error {
   if (error.name !== name) hide(error, "name", name);
   hide(error, "stack", stack === "" ? `${name}: ${message}` : stack);
   for (const [key, value] of Object.entries(record.properties)) {
-    defineField(error, key, value, key !== "shellMessage");
+    defineField(error, key, value, key !== "shellMessage" && key !== "pythonMessage");
   }
   if (record.cause !== undefined) hide(error, "cause", decodedPart(record.cause));
   if (record.errors !== undefined) hide(error, "errors", record.errors.map(decodedPart));

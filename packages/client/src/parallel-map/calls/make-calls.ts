@@ -11,7 +11,9 @@ import {
   type CallLayout,
   copyOf,
   markPythonTuple,
+  markPythonTypes,
   PickledResult,
+  type PythonTypes,
   type ResultLayout,
   ResultValueError,
   resultArrays,
@@ -376,10 +378,10 @@ function whereabouts(): Whereabouts {
 
 /**
  * `tuple`: one entry per dataset; `named`: names, and such entries; `outputs`: a tuple that is stored as one
- * value; `pickle`: bytes of what only Python knows.
+ * value; `pickle`: bytes of what only Python knows; `typed`: their types, names if any, and one entry per dataset.
  */
 export type PythonResult = readonly [
-  kind: "value" | "tuple" | "named" | "outputs" | "pickle",
+  kind: "value" | "tuple" | "named" | "outputs" | "pickle" | "typed",
   value: unknown,
 ];
 
@@ -390,6 +392,10 @@ export type PythonReport = readonly [...PythonResult, shown: string, durationMs?
 function resultToStore([kind, value]: PythonResult): unknown {
   if (kind === "pickle") return new PickledResult(value as Uint8Array);
   if (kind === "outputs") return markPythonTuple(value as unknown[]);
+  if (kind === "typed") {
+    const [types, names, outputs] = value as [PythonTypes, string[], unknown[]];
+    return markPythonTypes(markPythonTuple(tuple(...outputs), names), types);
+  }
   if (kind !== "named") return kind === "tuple" ? tuple(...(value as unknown[])) : value;
   const [names, outputs] = value as [string[], unknown[]];
   return markPythonTuple(tuple(...outputs), names);

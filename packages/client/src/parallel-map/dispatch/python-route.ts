@@ -15,7 +15,7 @@ import { mapLimits } from "../../limits.js";
 import { findInterpreter, findModules } from "../../python/interpreter.js";
 import { placedFunction } from "../../python/package-place.js";
 import type { PythonFacts } from "../../python/python-facts.js";
-import { calledByMap, modulesOf, pythonFacts } from "../../python/python-function.js";
+import { calledByMap, modulesOf, pickledOf, pythonFacts } from "../../python/python-function.js";
 import { callPython, type PythonSpec, startPython } from "../../python/run-python.js";
 import { checkShellInputs } from "../../python/shell-inputs.js";
 import type { ContextRules } from "../calls/current-call.js";
@@ -115,8 +115,9 @@ export function jobInProcess(
   const served = {
     ...placedFunction(facts, cwd),
     texts: textsOf(modules),
-    form: formOf(options),
-  };
+    form: pickledOf(fn) && options.output === "memory" ? "bytes" : formOf(options),
+    rank: storageRules(options).layout?.slot.length,
+  } as const;
   const { slots, memoryBytes } = taskNeeds(options);
   const spec: PythonSpec = {
     id: randomUUID(),

@@ -33,7 +33,7 @@ import {
 } from "../errors/map-errors.js";
 import { differInSize } from "../inputs/call-requests.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
-import { allArguments } from "../inputs/inputs.js";
+import { allArguments, argumentsToShow } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { adviseReader } from "../report/advice.js";
@@ -120,7 +120,7 @@ export class RunCalls {
   /** Of a call that has not ended, by its number; else undefined. */
   argumentsOf(taskId: number): readonly unknown[] | undefined {
     const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return ownArgs && allArguments(this.#plan.inputs, ownArgs);
+    return ownArgs && argumentsToShow(this.#plan.inputs, ownArgs);
   }
 
   /** Hands out what the folder has from earlier sessions, in place of making any call. */
@@ -383,7 +383,7 @@ export class RunCalls {
 
   #failed({ index, attempts, payload }: Outcome): object {
     const ownArgs = this.#letGo(index);
-    const args = ownArgs === undefined ? [] : allArguments(this.#plan.inputs, ownArgs);
+    const args = ownArgs === undefined ? [] : argumentsToShow(this.#plan.inputs, ownArgs);
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);

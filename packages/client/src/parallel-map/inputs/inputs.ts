@@ -4,7 +4,13 @@
 
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
-import { type ArgumentSource, argumentsText, assembleArguments, type CallLayout } from "@acme/runs";
+import {
+  type ArgumentSource,
+  argumentsText,
+  assembleArguments,
+  type CallLayout,
+  shownArguments,
+} from "@acme/runs";
 import { counted } from "@acme/runtime/text";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
@@ -302,6 +308,10 @@ export function callArguments(inputs: Inputs, i: number): unknown[] {
 export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
   return assembleArguments(inputs.layout, [...row, ...inputs.shared]);
 }
+
+/** The same as people are shown it. */
+export const argumentsToShow = (inputs: Inputs, row: OwnArgs): readonly unknown[] =>
+  shownArguments(inputs.layout, allArguments(inputs, row));
 
 function listOf({ name, values }: Column): NonNullable<Column["values"]> {
   if (values !== undefined) return values;

@@ -158,8 +158,8 @@ export interface ComputeMapOptions<O extends Output = Output, E extends OnError 
   readonly progress?: boolean | undefined;
   /** Whether to prompt on a terminal after a dry run or when jobs start late; default true. Prompts time out. */
   readonly interactive?: boolean | undefined;
-  /** Whether messages suggest API options (`"program"`, the default) or command-line flags (`"shell"`). */
-  readonly advice?: "program" | "shell" | undefined;
+  /** Whether messages suggest API options (`"program"`, the default), flags (`"shell"`) or Python's keywords. */
+  readonly advice?: "program" | "shell" | "python" | undefined;
 }
 
 /** Options that apply only to {@link ParallelMap.compute}. */
@@ -247,7 +247,10 @@ const rules: Readonly<Record<keyof ComputeMapOptions, Rule | true>> = {
   onProgress: true,
   progress: true,
   interactive: trueOrFalse,
-  advice: [(value) => value === "program" || value === "shell", '"program" or "shell"'],
+  advice: [
+    (value) => ["program", "shell", "python"].includes(value as string),
+    '"program", "shell" or "python"',
+  ],
   onError: true,
   timeLimitMs: true,
   gracePeriodMs: [isGracePeriod, gracePeriods],

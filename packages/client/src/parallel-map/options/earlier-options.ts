@@ -115,8 +115,10 @@ export function resumedOptions(
     if (name === "local") return value ? spell("local: true", "--local") : "local: false";
     if (name === "allocation") return spell("allocation: true", "--allocation");
     if (name === "retries") return `${spell(name, "--retries")} ${inspect(value)}`;
-    // The flags take seconds.
-    const isSeconds = given.advice === "shell" && /^(?:timeLimit|gracePeriod)Ms$/.test(name);
+    // Flags and Python's keywords take seconds.
+    const isSeconds =
+      (given.advice === "shell" || given.advice === "python") &&
+      /^(?:timeLimit|gracePeriod)Ms$/.test(name);
     return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
   });
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };

@@ -1,4 +1,4 @@
-// What to do next with a run, in the words of whoever has started it: a program, or `acme map`.
+// What to do next with a run, in the words of whoever has started it: a program, `acme map` or Python.
 // Prints nothing itself.
 
 import { relative } from "node:path";
@@ -21,6 +21,10 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
     return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
   }
   const text = JSON.stringify(folder);
+  if (reader === "python") {
+    const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+    return `to resume: the same map with output_dir=${text}, or open_run(${text}${which}).resume()`;
+  }
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
@@ -53,6 +57,7 @@ export function fieldsText(folder: string, { stored }: ContainerFields, name?: s
 /** That a function came out of the records of its run, whatever has become of its file since. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
   const name = fn.name || "the function";
+  if (reader === "python") return `${name} is used as it was stored with the run`;
   const change =
     reader === "shell"
       ? `--update, or to keep all results --function FILE#${name} --accept-new-code`
@@ -86,10 +91,13 @@ export function asTyped(folder: string): string {
 /** The same error, with the options in its message as its reader would give them. */
 export function adviseReader<T>(error: T, reader: Reader): T {
   // Errors that come back from workers have kept their fields, but not their class.
-  const { message = "", shellMessage, stack }: Partial<AcmeError> = Object(error);
-  if (reader !== "shell" || shellMessage === undefined) return error;
+  const { message = "", shellMessage, pythonMessage, stack }: Partial<AcmeError> = Object(error);
+  const own = { program: undefined, shell: shellMessage, python: pythonMessage }[
+    reader ?? "program"
+  ];
+  if (own === undefined) return error;
   // A stack with another message would be printed below this one.
-  const fields = { message: shellMessage, stack: stack?.replace(message, () => shellMessage) };
+  const fields = { message: own, stack: stack?.replace(message, () => own) };
   return Object.assign(error as T & object, fields);
 }
 

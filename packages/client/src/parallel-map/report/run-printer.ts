@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type RunPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import type { Reader } from "@acme/runtime/text";
+import { counted, type Reader } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
@@ -47,7 +47,9 @@ export class RunPrinter {
   readonly #prints: boolean;
   /** false: only what is odd; true: also what calls write. */
   readonly #verbose: boolean | undefined;
-  readonly #isShell: boolean;
+  readonly #reader: Reader;
+  /** Of the cluster, once calls are sent to it. */
+  dashboard: Session["dashboard"] | undefined;
   /** Gets everything that is said, printed or not. */
   log: LogFile | undefined;
   #bar: ProgressBar | undefined;
@@ -59,14 +61,14 @@ export class RunPrinter {
     how: {
       readonly prints: boolean;
       readonly verbose?: boolean | undefined;
-      readonly isShell?: boolean;
+      readonly reader?: Reader;
     },
   ) {
     this.#name = name;
     this.#report = report;
     this.#prints = how.prints;
     this.#verbose = how.verbose;
-    this.#isShell = how.isShell ?? false;
+    this.#reader = how.reader;
   }
 
   say(text: string, level: LogLevel = "INFO"): void {
@@ -74,13 +76,14 @@ export class RunPrinter {
     const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
     if (!this.#prints || isQuiet) return;
     this.#bar?.clear();
-    tell(text);
+    // A notebook shows only the last of the other messages.
+    tell(this.#reader === "python" && level === "WARNING" ? `WARNING: ${text}` : text);
   }
 
   /** Results are probably not what was meant. Like a warning of inputs, `--quiet` does not hide it. */
   warnOfResults(text: string): void {
     this.log?.line("WARNING", text);
-    if (!this.#prints && !this.#isShell) return;
+    if (!this.#prints && (this.#reader ?? "program") === "program") return;
     this.#bar?.clear();
     tell(`WARNING: ${text}`);
   }
@@ -125,14 +128,19 @@ export class RunPrinter {
     if (description !== "") this.say(description);
     if (known > 0) this.say(existingText(known, count));
     for (const note of notes) this.say(note, "WARNING");
-    if (!this.#prints || this.#verbose === false) return;
-    this.#bar = new ProgressBar(count, standardError, undefined, known);
+    if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
+  }
+
+  /** Python draws a display of its own. */
+  get #showsProgress(): boolean {
+    return this.#prints && this.#verbose !== false && this.#reader !== "python";
   }
 
   #sayDashboard({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
+    this.dashboard = dashboard;
     if (dashboard === null) return;
     for (const line of dashboardLines(dashboard, address, false)) this.log?.line("INFO", line);
-    if (!this.#prints || this.#verbose === false) return;
+    if (!this.#showsProgress) return;
     const isSeen = standardError.isTTY;
     for (const line of dashboardLines(dashboard, address, isSeen)) tell(line);
   }
@@ -159,6 +167,11 @@ export class RunPrinter {
     this.say(`results are in ${container.path ?? folder}`);
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
+    if (reader === "python") {
+      const text = `${counted(fallbacks.length, "result")} had no HDF5 form: the payload folder has them`;
+      if (fallbacks.length > 0) this.say(`${text}, and .results reads all`);
+      return;
+    }
     if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
     if (others.length > 0 && fields?.leftOut.length !== 0) {
       const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";

@@ -33,7 +33,10 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
   const keys: string[] = [];
   for (let index = 0; index < count; index++) {
     let text = "";
-    for (const argument of callArguments(inputs, index)) text += `${await argumentKey(argument)},`;
+    const all = callArguments(inputs, index);
+    // Labels may differ for equal values, and be equal for different ones.
+    for (const argument of inputs.layout.isLabelled ? all.slice(-1) : all)
+      text += `${await argumentKey(argument)},`;
     keys.push(shortened(text));
   }
   return keys;

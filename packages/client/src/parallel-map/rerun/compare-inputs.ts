@@ -7,6 +7,7 @@ import { counted } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { type Inputs, makeInputs } from "../inputs/inputs.js";
+import { sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
@@ -66,9 +67,8 @@ export async function compareInputs(
   const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
   const matched = matchCalls(earlier, keys);
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
-  if (differences.length > 0 && before && (await sharedKey(before)) !== (await sharedKey(inputs))) {
-    differences.unshift("the shared arguments have changed");
-  }
+  if (differences.length > 0 && before)
+    differences.unshift(...(await sharedChanges(before, inputs)));
   const isRevised = differences.length > 0 || keys.some((key, at) => key !== earlierKeys[at]);
   return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };
 }
@@ -83,6 +83,16 @@ function differencesOf(matched: MatchedCalls, counts: string | undefined): strin
   ];
   if (texts.length === 0) return firstChanged === undefined ? [] : ["their order has changed"];
   return [`${texts.join(", ")} (${counts ?? `call ${firstChanged} has other arguments`})`];
+}
+
+async function sharedChanges(before: Inputs, now: Inputs): Promise<string[]> {
+  if (!before.layout.isLabelled || !now.layout.isLabelled) {
+    const isSame = (await sharedKey(before)) === (await sharedKey(now));
+    return isSame ? [] : ["the shared arguments have changed"];
+  }
+  const [was, is] = [sharedReferences(before), sharedReferences(now)];
+  const names = Object.keys(is).filter((name) => Object.hasOwn(was, name));
+  return names.flatMap((name) => (was[name] === is[name] ? [] : `${name} changed`));
 }
 
 /** The key of a single call that has only the shared values. */

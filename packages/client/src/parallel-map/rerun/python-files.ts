@@ -5,6 +5,7 @@ import { delimiter, dirname, resolve } from "node:path";
 import type { PythonTarget } from "../../python/python-facts.js";
 import {
   modulesOf,
+  pickledOf,
   pythonFacts,
   sourceFile,
   type UsersModule,
@@ -34,9 +35,10 @@ function neighboursByText(target: PythonTarget): UsersModule[] {
   return others.map((path) => ({ path, isNeighbour: true }));
 }
 
-/** Whether a function that is named by its module is resumed from the texts that its run has stored. */
+/** Whether a function that is pickled, or named by its module, is resumed from the texts that its run has stored. */
 export function runsStoredModules({ fn, options }: Pick<MapPlan, "fn" | "options">): boolean {
   const { update, plan, acceptNewCode } = options.resume ?? {};
   const takesFiles = update || plan || acceptNewCode;
-  return pythonFacts(fn)?.target.type === "module" && isRestored(fn) && !takesFiles;
+  const hasModules = pythonFacts(fn)?.target.type === "module" || pickledOf(fn) !== undefined;
+  return hasModules && isRestored(fn) && !takesFiles;
 }

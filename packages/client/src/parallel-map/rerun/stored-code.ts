@@ -65,9 +65,17 @@ export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promis
 async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
   const { [namedArgumentsMarker]: _, ...hashed } = keywords;
   const stored = await encodeValue({ target, keywords }, { refOf });
-  const identity = await encodeValue({ target, keywords: hashed }, { refOf });
+  // The pickle of a function differs from process to process, and its fingerprints do not.
+  const parts = partsOf({ target });
+  const identity = await encodeValue(
+    parts ? Object.entries(parts).sort() : { target, keywords: hashed },
+    { refOf },
+  );
   return { ...codeOf(identity.frames), frames: stored.frames };
 }
+
+const partsOf = ({ target }: Partial<PythonFacts> = {}) =>
+  target?.type === "source" ? target.source.pickled?.parts : undefined;
 
 const codeOf = (frames: Frames): Code => ({
   hash: codeHash(frames),
@@ -95,13 +103,21 @@ async function readCode(
   const data = await dataIn(bound ?? frames);
   const command = bound ? (data as CommandSpec | undefined) : data?.command;
   if (command !== undefined) return { ...(await commandCode(command)), command };
-  const isMarked = data?.keywords?.[namedArgumentsMarker] !== undefined;
+  const isMarked =
+    data?.keywords?.[namedArgumentsMarker] !== undefined || partsOf(data) !== undefined;
   return isMarked ? { ...(await pythonCode(data as PythonFacts)), frames } : codeOf(frames);
 }
 
 /** The keyword arguments of a run's Python function; none for any other function. */
 export async function storedKeywords(known: KnownRun): Promise<PythonFacts["keywords"]> {
   return (await dataIn((await readCode(known, undefined)).frames))?.keywords ?? {};
+}
+
+/** The files of pickled objects that a run's function and inputs need; undefined for any other function. */
+export async function storedObjectFiles(known: KnownRun): Promise<readonly string[] | undefined> {
+  if (!existsSync(known.paths.objects)) return undefined;
+  const target = (await dataIn((await readCode(known, undefined)).frames))?.target;
+  return target?.type === "source" ? target.source.pickled?.files : undefined;
 }
 
 type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
@@ -132,12 +148,20 @@ export async function codeDifferences(
     const before = await readCode(known, move);
     if (before.hash === code.hash) return [];
     if (before.command !== undefined) return ["the command, its options or its directory changed"];
-    const changes = codeChanges(before.frames, code.frames);
+    const changes = (await changedParts(before, code)) ?? codeChanges(before.frames, code.frames);
     return changes.length === 0 ? unknown : changes;
   } catch {
     // Where the old version cannot be read, there is another one all the same.
     return unknown;
   }
+}
+
+/** Undefined unless both functions are pickled ones. */
+async function changedParts(before: Code, now: Code): Promise<string[] | undefined> {
+  const [was, is] = [partsOf(await dataIn(before.frames)), partsOf(await dataIn(now.frames))];
+  if (was === undefined || is === undefined) return undefined;
+  const names = Object.keys(is).filter((name) => Object.hasOwn(was, name));
+  return names.flatMap((name) => (was[name] === is[name] ? [] : `${name} changed`));
 }
 
 /** Runs of earlier versions have none, nor have those on Dask's workers. */
@@ -186,7 +210,16 @@ export async function restoreFunction(
     if (!reload && (await hasStoredModules(known))) restored.set(named, read);
     return named;
   }
-  const { text, name, filename } = target.source;
+  const { text, name, filename, pickled } = target.source;
+  if (pickled !== undefined) {
+    // The run folder may have been moved.
+    const fn = pythonFromText({
+      ...target.source,
+      pickled: { ...pickled, folder: known.paths.objects },
+    });
+    if (!reload) restored.set(fn, read);
+    return fn;
+  }
   const { pythonFile = "" } = known.run;
   const path = move?.(pythonFile) ?? pythonFile;
   if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);

@@ -116,7 +116,7 @@ export class MapRun<R, O extends Output = "files">
     this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
       verbose: options.verbose,
-      isShell: options.advice === "shell",
+      reader: options.advice,
     });
   }
 
@@ -128,6 +128,11 @@ export class MapRun<R, O extends Output = "files">
   /** Path of the HDF5 container; undefined before it exists, and with `output: "memory"`. */
   get resultsContainer(): string | undefined {
     return this.#folder?.container.path;
+  }
+
+  /** @internal Of its cluster, once that has started. */
+  get dashboard(): RunPrinter["dashboard"] {
+    return this.#printer.dashboard;
   }
 
   /**

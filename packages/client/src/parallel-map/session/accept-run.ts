@@ -4,6 +4,7 @@
 import { mkdir, rename } from "node:fs/promises";
 import {
   acceptPlan,
+  dropObjects,
   Journal,
   type KnownRun,
   mergeObservations,
@@ -52,6 +53,7 @@ export async function acceptRun(
       const records = { code, inputs, sources: files.sources, files: files.record };
       await acceptPlan({ before: state.known, next, ...records });
       await storeRequests(next, planned.requests);
+      if (planned.objectFiles !== undefined) await dropObjects(next.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.
       void indexRun(next);
     }

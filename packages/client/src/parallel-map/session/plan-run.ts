@@ -34,7 +34,7 @@ import {
 import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
-import { pythonFacts, sourceFile } from "../../python/python-function.js";
+import { pickledOf, pythonFacts, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { type MapPlan, storageRules } from "../options/compute-options.js";
 import { type Comparison, compareRun, type RunAndMap } from "../rerun/compare-run.js";
@@ -51,7 +51,12 @@ export interface MapOnDisk extends MapInFolder {
   readonly hashElsewhere: HashFiles;
 }
 
-export type PackedMap = Pick<RunAndMap, "code" | "inputs"> & Pick<MapPlan["inputs"], "requests">;
+export interface PackedMap
+  extends Pick<RunAndMap, "code" | "inputs">,
+    Pick<MapPlan["inputs"], "requests"> {
+  /** Of a function that Python has pickled: the files that hold it and its arguments. */
+  readonly objectFiles: readonly string[] | undefined;
+}
 
 /** A plan, and what it was made from. */
 export interface PlannedRun {
@@ -76,7 +81,8 @@ export async function mapOnDisk(
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
   const code = await storedCodeOf(fn, inputs.snapshot);
-  return { code, inputs: await encodeInputs(inputs), requests: inputs.requests };
+  const objectFiles = pickledOf(fn)?.files;
+  return { code, inputs: await encodeInputs(inputs), requests: inputs.requests, objectFiles };
 }
 
 /** What an update would do. */

@@ -2,6 +2,7 @@
 // folder of a detached run, so they first ask whether one is under way. Computes nothing.
 import {
   consolidateRun,
+  dropObjects,
   findRun,
   folderOf,
   isOwned,
@@ -12,6 +13,7 @@ import {
   type WhichRun,
 } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
+import { storedObjectFiles } from "../rerun/stored-code.js";
 import { hasEnded, statusOf } from "./status.js";
 import { submissionIn } from "./submission.js";
 
@@ -87,5 +89,9 @@ export async function tidy(
   which: WhichRun = {},
 ): Promise<{ readonly container: string; readonly removed: number }> {
   const known = await idleRun(target, which);
-  return { container: known.paths.container, removed: await tidyRun(known) };
+  const removed = await tidyRun(known);
+  // Those of a map that was refused.
+  const needed = await storedObjectFiles(known);
+  const objects = needed === undefined ? 0 : await dropObjects(known.paths, needed);
+  return { container: known.paths.container, removed: removed + objects };
 }

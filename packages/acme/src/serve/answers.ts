@@ -1,0 +1,41 @@
+// Writes the lines of `acme serve`. A reader who has left is no error: the end of standard input follows.
+// Does not know what was asked.
+import { Socket } from "node:net";
+import type { Writable } from "node:stream";
+import type { ServeEvent } from "@acme/protocol";
+import { commandLimits } from "../limits.js";
+
+type ValueFacts = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
+
+export class Answers {
+  readonly #stream: Writable;
+
+  /** @param fd - of a pipe; undefined: standard output */
+  constructor(fd: number | undefined) {
+    this.#stream = fd === undefined ? process.stdout : new Socket({ fd, readable: false });
+    this.#stream.on("error", () => {});
+  }
+
+  /** Resolves once the line is in the pipe, so that a slow reader holds up a fast writer. */
+  write(line: object): Promise<void> {
+    return new Promise((resolve) =>
+      this.#stream.write(`${JSON.stringify(line)}\n`, () => resolve()),
+    );
+  }
+
+  tell(event: ServeEvent): Promise<void> {
+    return this.write(event);
+  }
+
+  async tellValue(pickle: Uint8Array, facts: ValueFacts): Promise<void> {
+    const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
+    const { servedPieceBytes } = commandLimits;
+    for (let at = 0; at < bytes.length; at += servedPieceBytes) {
+      await this.tell({
+        event: "bytes",
+        base64: bytes.toString("base64", at, at + servedPieceBytes),
+      });
+    }
+    await this.tell({ event: "value", ...facts });
+  }
+}

@@ -1,0 +1,126 @@
+// The requests of `acme serve` that make calls or start workers. The options are those of JavaScript, but
+// for the few that JSON has no form for.
+import {
+  type ComputeMapOptions,
+  type DetachOptions,
+  describeRun,
+  localClusterSetup,
+  type MapRun,
+  OtherUsersRunError,
+  type Output,
+  ParallelMap,
+  workingFolderOf,
+} from "@acme/client";
+import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqueue";
+import type { PickledMap, ServeEvent, ServeRequest } from "@acme/protocol";
+import { shortenEnd } from "@acme/runtime/text";
+import { commandLimits } from "../limits.js";
+import type { Answers } from "./answers.js";
+
+type Request<Op> = ServeRequest & { readonly op: Op };
+type AnyMap = ParallelMap<readonly unknown[], unknown>;
+
+/** There is no terminal to ask on, and signals end the whole session. */
+const fixed = { advice: "python", interactive: false, handleSignals: false } as const;
+
+export async function startMap(
+  { op, map, options: given }: Extract<ServeRequest, { map: PickledMap }>,
+  answers: Answers,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const pmap = ParallelMap.fromPython(map);
+  const options = { ...optionsOf(given, map), ...fixed };
+  if (op === "plan") return pmap.plan(options);
+  return op === "detach" ? pmap.detach(options) : compute(pmap, { ...options, signal }, answers);
+}
+
+export async function resumeMap(
+  { folder, name, trust, detach, options: given }: Request<"resume">,
+  answers: Answers,
+  signal: AbortSignal,
+): Promise<unknown> {
+  const { owner } = await describeRun(folder, { name });
+  if (owner !== null && !trust) {
+    const why = "resuming it executes their code; if you trust them, open it with trust=True";
+    throw new OtherUsersRunError(folder, owner, why);
+  }
+  process.chdir(await workingFolderOf(folder, { name }));
+  const options: DetachOptions = { ...given, ...fixed };
+  const reload = options.resume?.update || options.resume?.acceptNewCode;
+  const pmap = await ParallelMap.open(folder, { name, reload, interactive: false });
+  if (detach) await pmap.detach(options);
+  else await compute(pmap, { ...options, signal }, answers);
+  return null;
+}
+
+function optionsOf(given: Readonly<Record<string, unknown>>, map: PickledMap): ComputeMapOptions {
+  const { resultShape, needs, makes, ...options } = given;
+  const sizes = resultShape as readonly (number | "inf" | null)[] | undefined;
+  return {
+    ...options,
+    ...(sizes && { resultShape: sizes.map((size) => (size === "inf" ? Infinity : size)) }),
+    ...(needs !== undefined && { needs: withPositions(needs, map) }),
+    ...(makes !== undefined && { makes: withPositions(makes, map) }),
+  };
+}
+
+/** `{subject}` names a parameter in Python, and would name a field of an argument here. */
+function withPositions(patterns: unknown, { arguments: all }: PickledMap): string[] {
+  const placed = (text: string, name?: string) => {
+    const at = all.findIndex((one) => one.name === name);
+    return at < 0 ? text : `{${at}`;
+  };
+  return [patterns].flat().map((one) => String(one).replaceAll(/\{\{|\{(\w+)(?=[.}])/g, placed));
+}
+
+/** @returns what `compute()` gives; values in memory are told one by one instead */
+async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answers) {
+  const run: MapRun<unknown, Output> = pmap.run(options);
+  const hasBegun = () => run.dashboard !== undefined || run.report.done > 0;
+  const tell = () => hasBegun() && answers.tell(progressOf(run));
+  const timer = setInterval(tell, commandLimits.servedProgressMs);
+  const paths = new Array<string | null>(Number.isFinite(pmap.nInputs) ? pmap.nInputs : 0).fill(
+    null,
+  );
+  try {
+    for await (const call of run) {
+      if ("path" in call) paths[call.index] = call.path as string;
+      if (!("value" in call)) continue;
+      await answers.tellValue(call.value as Uint8Array, { position: call.index, isTrusted: true });
+    }
+  } finally {
+    clearInterval(timer);
+    await tell();
+  }
+  const container = run.resultsContainer ?? null;
+  return { computed: options.output === "memory" ? null : await run.conclusion(paths), container };
+}
+
+function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
+  const { total, done, failed, failures } = report;
+  const [first] = failures;
+  const text = first && `call ${first.index}: ${first.error.name}: ${first.error.message}`;
+  return {
+    event: "progress",
+    total,
+    done,
+    failed,
+    firstFailure: text && shortenEnd(text, commandLimits.errorChars),
+    dashboard: dashboard?.link,
+    note: (dashboard && wayToDashboard(dashboard)) ?? undefined,
+  };
+}
+
+const setups = {
+  local: localClusterSetup,
+  slurm: slurmClusterSetup,
+  esi: esiClusterSetup,
+  bic: bicClusterSetup,
+};
+
+/** Its client becomes the current one, which later maps of this process use. */
+export async function setUpCluster({ site, options }: Request<"setup">): Promise<object> {
+  const client = await setups[site](options);
+  return { dashboard: client.session.dashboard?.link ?? null };
+}

@@ -1,0 +1,102 @@
+// The requests of `acme serve` about a run folder: its state, table and values, waiting and cancelling.
+// Makes no calls.
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  cancelRun,
+  describeRun,
+  PythonReader,
+  type RunDescription,
+  readResults,
+  updateContainer,
+  waitForRun,
+} from "@acme/client";
+import type { ServeEvent, ServeRequest } from "@acme/protocol";
+import { shortenEnd } from "@acme/runtime/text";
+import { commandLimits } from "../limits.js";
+import type { Answers } from "./answers.js";
+
+type OfRun = Extract<ServeRequest, { folder: string }>;
+
+export class RunReader {
+  readonly #answers: Answers;
+  readonly #values = new PythonReader();
+
+  constructor(answers: Answers) {
+    this.#answers = answers;
+  }
+
+  async describe({ folder, name }: OfRun): Promise<object> {
+    await updateContainer(folder, { name });
+    return summaryOf(await describeRun(folder, { name }));
+  }
+
+  async table({ folder, name }: OfRun): Promise<object> {
+    const results = await readResults(folder, { name });
+    for await (const text of results.text("jsonl"))
+      await this.#answers.tell({ event: "rows", text });
+    return { columns: results.columns, warnings: results.warnings };
+  }
+
+  count(request: OfRun): Promise<number> {
+    return this.#values.count(request);
+  }
+
+  /** Tells at least the first, and stops before one that cannot be read or once they are large. */
+  async values(request: OfRun & { readonly op: "values" }): Promise<void> {
+    const { from, to } = request;
+    let bytes = 0;
+    for (
+      let position = from;
+      position < to && bytes < commandLimits.servedValuesBytes;
+      position++
+    ) {
+      const reading = this.#values.read(request, position);
+      const value = await (position === from ? reading : reading.catch(() => undefined));
+      if (value === undefined) return;
+      const { pickle, ...facts } = value;
+      await this.#answers.tellValue(pickle, { position, ...facts });
+      bytes += pickle.byteLength;
+    }
+  }
+
+  async cancel({ folder, name }: OfRun): Promise<object> {
+    return summaryOf(await cancelRun(folder, { name }));
+  }
+
+  async wait({ folder, name }: OfRun, signal: AbortSignal): Promise<object> {
+    const ending = waitForRun(folder, { name });
+    const { servedLookMs, servedLookShare } = commandLimits;
+    for (;;) {
+      const startMs = performance.now();
+      const looking = describeRun(folder, { name }).then((run) =>
+        this.#answers.tell(progressOf(run)),
+      );
+      const pause = () => Math.max(servedLookMs, (performance.now() - startMs) / servedLookShare);
+      const paused = looking.then(() => sleep(pause(), undefined, { signal }));
+      const ended = await Promise.race([ending, paused]);
+      if (ended === undefined) continue;
+      await looking;
+      await this.#answers.tell(progressOf(ended));
+      return summaryOf(ended);
+    }
+  }
+}
+
+/** Without what grows with the number of calls. */
+function summaryOf({ paths, inputs, failures, ...facts }: RunDescription): object {
+  return { ...facts, failures: failures.slice(0, commandLimits.failuresShown) };
+}
+
+function progressOf({ calls, done, failed, failures, detached }: RunDescription): ServeEvent {
+  const [first] = failures;
+  return {
+    event: "progress",
+    total: calls,
+    done,
+    failed,
+    firstFailure:
+      first && shortenEnd(`call ${first.index}: ${first.error}`, commandLimits.errorChars),
+    dashboard: detached?.dashboard?.link,
+    note: detached?.cause ?? detached?.waitingFor?.text,
+  };
+}

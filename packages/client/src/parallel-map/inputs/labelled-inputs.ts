@@ -1,0 +1,44 @@
+// The inputs of a map that Python has made. JavaScript has no form for most of their values, so each has a
+// label for tables and messages, and a reference that identifies it and that Python resolves.
+import type { MappedArgument } from "@acme/protocol";
+import type { ArgumentSource } from "@acme/runs";
+import { isPlainObject } from "@acme/runtime/values";
+import type { Column } from "./call-source.js";
+import { type Inputs, makeInputs } from "./inputs.js";
+
+export function labelledInputs(count: number, given: readonly MappedArgument[]): Inputs {
+  const columns: Column[] = [];
+  const shared: unknown[] = [];
+  const sharedByName: [string, unknown][] = [];
+  const own: [string, number][] = [];
+  const sources = given.map(({ name, isShared, labels, references }): ArgumentSource => {
+    if (isShared) {
+      sharedByName.push([name, references[0]]);
+      return { from: "shared", at: shared.push(labelOf(labels[0])) - 1 };
+    }
+    own.push([name, columns.push({ name, values: references }) - 1]);
+    return { from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 };
+  });
+  sources.push({ from: "fields", at: shared.push(Object.fromEntries(sharedByName)) - 1, own });
+  const notes = given.map(
+    ({ name, isShared }) =>
+      `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`,
+  );
+  const layout = { ownCount: columns.length, arguments: sources, isLabelled: true } as const;
+  return makeInputs({ count, layout, columns, shared, description: notes.join(" · ") });
+}
+
+/** The references of the arguments that all calls share, by name. */
+export const sharedReferences = ({ shared }: Inputs) =>
+  shared.at(-1) as Readonly<Record<string, string>>;
+
+/** JSON cannot tell `1.0` from `1`, and has no NaN. */
+function labelOf(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(labelOf);
+  if (!isPlainObject(value)) return value;
+  if (typeof value.$float !== "string") {
+    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, labelOf(one)]));
+  }
+  const number = Number(value.$float.replace("inf", "Infinity"));
+  return Number.isSafeInteger(number) ? Object(number) : number;
+}

@@ -1,0 +1,68 @@
+// Hands Python the results of runs, one request after the other. It keeps what it has read of the last run
+// for as long as that is unchanged, and refuses what would execute another user's code.
+import { ArgumentError } from "@acme/protocol";
+import { findRun, type KnownRun, PythonValues, statOf, type WhichRun } from "@acme/runs";
+import { OtherUsersRunError } from "../errors/map-errors.js";
+import { otherAuthorOf, otherOwnerOf } from "./run-author.js";
+
+interface OpenedRun {
+  readonly known: KnownRun;
+  readonly stamp: string;
+  readonly values: PythonValues;
+  readonly author: string | undefined;
+}
+
+interface WhichResults extends WhichRun {
+  readonly folder: string;
+  /** Other users' pickles may be read. */
+  readonly trust?: boolean | undefined;
+}
+
+/** @internal */
+export class PythonReader {
+  #last: OpenedRun | undefined;
+
+  /** The number of calls. @throws NoRunError */
+  async count(which: WhichResults): Promise<number> {
+    return (await this.#open(which)).values.count;
+  }
+
+  /** @throws NoRunError, NoResultError, OtherUsersRunError; ArgumentError if there is no such position */
+  async read(which: WhichResults, position: number) {
+    const { values, author } = await this.#open(which);
+    if (!Number.isInteger(position) || position < 0 || position >= values.count) {
+      throw new ArgumentError(
+        `the run has ${values.count} calls, and none at position ${position}`,
+      );
+    }
+    const { executes, recipe, pickle } = await values.at(position).catch(async (error: unknown) => {
+      // Its worker may have stored it since, before the journal says so.
+      this.#last = undefined;
+      throw error;
+    });
+    const owner = which.trust ? undefined : (author ?? otherOwnerOf([executes ?? []].flat()));
+    if (owner !== undefined && executes !== undefined) {
+      const why =
+        "reading this result executes their code; if you trust them, open it with trust=True";
+      throw new OtherUsersRunError(which.folder, owner, why);
+    }
+    return { pickle: await pickle(), recipe, isTrusted: owner === undefined };
+  }
+
+  async #open({ folder, name }: WhichResults): Promise<OpenedRun> {
+    const last = this.#last;
+    const isSame = last?.known.paths.folder === folder && last.known.paths.name === name;
+    if (isSame && last.stamp === stampOf(last.known)) return last;
+    const known = await findRun(folder, { name });
+    const stamp = stampOf(known);
+    const values = await PythonValues.load(known);
+    this.#last = { known, stamp, values, author: otherAuthorOf(known) };
+    return this.#last;
+  }
+}
+
+/** Changes when calls end, and when the run is updated or tidied. */
+function stampOf({ paths }: KnownRun): string {
+  const files = [paths.run, paths.journal, paths.container, paths.payload].map(statOf);
+  return files.map((one) => `${one?.ino} ${one?.size} ${one?.mtimeMs}`).join();
+}

@@ -1,0 +1,95 @@
+// The JSON lines of `acme serve`, through which Python makes maps and reads runs.
+// docs/reference/serve.md describes them for the authors of other front ends.
+
+/** A function that Python has pickled, together with the arguments of its calls. */
+export interface PickledFunction {
+  /** Fingerprints of the function and of all that it captures, by name. They alone identify its code. */
+  readonly parts: Readonly<Record<string, string>>;
+  /** Where the files are, and their names. The first is the archive; the others are its large buffers. */
+  readonly folder: string;
+  readonly files: readonly string[];
+  /** The arguments that are passed by position, in their order. */
+  readonly positional: readonly string[];
+  /** Folders with the user's modules; relative ones begin in the working directory. */
+  readonly path: readonly string[];
+}
+
+/** One argument of all calls: an entry per call, or a single one if they share it. */
+export interface MappedArgument {
+  readonly name: string;
+  readonly isShared: boolean;
+  /** What tables and messages show. `{ $float: "1.0" }` stands for a float that JSON has no form for. */
+  readonly labels: readonly unknown[];
+  /** What identifies the values, and what Python gets them from. */
+  readonly references: readonly string[];
+}
+
+/** The calls of a map from Python. */
+export interface PickledMap {
+  readonly name: string;
+  /** The modules that the pickles need, among which the user's own are watched for edits. */
+  readonly imports: readonly string[];
+  readonly pickled: PickledFunction;
+  readonly count: number;
+  readonly arguments: readonly MappedArgument[];
+}
+
+/** Asks where the pickles of the next map belong. */
+export interface PlaceRequest {
+  readonly function: string;
+  readonly outputDir?: string | undefined;
+  readonly cleanupThresholdDays?: number | undefined;
+  /** The results of the map are no files. */
+  readonly isTemporary?: boolean | undefined;
+}
+
+type Options = Readonly<Record<string, unknown>>;
+
+interface OfRun {
+  readonly folder: string;
+  readonly name?: string | undefined;
+  /** Allows what executes the code of another user. */
+  readonly trust?: boolean | undefined;
+}
+
+/** A line that `acme serve` reads. */
+export type ServeRequest = { readonly id: number; readonly cwd?: string | undefined } & (
+  | ({ readonly op: "place" } & PlaceRequest)
+  | {
+      readonly op: "compute" | "detach" | "plan";
+      readonly map: PickledMap;
+      readonly options: Options;
+    }
+  | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & OfRun)
+  | ({ readonly op: "describe" | "table" | "count" | "wait" | "cancel" } & OfRun)
+  | ({ readonly op: "values"; readonly from: number; readonly to: number } & OfRun)
+  | {
+      readonly op: "setup";
+      readonly site: "local" | "slurm" | "esi" | "bic";
+      readonly options: Options;
+    }
+  | { readonly op: "interrupt" }
+);
+
+/** A line that `acme serve` writes while it works on a request. */
+export type ServeEvent =
+  | {
+      readonly event: "progress";
+      readonly total: number | null;
+      /** Without the failed ones. */
+      readonly done: number;
+      readonly failed: number;
+      readonly firstFailure?: string | undefined;
+      readonly dashboard?: string | undefined;
+      /** How to reach the dashboard, or what a detached run waits for. */
+      readonly note?: string | undefined;
+    }
+  | { readonly event: "rows"; readonly text: string }
+  /** A piece of a pickle. `value` follows the last. */
+  | { readonly event: "bytes"; readonly base64: string }
+  | {
+      readonly event: "value";
+      readonly position: number;
+      readonly recipe?: string | undefined;
+      readonly isTrusted: boolean;
+    };

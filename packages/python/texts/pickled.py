@@ -1,0 +1,242 @@
+"""Calls a function that ``acme_js`` has pickled, and stores results with their exact types.
+
+``docs/reference/serve.md`` describes the archive, the references and the recipes. NumPy and
+cloudpickle are imported only if there is such a function.
+"""
+
+from __future__ import annotations
+
+import ast
+import binascii
+import gc
+import io
+import itertools
+import json
+import linecache
+import mmap
+import numbers
+import os
+import pickle
+import weakref
+from collections.abc import Mapping
+from typing import Any
+
+#: A recipe is kept in the journal and in an attribute. With a longer one the result is a pickle.
+RECIPE_BYTES = 16_384
+#: Of a tuple of single values, as ``FIELDS_MAX`` in ``fields.py``.
+COLUMNS_MAX = 1500
+#: A float holds every integer up to this.
+EXACT_INTEGERS = 2**53
+
+
+class Function:
+    """Each call gets the function and its arguments anew, so none sees what another has changed."""
+
+    def __init__(self, source: Any, facts: dict[str, Any]) -> None:
+        self._source = source
+        self._facts = facts["pickled"]
+        self._name = facts["name"]
+        #: The entries of the archive that the last call has used, and those of this one.
+        self._last: dict[str, bytes] = {}
+        self._entries: dict[str, bytes] = {}
+        self._maps: list[weakref.ref[mmap.mmap]] = []
+
+    def find(self) -> None:
+        """Imports what the function needs, which is not to count as the first call's doing."""
+        import zipfile
+
+        self._archive = zipfile.ZipFile(self._open(self._facts["files"][0]))
+        for filename, lines in json.loads(self._archive.read("sources")).items():
+            linecache.cache[filename] = (0, None, lines, filename)
+        self._load("function")
+
+    def call(self, references: Mapping[str, str]) -> Any:
+        self._unmap()
+        self._last, self._entries = self._entries, {}
+        keywords = {name: self._resolve(reference) for name, reference in references.items()}
+        args = [keywords.pop(name) for name in self._facts["positional"]]
+        function = self._source.Function(None, {"name": self._name})
+        function._found = self._load("function")
+        return function.call(*args, **keywords)
+
+    def _resolve(self, reference: str) -> Any:
+        kind, text = reference[0], reference[1:]
+        if kind == "#":
+            return self._load(text)
+        if kind == "=":
+            return ast.literal_eval(text)
+        import numpy
+
+        dtype, _, digits = text.partition(" ")
+        return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
+
+    def _load(self, name: str) -> Any:
+        entry = self._entries[name] = self._last.get(name) or self._archive.read(name)
+        end = entry.index(b"\n")
+        buffers = [self._map(file) for file in json.loads(entry[:end])]
+        return pickle.loads(memoryview(entry)[end + 1 :], buffers=buffers)
+
+    def _map(self, name: str) -> mmap.mmap:
+        """All processes share the pages, until one writes to its own copy."""
+        with self._open(name) as file:
+            mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
+        self._maps.append(weakref.ref(mapped))
+        return mapped
+
+    def _unmap(self) -> None:
+        """Functions and their globals are cycles, which would keep each call's changed pages."""
+        for generation in (1, 2):
+            if any(one() is not None for one in self._maps):
+                gc.collect(generation)
+        self._maps.clear()
+
+    def _open(self, name: str) -> io.BufferedReader:
+        path = os.path.join(self._facts["folder"], name)
+        try:
+            return open(path, "rb")
+        except FileNotFoundError:
+            raise FileNotFoundError(
+                f"{path}, which holds the function or its arguments, is missing here: work in a "
+                "folder that all nodes share, and run the map again from Python"
+            ) from None
+
+
+class Results:
+    """``rank`` is the number of dimensions of one result, if results are stacked."""
+
+    def __init__(self, rules: Any, rank: int | None) -> None:
+        self._rules = rules
+        self._rank = rank
+
+    def stored(self, value: Any, form: str) -> tuple[str, Any]:
+        """As ``stored`` of ``results.py``, by ACME's own rule for what becomes a dataset."""
+        import cloudpickle
+
+        if form == "nothing":
+            return "value", None
+        if form in ("datasets", "stacked"):
+            try:
+                return "typed", self._typed(value)
+            except self._rules.Unstorable:
+                pass
+        return "value" if form == "bytes" else "pickle", cloudpickle.dumps(value)
+
+    def _typed(self, value: Any) -> list[Any]:
+        members = list(value) if isinstance(value, (list, tuple)) else [value]
+        names = [str(name) for name in getattr(value, "_fields", ())]
+        names = names if isinstance(value, tuple) and len(names) == len(members) else []
+        types: dict[str, Any] = {}
+        if self._is_one_dataset(value, members):
+            datasets = [self._dataset(members)]
+            references = {id(value): _reference(0, value, datasets[0])}
+            is_record = isinstance(value, tuple) and 0 < len(value) <= COLUMNS_MAX
+            if is_record and self._rank is None and datasets[0].dtype.kind != "c":
+                types["columns"] = names or [f"result_{at}" for at in range(len(value))]
+            names = []
+        else:
+            datasets, references = self._outputs(members)
+        recipe = _recipe(value, references)
+        if len(recipe) > RECIPE_BYTES:
+            if self._rank is None:
+                raise self._rules.Unstorable
+            # The stacked array matters more than the type of what it was made from.
+            recipe = _recipe(*self._as_stored(datasets, references, members))
+        types["recipe"] = binascii.b2a_base64(recipe, newline=False).decode()
+        return [types, names, datasets]
+
+    def _is_one_dataset(self, value: Any, members: list[Any]) -> bool:
+        if self._rank is None:
+            kinds = (str, numbers.Number)
+            return any(all(isinstance(one, kind) for one in members) for kind in kinds)
+        import numpy
+
+        # Of a list, ACME stacks the first entry; that may be of no use, where the whole fits.
+        is_list = isinstance(value, (list, tuple))
+        return is_list and (not members or numpy.ndim(members[0]) == self._rank - 1)
+
+    def _outputs(self, members: list[Any]) -> tuple[list[Any], dict[int, Any]]:
+        import cloudpickle
+        import numpy
+
+        datasets, references = [], {}
+        for at, member in enumerate(members):
+            try:
+                datasets.append(self._dataset(member))
+                references[id(member)] = _reference(at, member, datasets[at])
+            except self._rules.Unstorable:
+                if self._rank is None or at == 0:
+                    raise
+                datasets.append(numpy.frombuffer(cloudpickle.dumps(member), "u1"))
+                references[id(member)] = [at, datasets[at].shape, "pickle"]
+        return datasets, references
+
+    def _as_stored(
+        self, datasets: list[Any], references: dict[int, Any], members: list[Any]
+    ) -> tuple[Any, dict[int, Any]]:
+        several = len(datasets) == len(members)
+        exact = [references.get(id(one)) for one in members] if several else [None]
+        stored = {
+            id(dataset): reference or _reference(at, dataset, dataset)
+            for at, (dataset, reference) in enumerate(zip(datasets, exact))
+        }
+        return datasets[0] if len(datasets) == 1 else tuple(datasets), stored
+
+    def _dataset(self, value: Any) -> Any:
+        import numpy
+
+        if isinstance(value, (bytes, bytearray)):
+            return numpy.frombuffer(value, "u1")
+        dataset = self._rules._dataset(value)
+        if isinstance(dataset, numpy.ndarray) and dataset.dtype.kind != "U":
+            return dataset
+        try:
+            texts = numpy.asarray(dataset, dtype=object)
+            # HDF5 ends a text at a NUL, and has no form for half a surrogate pair.
+            if texts.size > 0 and b"\0" not in "".join(texts.flat).encode():
+                return texts.astype(str)
+        except (TypeError, ValueError):
+            pass
+        raise self._rules.Unstorable
+
+
+class _Inexact(Exception):
+    """A dataset does not have all that there is to a value."""
+
+
+def _reference(at: int, value: Any, dataset: Any) -> list[Any] | None:
+    """What stands for a value in a recipe; None if that has to hold the value itself."""
+    try:
+        return [at, dataset.shape, _description(value, dataset.dtype.kind in "fc")]
+    except _Inexact:
+        return None
+
+
+def _description(value: Any, as_float: bool) -> Any:
+    import numpy
+
+    kind = type(value)
+    if kind is list or kind is tuple:
+        parts = itertools.groupby(_description(one, as_float) for one in value)
+        return kind.__name__, [(part, sum(1 for _ in run)) for part, run in parts]
+    is_scalar = isinstance(value, numpy.generic) and kind is value.dtype.type
+    is_numpy = is_scalar or kind is numpy.ndarray
+    if as_float and (kind is int or (is_numpy and value.dtype.kind in "iu")):
+        if not numpy.all((-EXACT_INTEGERS <= value) & (value <= EXACT_INTEGERS)):
+            raise _Inexact
+    if is_numpy:
+        return "scalar" if is_scalar else "array", value.dtype.str
+    if kind in (bool, int, float, complex, str, bytes):
+        return kind.__name__
+    raise _Inexact
+
+
+def _recipe(value: Any, references: dict[int, Any]) -> bytes:
+    """A pickle of the value that refers to the datasets in place of what they hold."""
+    import cloudpickle
+
+    file = io.BytesIO()
+    pickler = cloudpickle.Pickler(file)
+    texts = {key: json.dumps(one) for key, one in references.items() if one is not None}
+    pickler.persistent_id = lambda part: texts.get(id(part))
+    pickler.dump(value)
+    return file.getvalue()

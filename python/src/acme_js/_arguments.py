@@ -1,0 +1,192 @@
+"""Which arguments of a map are spread over its calls: by ACME's rules, or as markers say."""
+
+from __future__ import annotations
+
+import inspect
+import itertools
+import numbers
+import sys
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+_POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
+
+
+@dataclass(frozen=True)
+class Column:
+    """The values of one argument: one for each call, or a single one that all calls share."""
+
+    values: list[Any]
+    is_shared: bool = False
+
+
+@dataclass(frozen=True)
+class Columns:
+    """Stands for several arguments; ``names`` is empty if they are positional."""
+
+    columns: list[Column]
+    names: list[str]
+
+    def rows(self) -> Column:
+        rows = zip(*(column.values for column in self.columns), strict=True)
+        return Column(
+            [dict(zip(self.names, row, strict=True)) if self.names else row for row in rows]
+        )
+
+
+def shared(value: Any) -> Column:
+    """Passes a value whole to every call, as in ``ParallelMap(f, xs, shared([1, 2]))``."""
+    return Column([value], is_shared=True)
+
+
+def each(values: Iterable[Any]) -> Column | Columns:
+    """Gives each call one of the values, as in ``ParallelMap(f, each(matrix), weights)``.
+
+    A data frame gives each call one row, whose columns are the arguments of the same names.
+    """
+    if not _is_a(values, "pandas", "DataFrame"):
+        return Column(list(values))
+    frame: Any = values
+    columns = [Column(column.tolist()) for _, column in frame.items()]
+    return Columns(columns, [str(name) for name in frame.columns])
+
+
+def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
+    """One call per combination, as in ``grid(rate=[0.1, 1], depth=[2, 4])`` or ``grid(xs, ys)``."""
+    if len(lists) == 1 and isinstance(lists[0], Mapping):
+        lists, named = (), {**lists[0], **named}
+    axes = [*lists, *named.values()]
+    if bool(lists) == bool(named) or any(isinstance(axis, str) for axis in axes):
+        raise TypeError("grid() takes lists, either all by name or all by position")
+    rows = list(itertools.product(*axes))
+    return Columns([Column([row[at] for row in rows]) for at in range(len(axes))], list(named))
+
+
+def parameters_of(function: Callable[..., Any]) -> Mapping[str, inspect.Parameter] | None:
+    try:
+        return inspect.signature(function).parameters
+    except ValueError:
+        # Built-in functions may not tell.
+        return None
+
+
+class Calls:
+    """The arguments of all calls by name, and which of them are passed by position."""
+
+    def __init__(
+        self, function: Callable[..., Any], args: Iterable[Any], keywords: dict[str, Any], n: Any
+    ) -> None:
+        if n != "auto" and (not isinstance(n, numbers.Real) or n != int(n) or n < 1):  # type: ignore[call-overload]
+            raise ValueError(f'n_inputs is {n!r}: give "auto" or a whole number of at least 1')
+        self._parameters = parameters_of(function) or {}
+        given = self._bind(function, *self._expand(args, keywords))
+        marked = {name: one for name, one in given.items() if isinstance(one, Column)}
+        lengths = {name: len(one.values) for name, one in marked.items() if not one.is_shared}
+        lists = {name: self._length(name, one) for name, one in given.items() if name not in marked}
+        self.count = _marked_count(lengths, n) if lengths else self._acme_count(given, lists, n)
+        spread = [name for name, length in lists.items() if length == self.count]
+        if lengths and spread:
+            raise ValueError(
+                f"{spread[0]} has as many entries as there are calls: say with each({spread[0]}) "
+                f"that each call gets one, or with shared({spread[0]}) that all get it whole"
+            )
+        for name in lists:
+            # ACME does not take apart an array of the shape (1, n).
+            is_spread = name in spread and len(given[name]) == self.count
+            marked[name] = Column(list(given[name])) if is_spread else shared(given[name])
+        self.columns = {name: marked[name] for name in given}
+
+    def arguments(self, position: int) -> tuple[list[Any], dict[str, Any]]:
+        named = {
+            name: column.values[0 if column.is_shared else position]
+            for name, column in self.columns.items()
+        }
+        return [named.pop(name) for name in self.positional], named
+
+    def _expand(
+        self, args: Iterable[Any], keywords: dict[str, Any]
+    ) -> tuple[list[Any], dict[str, Any]]:
+        positional: list[Any] = []
+        named = {k: one.rows() if isinstance(one, Columns) else one for k, one in keywords.items()}
+        takes_any = any(one.kind is one.VAR_KEYWORD for one in self._parameters.values())
+        for value in args:
+            if not isinstance(value, Columns):
+                positional.append(value)
+            elif not value.names:
+                positional += value.columns
+            elif not takes_any and self._parameters.keys().isdisjoint(value.names):
+                positional.append(value.rows())
+            else:
+                for name, column in zip(value.names, value.columns, strict=True):
+                    if name in named:
+                        raise TypeError(f"the argument {name} is given twice")
+                    named[name] = column
+        return positional, named
+
+    def _bind(
+        self, function: Callable[..., Any], args: list[Any], named: dict[str, Any]
+    ) -> dict[str, Any]:
+        """As in ACME, positional arguments go to the parameters that were not given by name."""
+        given: dict[str, Any] = {}
+        for name, parameter in self._parameters.items():
+            if parameter.kind in _POSITIONAL and args:
+                given[name] = named.pop(name) if name in named else args.pop(0)
+        given.update({f"argument_{len(given) + at + 1}": one for at, one in enumerate(args)})
+        self.positional = list(given)
+        if parameters_of(function) is not None:
+            try:
+                inspect.signature(function).bind(*given.values(), **named)
+            except TypeError as error:
+                raise TypeError(f"the function cannot take these arguments: {error}") from None
+        return {**given, **named}
+
+    def _default(self, name: str) -> Any:
+        return getattr(self._parameters.get(name), "default", None)
+
+    def _length(self, name: str, value: Any) -> int | None:
+        """None unless ACME may spread the value."""
+        if isinstance(value, (list, tuple, range)):
+            return len(value)
+        is_array = _is_a(value, "numpy", "ndarray") and value.squeeze().ndim == 1
+        return (
+            value.size if is_array and not _is_a(self._default(name), "numpy", "ndarray") else None
+        )
+
+    def _acme_count(self, given: dict[str, Any], lists: dict[str, int | None], n: Any) -> int:
+        def resembles_default(name: str) -> bool:
+            both = (given[name], self._default(name))
+            return all(isinstance(one, (list, tuple, range)) for one in both) and (
+                len(both[0]) == len(both[1])
+            )
+
+        lengths = {
+            k: one for k, one in lists.items() if one is not None and not resembles_default(k)
+        }
+        found = set(lengths.values())
+        if n == "auto" and len(found) == 1:
+            return found.pop()
+        if n != "auto" and (n in found or found <= {1}):
+            return int(n)
+        wanted = "the number of calls is unknown" if n == "auto" else f"n_inputs is {n}"
+        raise ValueError(
+            f"{wanted}, and {_listed(lengths) or 'no argument is a list'}: give n_inputs, or mark "
+            "arguments with each(), shared() or grid()"
+        )
+
+
+def _marked_count(lengths: dict[str, int], n: Any) -> int:
+    counts = set(lengths.values()) | ({n} - {"auto"})
+    if len(counts) > 1:
+        wanted = "" if n == "auto" else f"n_inputs is {n}, but "
+        raise ValueError(f"{wanted}{_listed(lengths)}: make them equally long, or use one grid()")
+    return int(counts.pop())
+
+
+def _listed(lengths: dict[str, int]) -> str:
+    return ", ".join(f"{name} has {length} entries" for name, length in lengths.items())
+
+
+def _is_a(value: Any, module: str, name: str) -> bool:
+    """Imports nothing: without the module there is no such value."""
+    return isinstance(value, getattr(sys.modules.get(module), name, ()))

@@ -1,0 +1,122 @@
+"""ACME's functions that start and end workers, which later maps use."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+from acme_js._connection import Connection
+from acme_js._display import Display
+from acme_js._options import camel_case, refuse_unknown
+
+#: The further arguments of ACME's functions, in their order.
+_WAITING = ("n_workers_startup", "timeout", "interactive", "interactive_wait", "start_client")
+_OF_SLURM = (
+    "n_cores",
+    "n_workers",
+    "processes_per_worker",
+    "mem_per_worker",
+    *_WAITING,
+    "job_extra",
+)
+_OF_SITES = ("mem_per_worker", "cores_per_worker", *_WAITING, "job_extra", "mem_cushion")
+_BY_NAME = ("worker_extra_args", "mem_cushion", "processes_per_worker", "walltime", "account")
+
+
+class Cluster:
+    """Workers that maps use until :func:`cluster_cleanup` or the end of Python."""
+
+    def __init__(self, connection: Connection, dashboard_link: str | None = None) -> None:
+        self._connection = connection
+        self.dashboard_link = dashboard_link
+        _started.append(self)
+
+    def close(self) -> None:
+        """Ends the workers and cancels their jobs."""
+        self._connection.close()
+
+    def __enter__(self) -> Cluster:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        return f"<Cluster {self._connection.cluster if self._connection.is_open else 'closed'}>"
+
+
+_started: list[Cluster] = []
+
+
+def current() -> Connection | None:
+    _started[:] = [one for one in _started if one._connection.is_open]
+    return _started[-1]._connection if _started else None
+
+
+def local_cluster_setup(
+    n_workers: int | None = None, mem_per_worker: str | None = None, interactive: bool = True
+) -> Cluster:
+    """Starts workers on this machine, as in ``local_cluster_setup(4)``."""
+    return _set_up("local", {"n_workers": n_workers, "mem_per_worker": mem_per_worker})
+
+
+def slurm_cluster_setup(partition: str | None = None, *args: Any, **options: Any) -> Cluster:
+    """Starts workers in SLURM jobs, as in ``slurm_cluster_setup("short", n_workers=10)``."""
+    options = _by_name("slurm_cluster_setup", _OF_SLURM, args, options)
+    options["cores_per_worker"] = options.pop("n_cores", None)
+    return _set_up("slurm", {"partition": partition, **options})
+
+
+def esi_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
+    """The same with the settings of the Ernst Strüngmann Institute; it keeps running workers."""
+    return _at_site("esi", partition, n_workers, args, options)
+
+
+def bic_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options: Any) -> Cluster:
+    """The same with the settings of the Cooperative Brain Imaging Center."""
+    return _at_site("bic", partition, n_workers, args, options)
+
+
+def cluster_cleanup(client: Cluster | None = None) -> None:
+    """Ends workers and cancels their jobs; by default those that were started last."""
+    if client is None and current() is None:
+        sys.stderr.write("acme: no workers are running, so nothing was cleaned up\n")
+    else:
+        (client or _started[-1]).close()
+
+
+def _at_site(
+    site: str, partition: str, n_workers: int, args: Sequence[Any], options: dict[str, Any]
+) -> Cluster:
+    options = _by_name(f"{site}_cluster_setup", _OF_SITES, args, options)
+    if current() is not None:
+        sys.stderr.write("acme: using the running workers; cluster_cleanup() ends them\n")
+        return _started[-1]
+    return _set_up(site, {"partition": partition, "n_workers": n_workers, **options})
+
+
+def _by_name(
+    whose: str, names: Sequence[str], args: Sequence[Any], options: dict[str, Any]
+) -> dict[str, Any]:
+    if len(args) > len(names):
+        raise TypeError(f"{whose} takes the arguments after {names[-1]} by name only")
+    refuse_unknown(options, (*names, *_BY_NAME), whose)
+    options = {**dict(zip(names, args, strict=False)), **options, "interactive": False}
+    if not options.pop("start_client", True):
+        raise TypeError(f"{whose} does not support start_client=False: there is no Dask cluster")
+    if isinstance(options.get("mem_cushion"), int):
+        options["mem_cushion"] = options["mem_cushion"] and f"{options['mem_cushion']} MB"
+    return options
+
+
+def _set_up(site: str, given: dict[str, Any]) -> Cluster:
+    options = {camel_case(name): value for name, value in given.items() if value is not None}
+    connection = Connection()
+    try:
+        with Display() as display:
+            started = connection.ask({"op": "setup", "site": site, "options": options}, display)
+    except BaseException:
+        connection.close()
+        raise
+    return Cluster(connection, started["dashboard"])

@@ -1,0 +1,147 @@
+"""One process of ``acme serve``, and its JSON lines; see ``docs/reference/serve.md``."""
+
+from __future__ import annotations
+
+import binascii
+import codecs
+import contextlib
+import json
+import os
+import selectors
+import subprocess
+import tempfile
+import threading
+import weakref
+from collections.abc import Callable
+from typing import IO, Any
+
+from acme_js._display import Display
+from acme_js._errors import AcmeError, MapError
+from acme_js._node import acme_command
+
+PROTOCOL = 1
+POLL_SECONDS = 0.1
+READ_BYTES = 2**20
+#: For a process to cancel its jobs. After that it goes on with that by itself.
+CLOSE_SECONDS = 60
+
+Event = dict[str, Any]
+
+
+class Connection:
+    """The process ends when this is closed or collected, and when Python dies."""
+
+    def __init__(self) -> None:
+        command = acme_command()
+        read, write = os.pipe()
+        self._answers = os.fdopen(read, "rb", buffering=0)
+        # Not a pipe, which would fill up while nobody reads between two requests.
+        self._messages = tempfile.TemporaryFile()
+        try:
+            self._process = subprocess.Popen(
+                [*command, "serve", "--fd", str(write)],
+                stdin=subprocess.PIPE,
+                stdout=self._messages,
+                stderr=self._messages,
+                pass_fds=[write],
+                # Jupyter interrupts the whole process group, and workers are not to get that.
+                start_new_session=True,
+            )
+        finally:
+            os.close(write)
+        self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
+        self._shown_bytes = 0
+        self._unread = b""
+        self._requests = 0
+        self._lock = threading.Lock()
+        self.close = weakref.finalize(self, _end, self._process, self._answers, self._messages)
+        #: The scheduler's address, while the process has workers that outlast a map.
+        self.cluster: str | None = None
+
+    @property
+    def is_open(self) -> bool:
+        return self.close.alive and self._process.poll() is None
+
+    def ask(
+        self,
+        request: dict[str, Any],
+        display: Display,
+        on_event: Callable[[Event], None] | None = None,
+    ) -> Any:
+        """The result of a request. Before a KeyboardInterrupt is passed on, its work is stopped."""
+        with self._lock:
+            try:
+                answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
+            except BaseException:
+                with contextlib.suppress(AcmeError):
+                    self._exchange({"op": "interrupt"}, display, None)
+                raise
+        error = answer.get("error")
+        if error is None:
+            return answer["result"]
+        if error["code"] == "MAP_FAILED":
+            raise MapError(error["message"], error["failed"])
+        raise AcmeError(error["message"], error["code"])
+
+    def _exchange(
+        self, request: dict[str, Any], display: Display, on_event: Callable[[Event], None] | None
+    ) -> Event:
+        self._requests += 1
+        text = json.dumps({**request, "id": self._requests}, allow_nan=False, default=_plain)
+        assert self._process.stdin is not None
+        with contextlib.suppress(BrokenPipeError):
+            # The first line break ends a request that an interrupt has cut short.
+            self._process.stdin.write(f"\n{text}\n".encode())
+            self._process.stdin.flush()
+        pieces: list[bytes] = []
+        while True:
+            for line in self._read(display):
+                if line.get("id") == self._requests:
+                    self.cluster = line["cluster"]
+                    return line
+                if line.get("protocol", PROTOCOL) != PROTOCOL:
+                    raise AcmeError(f"acme {line['version']} does not match acme_js: reinstall it")
+                if line.get("event") == "progress":
+                    display.update(line)
+                elif line.get("event") == "bytes":
+                    pieces.append(binascii.a2b_base64(line["base64"]))
+                elif "event" in line and on_event is not None:
+                    on_event({**line, "pickle": b"".join(pieces)})
+                    pieces.clear()
+
+    def _read(self, display: Display) -> list[Event]:
+        with selectors.DefaultSelector() as selector:
+            selector.register(self._answers, selectors.EVENT_READ)
+            data = self._answers.read(READ_BYTES) if selector.select(POLL_SECONDS) else None
+        while said := os.pread(self._messages.fileno(), READ_BYTES, self._shown_bytes):
+            self._shown_bytes += len(said)
+            display.say(self._decoder.decode(said))
+        if data == b"":
+            code = self._process.wait()
+            message = f"the acme process has ended unexpectedly ({code}); finished results are kept"
+            raise AcmeError(f"{message}: run the map again to resume it", "SERVE_ENDED")
+        *lines, self._unread = (self._unread + (data or b"")).split(b"\n")
+        events = []
+        for line in lines:
+            # An interrupt may have lost a part of a line.
+            with contextlib.suppress(ValueError):
+                events.append(json.loads(line))
+        return events
+
+
+def _plain(value: Any) -> Any:
+    """Options may be paths, NumPy's numbers and arrays, or ranges."""
+    if isinstance(value, os.PathLike):
+        return os.fspath(value)
+    return value.tolist() if hasattr(value, "tolist") else list(value)
+
+
+def _end(process: subprocess.Popen[bytes], answers: IO[bytes], messages: IO[bytes]) -> None:
+    assert process.stdin is not None
+    # Processes that Python has forked may hold the pipe open, so closing it may not be enough.
+    process.terminate()
+    for file in (process.stdin, answers, messages):
+        with contextlib.suppress(OSError):
+            file.close()
+    with contextlib.suppress(subprocess.TimeoutExpired):
+        process.wait(CLOSE_SECONDS)

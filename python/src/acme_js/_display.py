@@ -1,0 +1,112 @@
+"""Progress and messages: one display in a notebook, a bar on a terminal, lines elsewhere."""
+
+from __future__ import annotations
+
+import collections
+import html
+import sys
+import time
+from typing import Any
+
+#: A notebook shows so many of the last messages, and as many warnings.
+MESSAGES_SHOWN = 20
+#: Between two lines of progress in a log file.
+LINE_SECONDS = 30
+BAR_WIDTH = 25
+
+
+def in_notebook() -> bool:
+    ipython = sys.modules.get("IPython")
+    return hasattr(ipython and ipython.get_ipython(), "kernel")
+
+
+class Display:
+    """Shows nothing until there is something to show."""
+
+    def __init__(self, name: str = "", shows_progress: bool = True) -> None:
+        self._name = name
+        self._shows_progress = shows_progress
+        self._in_notebook = in_notebook()
+        self._on_terminal = not self._in_notebook and sys.stderr.isatty()
+        self._messages: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
+        self._warnings: list[str] = []
+        self._handle: Any = None
+        self._start = self._last_line = time.monotonic()
+        self._has_ended = False
+        #: The last event of that kind.
+        self.progress: dict[str, Any] = {}
+
+    def __enter__(self) -> Display:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._has_ended = True
+        self._draw()
+
+    def say(self, text: str) -> None:
+        if not self._in_notebook:
+            self._write(text)
+            return
+        for line in text.splitlines():
+            is_kept = "warning" in line.lower() and len(self._warnings) < MESSAGES_SHOWN
+            (self._warnings if is_kept else self._messages).append(line.removeprefix("acme: "))
+        self._draw()
+
+    def update(self, progress: dict[str, Any]) -> None:
+        before, self.progress = self.progress, progress
+        for key, title in ("dashboard", "dashboard: "), ("note", ""), ("firstFailure", "failed: "):
+            text = progress.get(key)
+            if text and text != before.get(key) and self._shows_progress and not self._in_notebook:
+                # Others may read a log file, and must not get the token.
+                is_secret = key == "dashboard" and not self._on_terminal
+                self._write(f"acme: {title}{text.partition('?')[0] if is_secret else text}\n")
+        self._draw()
+
+    def _draw(self) -> None:
+        has_progress = self._shows_progress and bool(self.progress)
+        if self._in_notebook:
+            if has_progress or self._messages or self._warnings:
+                self._draw_in_notebook(has_progress)
+        elif has_progress and self._on_terminal:
+            bar = "#" * int(self._share() * BAR_WIDTH)
+            self._write(f"|{bar:{BAR_WIDTH}}| {self._counts()}" + "\n" * self._has_ended)
+        elif has_progress and (
+            self._has_ended or time.monotonic() > self._last_line + LINE_SECONDS
+        ):
+            self._last_line = time.monotonic()
+            self._write(f"acme: {self._counts()}\n")
+
+    def _write(self, text: str) -> None:
+        sys.stderr.write("\r\033[K" * self._on_terminal + text)
+        sys.stderr.flush()
+
+    def _draw_in_notebook(self, has_progress: bool) -> None:
+        head = self._counts() if has_progress else ""
+        page = f'<progress value="{self._share():.3f}"></progress> ' if has_progress else ""
+        page += html.escape(head)
+        # A saved notebook is not to keep the token.
+        shown = {} if self._has_ended else self.progress
+        if shown.get("dashboard"):
+            page += f' · <a href="{html.escape(shown["dashboard"])}" target="_blank">dashboard</a>'
+        failure = self.progress.get("firstFailure")
+        urgent = [f"first failure: {failure}"] * bool(failure) + self._warnings
+        lines = [*self._messages, *filter(None, [shown.get("note")])]
+        for style, texts in ("font-weight:bold", urgent), ("opacity:0.75", lines):
+            text = html.escape("\n".join(texts))
+            page += f'<pre style="margin:0;white-space:pre-wrap;{style}">{text}</pre>' * bool(text)
+        plain = "\n".join(filter(None, [head, *urgent, *lines]))
+        data = {"text/html": page, "text/plain": plain}
+        if self._handle is None:
+            self._handle = sys.modules["IPython.display"].display(data, raw=True, display_id=True)
+        else:
+            self._handle.update(data, raw=True)
+
+    def _share(self) -> float:
+        total = self.progress.get("total")
+        return (self.progress["done"] + self.progress["failed"]) / total if total else 0.0
+
+    def _counts(self) -> str:
+        total, done, failed = (self.progress[key] for key in ("total", "done", "failed"))
+        minutes, seconds = divmod(int(time.monotonic() - self._start), 60)
+        failures = f", {failed} failed" if failed else ""
+        return f"{self._name}: {done}/{total} done{failures} [{minutes:02}:{seconds:02}]"

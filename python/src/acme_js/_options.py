@@ -1,0 +1,85 @@
+"""The options of a map under their Python names, and what ``acme serve`` gets for them."""
+
+from __future__ import annotations
+
+import difflib
+import math
+from collections.abc import Iterable, Mapping
+from typing import Any
+
+from acme_js._arguments import Calls
+
+#: They are never passed on to the function.
+OF_ACME = frozenset(
+    """n_inputs write_worker_results cleanup_threshold_days output_dir result_shape result_dtype
+    single_file write_pickle partition n_workers mem_per_worker setup_timeout setup_interactive
+    stop_client verbose dryrun logfile""".split()
+)
+#: A parameter of the function takes precedence over these.
+OURS = frozenset(
+    """cpus_per_call mem_per_call gpus_per_call time_limit grace_period walltime max_mem
+    max_walltime account prologue job_options batch_system allocation local parallelism retries
+    on_error seed needs makes ignore calls_per_process python result_dims units container pack
+    cleanup_payload fsync attributes update accept_new_code redo progress""".split()
+)
+OF_DETACH = frozenset(["then", "coordinator", "coordinator_options"])
+
+_PER_CALL = ("cpus_per_call", "mem_per_call", "gpus_per_call", "time_limit")
+_IN_SECONDS = ("time_limit", "grace_period")
+_OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
+_RESUME = ("update", "accept_new_code", "redo")
+
+
+def refuse_unknown(given: Iterable[str], known: Iterable[str], whose: str) -> None:
+    names = sorted(known)
+    for name in given:
+        if name not in names:
+            near = difflib.get_close_matches(name, names, 1)
+            raise TypeError(
+                f"{whose} takes no {name}" + "".join(f": did you mean {x}?" for x in near)
+            )
+
+
+def camel_case(name: str) -> str:
+    first, *others = name.split("_")
+    return first + "".join(map(str.capitalize, others))
+
+
+def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, Any]:
+    """Everything but the choice of memory or files, which depends on the function."""
+    options = {name: value for name, value in given.items() if value is not None}
+    for name in ("n_inputs", "write_worker_results", "setup_interactive", "dryrun"):
+        options.pop(name, None)
+    for name in ("n_workers", "mem_per_worker"):
+        if options.get(name) == "auto":
+            del options[name]
+    outputs = [name for name in _OUTPUTS if options.pop(name, False)]
+    if len(outputs) > 1:
+        raise ValueError(f"{' and '.join(outputs)} contradict each other: leave one out")
+    if outputs:
+        options["output"] = _OUTPUTS[outputs[0]]
+    resume = {camel_case(name): options.pop(name) for name in _RESUME if name in options}
+    options.update({"resume": resume} if resume else {})
+    dtype = options.pop("result_dtype", "float")
+    if "result_shape" in options:
+        import numpy
+
+        options["result_shape"] = ["inf" if x == math.inf else x for x in options["result_shape"]]
+        options["result_dtype"] = numpy.dtype(dtype).name
+    for name in _PER_CALL:
+        if callable(options.get(name)) and calls is not None:
+            each_call = map(calls.arguments, range(calls.count))
+            options[name] = {"values": [options[name](*args, **named) for args, named in each_call]}
+    for name in options.keys() & _IN_SECONDS:
+        options[f"{name}_ms"] = _milliseconds(name, options.pop(name))
+    if "then" in options:
+        options["then_command"] = options.pop("then")
+    return {camel_case(name): value for name, value in options.items()}
+
+
+def _milliseconds(name: str, seconds: Any) -> Any:
+    if isinstance(seconds, dict):
+        return {"values": [_milliseconds(name, one) for one in seconds["values"]]}
+    if isinstance(seconds, str):
+        raise TypeError(f"{name} is {seconds!r}: give a number of seconds")
+    return seconds * 1000

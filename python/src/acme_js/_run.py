@@ -1,0 +1,164 @@
+"""A run folder from Python: its state, table and results, and waiting, cancelling and resuming."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import operator
+import os
+import warnings
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from acme_js._connection import Connection, Event
+from acme_js._display import Display
+from acme_js._options import OF_DETACH, OURS, for_node, refuse_unknown
+
+#: Results that are asked for at once while iterating.
+VALUES_AT_ONCE = 1000
+
+_OF_RESUME = {"n_workers", "partition", "mem_per_worker", "setup_timeout", "verbose", "logfile"}
+_OF_RESUME |= OURS - {"pack", "seed"}
+
+#: Answers all short requests, so that they do not wait for Node to start.
+_reader: tuple[int, Connection] | None = None
+
+
+def open_run(
+    folder: str | os.PathLike[str], name: str | None = None, *, trust: bool = False
+) -> Run:
+    """Opens a run that was started from Python, the shell or JavaScript.
+
+    ``name`` selects a function, if the folder holds runs of several. Reading the pickles of another
+    user's run, or resuming it, executes their code and needs ``trust=True``.
+
+    >>> run = open_run("fits").wait()  # doctest: +SKIP
+    >>> run.results[run.table()["loss"].idxmin()]  # doctest: +SKIP
+    """
+    found = Run(os.path.abspath(os.path.expanduser(folder)), name, trust).describe()
+    return Run(found["folder"], found["name"], trust)
+
+
+class Run:
+    """A run folder; made by :func:`open_run`. It always shows what the folder holds now."""
+
+    def __init__(self, folder: str, name: str | None, trust: bool = False) -> None:
+        self.folder = folder
+        self.name = name
+        self._which = {"folder": folder, "trust": trust, **({"name": name} if name else {})}
+
+    def describe(self) -> dict[str, Any]:
+        """The counts, state and warnings, as ``acme results --json`` prints them."""
+        return self._read({"op": "describe"})
+
+    @property
+    def results_container(self) -> str | None:
+        """The path of the HDF5 file with all results."""
+        return self.describe()["container"]
+
+    @property
+    def results(self) -> Results:
+        """What the calls have returned, in the order of the inputs."""
+        return Results(self)
+
+    def table(self) -> Any:
+        """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
+        try:
+            import pandas
+        except ModuleNotFoundError:
+            raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
+        texts: list[str] = []
+        facts = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
+        for warning in facts["warnings"]:
+            warnings.warn(warning, stacklevel=2)
+        rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
+        frame = pandas.DataFrame(rows, columns=facts["columns"])
+        if frame["call"].tolist() != list(range(len(rows))):
+            # An update has moved calls. Whichever number is taken from a row must find its result.
+            frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
+            frame["call"] = range(len(rows))
+        return frame
+
+    def wait(self) -> Run:
+        """Shows the progress until the run has ended. Interrupting this does not cancel the run."""
+        with Display(self.name or "") as display:
+            run = self._work({"op": "wait"}, display)
+            state, cause = (
+                (run["detached"] or {}).get("state"),
+                (run["detached"] or {}).get("cause"),
+            )
+            if state in ("died", "cancelled") or run["missing"]:
+                why = cause or state or "stopped"
+                display.say(
+                    f"acme: WARNING: the run is incomplete ({why}); resume() continues it\n"
+                )
+            for warning in run["warnings"]:
+                display.say(f"acme: WARNING: {warning}\n" * (warning != cause))
+        return self
+
+    def cancel(self) -> Run:
+        """Ends a detached run and its jobs. Finished results are kept."""
+        self._read({"op": "cancel"})
+        return self
+
+    def resume(self, *, detach: bool = False, **options: Any) -> Run:
+        """Computes the missing and failed calls, with the stored function and resources."""
+        refuse_unknown(options, _OF_RESUME | (OF_DETACH if detach else set()), "resume()")
+        with Display(self.name or "", options.get("progress", True)) as display:
+            self._work({"op": "resume", "detach": detach, "options": for_node(options)}, display)
+        return self
+
+    def __repr__(self) -> str:
+        run = self.describe()
+        state = f", {run['detached']['state']}" if run["detached"] else ""
+        counts = f"{run['done']} of {run['calls']} done, {run['failed']} failed"
+        return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
+
+    def _work(self, request: dict[str, Any], display: Display) -> Any:
+        with contextlib.closing(Connection()) as connection:
+            return connection.ask({**request, **self._which}, display)
+
+    def _read(
+        self, request: dict[str, Any], on_event: Callable[[Event], None] | None = None
+    ) -> Any:
+        global _reader
+        # A forked process must not use its parent's pipes.
+        if _reader is None or _reader[0] != os.getpid() or not _reader[1].is_open:
+            _reader = os.getpid(), Connection()
+        with Display() as display:
+            return _reader[1].ask({**request, **self._which}, display, on_event)
+
+
+class Results:
+    """Reads each result when it is asked for. One that is missing or has failed raises."""
+
+    def __init__(self, run: Run) -> None:
+        self._run = run
+
+    def __len__(self) -> int:
+        return self._run._read({"op": "count"})
+
+    def __getitem__(self, which: int | slice) -> Any:
+        positions = range(len(self))
+        if isinstance(which, slice):
+            return [self._values(at, at + 1)[0] for at in positions[which]]
+        if not -len(positions) <= operator.index(which) < len(positions):
+            raise IndexError(f"there is no call {which}: the run has {len(positions)} calls")
+        return self._values(positions[which], positions[which] + 1)[0]
+
+    def __iter__(self) -> Iterator[Any]:
+        position, count = 0, len(self)
+        while position < count:
+            values = self._values(position, min(count, position + VALUES_AT_ONCE))
+            position += len(values)
+            yield from values
+
+    def __repr__(self) -> str:
+        return f"<{len(self)} results in {self._run.folder}; list() reads all>"
+
+    def _values(self, start: int, end: int) -> list[Any]:
+        from acme_js._values import Values
+
+        events: list[Event] = []
+        self._run._read({"op": "values", "from": start, "to": end}, events.append)
+        return list(map(Values().of, events))

@@ -1,0 +1,96 @@
+"""Makes the value of a call again from what ``acme serve`` has read."""
+
+from __future__ import annotations
+
+import binascii
+import io
+import json
+import pickle
+import sys
+from collections.abc import Sequence
+from typing import Any
+
+import numpy
+
+from acme_js._errors import AcmeError
+from acme_js._fingerprint import Fingerprints
+
+_PYTHON_TYPES = {kind.__name__: kind for kind in (bool, int, float, complex, str)}
+
+
+class Values:
+    """Serves one request, during which the classes of the notebook do not change."""
+
+    def __init__(self) -> None:
+        self.fingerprints = Fingerprints()
+
+    def of(self, event: dict[str, Any]) -> Any:
+        # Either the user's own pickle, which is sent only if it is trusted, or one that acme made.
+        value = _Unpickler(event["pickle"], self, is_trusted=True).load()
+        if event.get("recipe") is None:
+            return value
+        recipe = binascii.a2b_base64(event["recipe"])
+        return _Unpickler(recipe, self, event["isTrusted"], datasets=value).load()
+
+
+class _Unpickler(pickle.Unpickler):
+    def __init__(
+        self, data: bytes, values: Values, is_trusted: bool, datasets: Sequence[Any] = ()
+    ) -> None:
+        super().__init__(io.BytesIO(data))
+        self._values = values
+        self._is_trusted = is_trusted
+        self._datasets = datasets
+        self._own: list[type] = []
+
+    def persistent_load(self, reference: str) -> Any:
+        at, shape, description = json.loads(reference)
+        array = numpy.asarray(self._datasets[at]).reshape(shape)
+        if description == "pickle":
+            return _Unpickler(array.tobytes(), self._values, self._is_trusted).load()
+        return _rebuilt(array, description)
+
+    def find_class(self, module: str, name: str) -> Any:
+        if not self._is_trusted:
+            raise AcmeError(
+                "this result is another user's, and reading it executes their code; if you trust "
+                "them, open the run with trust=True",
+                "OTHER_USERS_RUN",
+            )
+        found = super().find_class(module, name)
+        if module.startswith("cloudpickle.") and name.startswith("_make_skeleton"):
+            return lambda *args: self._own_class(args[1], args[-2]) or found(*args)
+        if module.startswith("cloudpickle.") and name == "_class_setstate":
+            return lambda kind, state: kind if kind in self._own else found(kind, state)
+        return found
+
+    def _own_class(self, name: str, fingerprint: str) -> type | None:
+        """The class of a cell, if it is the one that made the result. It is left as it is."""
+        kind = getattr(sys.modules["__main__"], name, None)
+        try:
+            if (
+                isinstance(kind, type)
+                and self._values.fingerprints.of_definition(kind) == fingerprint
+            ):
+                self._own.append(kind)
+                return kind
+        except TypeError:
+            pass
+        return None
+
+
+def _rebuilt(array: Any, description: Any) -> Any:
+    if description == "bytes":
+        return array.tobytes()
+    if isinstance(description, str):
+        item = array.item()
+        is_real = isinstance(item, complex) and description != "complex"
+        return _PYTHON_TYPES[description](item.real if is_real else item)
+    kind, detail = description
+    if kind in ("list", "tuple"):
+        parts = (part for part, count in detail for _ in range(count))
+        items = [_rebuilt(array[at, ...], part) for at, part in enumerate(parts)]
+        return items if kind == "list" else tuple(items)
+    is_real = array.dtype.kind == "c" and numpy.dtype(detail).kind != "c"
+    typed = (array.real if is_real else array).astype(detail, copy=False)
+    return typed if kind == "array" else typed.reshape(())[()]
