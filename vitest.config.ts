@@ -50,14 +50,14 @@ const measuring = [
 /** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
   "e2e/src/{commands,fuzz,pack,reference,rerun,sim}/**/*.test.ts",
-  "e2e/src/client/{forgotten-futures,large-maps,new-scheduler,no-idle-slots}.test.ts",
+  "e2e/src/client/{large-maps,new-scheduler}.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/resilience/{full-run-disk,full-spill-disk,much-data,scheduler-killed,shared-pages}.test.ts",
+  "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/tidy/linters.test.ts",
   "examples/*/src/*.test.ts",
@@ -87,9 +87,10 @@ const longUnits = [
   "packages/worker/src/scenarios/random.test.ts",
 ];
 
-/** Gigabytes of data, and minutes of kills. Smaller tests of the same promises are among the long ones. */
+/** Gigabytes of data, and minutes of kills or of load. Smaller tests of the same promises are among the long ones. */
 const soak = [
-  "e2e/src/resilience/{gigabytes,open-files,service,ten-kills}.test.ts",
+  "e2e/src/resilience/{gigabytes,much-data,open-files,service,ten-kills}.test.ts",
+  "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
   "e2e/src/map/{million-rows,packed-many}.test.ts",
 ];
 

@@ -17,6 +17,7 @@ import mmap
 import numbers
 import os
 import pickle
+import sys
 import weakref
 from collections.abc import Mapping
 from typing import Any
@@ -45,6 +46,12 @@ class Function:
         """Imports what the function needs, which is not to count as the first call's doing."""
         import zipfile
 
+        version = self._facts["parts"]["the Python version"]
+        if version != "{}.{}".format(*sys.version_info):
+            raise RuntimeError(
+                f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
+                "cannot run: use that version, or run the map again from this one"
+            )
         self._archive = zipfile.ZipFile(self._open(self._facts["files"][0]))
         for filename, lines in json.loads(self._archive.read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)

@@ -83,6 +83,7 @@ class _Walk:
         self._pending = pending
         self._known: dict[int, tuple[Any, str]] = {}
         self._name = ""
+        self._depth = 0
         self.bytes = 0
 
     def named(self, name: str, value: Any) -> str:
@@ -103,8 +104,10 @@ class _Walk:
             return _hash(data)
         if id(value) not in self._known:
             # Stands for the value wherever it contains itself.
-            self._known[id(value)] = value, f"cycle {kind.__name__} {len(self._known)}"
+            self._known[id(value)] = value, f"cycle {self._depth}"
+            self._depth += 1
             self._known[id(value)] = value, _hash(" ".join(self._pieces(value)).encode())
+            self._depth -= 1
         return self._known[id(value)][1]
 
     def _pieces(self, value: Any) -> Iterator[str]:
@@ -221,7 +224,7 @@ def _code_contents(code: types.CodeType) -> list[Any]:
     """Bytecode rather than source, which may be missing, or edited since it was run."""
     steps: list[Any] = []
     for step in dis.get_instructions(code):
-        if step.argval == "__firstlineno__":
+        if step.opname == "STORE_NAME" and step.argval == "__firstlineno__":
             steps.pop()
         else:
             is_constant = step.opcode in dis.hasconst and step.arg is not None

@@ -185,7 +185,7 @@ export class RunPrinter {
     if (isPacked) {
       const text = `${pickles.length} results are Python-only objects, stored as pickles in the packs in ${payload}`;
       this.say(
-        `${text}: docs/reference/run-folder.md shows how to read them in Python after tidying`,
+        `${text}: read them in Python with acme_js.open_run(${JSON.stringify(folder)}).results`,
         "WARNING",
       );
       return;

@@ -1,0 +1,18 @@
+// Maps from Python that are run again, edited, moved and shared, and the same on its oldest and newest release.
+// The tests themselves are Python's.
+import { it } from "vitest";
+import { install, interpreterOfRelease } from "../harness/python-environments.js";
+import { expectFrontTests } from "./front-tests.js";
+import { pythonFor } from "./site.js";
+
+const timeout = 600_000;
+
+it("resumes and updates, also from the shell", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_runs"),
+);
+
+it.for(["3.10", "3.14"])("fingerprints and maps on Python %s", { timeout }, (release) => {
+  const packages = ["cloudpickle", "numpy", "pandas"];
+  const { python } = install("front", packages, interpreterOfRelease(release));
+  return expectFrontTests(python, "test_fingerprints", "test_maps");
+});

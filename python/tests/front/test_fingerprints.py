@@ -1,0 +1,130 @@
+"""Fingerprints stay the same in another process and cell, and change with all that a call sees."""
+
+import json
+import os
+import subprocess
+import sys
+import threading
+import unittest
+
+import numpy as np
+import pandas as pd
+
+from acme_js._fingerprint import Fingerprints
+
+CELL = """
+import dataclasses, enum, functools, re
+import numpy as np
+import pandas as pd
+
+class Kind(enum.Enum):
+    SLOW = 1
+
+@dataclasses.dataclass
+class Model:
+    rate: float = 0.5
+    def predict(self, x):
+        return self.rate * x * SCALE
+
+@functools.cache
+def steps(n):
+    return 1 if n < 2 else steps(n - 1)
+
+def helper(x, power=2):
+    return x ** power
+
+SCALE, X, WORDS, PATTERN = 3, np.arange(6).reshape(2, 3), {"a", "b", "c"}, re.compile("a+")
+FRAME = pd.DataFrame({"a": [1, 2], "b": ["x", "y"], "c": pd.Categorical(["u", "v"])})
+
+def fit(x):
+    # a comment
+    class Local:
+        size = 1
+    inner = lambda: [helper(one) for one in X.flat if str(one) not in {"p", "q", "r"}]
+    return Model().predict(x), inner(), WORDS, PATTERN, FRAME, Kind.SLOW, steps(3), Local
+"""
+
+PROGRAM = """
+import json, sys
+from acme_js._fingerprint import Fingerprints
+exec(compile(sys.argv[1], sys.argv[2], "exec"))
+print(json.dumps(Fingerprints().parts("fit", fit)))
+"""
+
+
+def parts(cell):
+    scope = {"__name__": "__main__"}
+    exec(cell, scope)
+    return Fingerprints().parts("fit", scope["fit"])
+
+
+def of(value):
+    return Fingerprints().of("value", value)
+
+
+class Functions(unittest.TestCase):
+    def test_comments_cells_processes_and_use_change_nothing(self):
+        def in_process(cell, name, seed):
+            command = [sys.executable, "-c", PROGRAM, cell, name]
+            env = {**os.environ, "PYTHONHASHSEED": seed}
+            return json.loads(subprocess.check_output(command, env=env))
+
+        edited = "# moved\n\n" + CELL.replace("# a comment", "# two\n\n    # comments")
+        used = edited + "import cloudpickle; cloudpickle.dumps(fit(1)[:7]); FRAME.describe()"
+        self.assertEqual(in_process(CELL, "one.py", "1"), in_process(used, "two.py", "2"))
+
+    def test_each_edit_changes_its_own_part_only(self):
+        before = parts(CELL)
+        edits = [
+            ("steps(3)", "steps(4)", "fit"),
+            ("size = 1", "size = 1.0", "fit"),
+            ('"q"', '"s"', "fit"),
+            ("x ** power", "x * power", "helper"),
+            ("power=2", "power=3", "helper"),
+            ("= 3,", "= 4,", "SCALE"),
+            ("(2, 3)", "(3, 2)", "X"),
+            ("= 0.5", "= 0.6", "Model"),
+            ("self.rate * x", "self.rate + x", "Model"),
+            ("SLOW = 1", "SLOW = 2", "Kind"),
+            ("n < 2", "n < 3", "steps"),
+            ('"a+"', '"a*"', "PATTERN"),
+            ('"v"', '"w"', "FRAME"),
+        ]
+        for old, new, name in edits:
+            after = parts(CELL.replace(old, new))
+            self.assertEqual([one for one in before if before[one] != after[one]], [name], new)
+
+    def test_what_cannot_be_sent_is_named(self):
+        lock = threading.Lock()
+        with self.assertRaisesRegex(TypeError, "^lock cannot be sent"):
+            Fingerprints().parts("f", lambda: lock)
+
+
+class Values(unittest.TestCase):
+    def test_values_that_a_call_can_tell_apart_differ(self):
+        frame = pd.DataFrame({"a": [1, 2]})
+        values = [
+            *(1, 1.0, True, "1", b"1", [1], (1,), {1}, [[1]], {1: 1}, 0.0, -0.0, np.float64(1)),
+            *({"a": 1, "b": 2}, {"b": 2, "a": 1}, ["a", "b"], ["a b"], bytearray(b"1")),
+            *(np.zeros(2), np.zeros(2, int), np.zeros((1, 2)), np.zeros(2, "M8[s]")),
+            *(np.array([[1, 2], [3, 4]]), np.array([[1, 2], [3, 4]]).T, np.array([1], object)),
+            *(np.ma.array([1], mask=True), np.ma.array([1], mask=False)),
+            *(
+                frame,
+                frame.astype(float),
+                frame.add_prefix("x"),
+                frame.set_axis([1, 2]),
+                frame["a"],
+            ),
+            *(frame.astype("category"), frame.astype(pd.CategoricalDtype([2, 1]))),
+            *(pd.to_datetime([0]).tz_localize("UTC"), pd.to_datetime([0]), np.sin, np.cos),
+        ]
+        self.assertEqual(len(set(map(of, values))), len(values))
+
+    def test_how_a_value_was_made_changes_nothing(self):
+        grown = pd.DataFrame({"a": [1.0]})
+        grown["b"] = 2.0
+        self.assertEqual(of(grown), of(pd.DataFrame([[1.0, 2.0]], columns=["a", "b"])))
+        self.assertEqual(of(np.arange(6)[::2]), of(np.array([0, 2, 4])))
+        row = [[1]]
+        self.assertEqual(of([row, row]), of([[[1]], [[1]]]))
