@@ -129,7 +129,7 @@ export class ExampleFolder implements Disposable {
     const bin = join(repositoryRoot, "e2e/node_modules/.bin");
     const path = [bin, ...(env.PATH ?? "").split(":")];
     if (/\bh5py\b/.test(text)) path.unshift(this.#reader(context));
-    else if (/python|dask/i.test(text)) path.unshift(dirname(pythonFor(context)));
+    else if (/python|dask|acme_js/i.test(text)) path.unshift(dirname(pythonFor(context)));
     if (/slurm|srun|sbatch/i.test(text)) {
       const farm = await slurmFarm(context);
       Object.assign(env, farm.env, { PATH: undefined });
