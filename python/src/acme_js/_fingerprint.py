@@ -6,6 +6,7 @@ A pickle will not do: its bytes depend on comments, on the name of a cell and on
 from __future__ import annotations
 
 import collections
+import contextlib
 import dis
 import functools
 import hashlib
@@ -25,6 +26,8 @@ CACHED_FUNCTION: Any = type(functools.cache(len))
 
 _PLAIN = {type(None), bool, int, float, complex, str, bytes}
 _HEAP_TYPE = 1 << 9
+#: ``from random import gauss`` and ``from scipy.stats import norm`` capture such a generator.
+_OF_PROCESS = (("random", "_inst"), ("numpy.random.mtrand", "_rand"), ("os", "environ"))
 #: Caches and line numbers, which say nothing of what a class does.
 _INCIDENTAL = {"__dict__", "__weakref__", "__firstlineno__", "__slotnames__", "_abc_impl"}
 _INCIDENTAL |= {"__annotate_func__", "__annotations_cache__", "__builtins__", "__spec__"}
@@ -52,14 +55,11 @@ class Fingerprints:
         pending = collections.deque([(name, value)])
         walk = _Walk(self, pending)
         parts = {"the Python version": "{}.{}".format(*sys.version_info)}
-        seen = set()
         while pending:
             name, value = pending.popleft()
-            if (name, id(value)) not in seen:
-                seen.add((name, id(value)))
-                before = walk.bytes
-                parts[name] = parts.get(name, "") + walk.named(name, value)
-                self.sizes[name] = max(self.sizes.get(name, 0), walk.bytes - before)
+            before = walk.bytes
+            parts[name] = parts.get(name, "") + walk.named(name, value)
+            self.sizes[name] = max(self.sizes.get(name, 0), walk.bytes - before)
         return parts
 
     def of_definition(self, value: Any) -> str:
@@ -82,6 +82,8 @@ class _Walk:
         self._shared = shared
         self._pending = pending
         self._known: dict[int, tuple[Any, str]] = {}
+        #: By name: the ids of the scopes and cells that have a variable of that name.
+        self._variables: dict[str, dict[int, int]] = collections.defaultdict(dict)
         self._name = ""
         self._depth = 0
         self.bytes = 0
@@ -90,10 +92,10 @@ class _Walk:
         self._name = name
         try:
             return self._digest(value)
-        except (TypeError, pickle.PicklingError, RecursionError) as error:
+        except Exception as error:
             raise TypeError(
                 f"{name} cannot be sent to the workers ({error}): make it inside the function"
-            ) from None
+            ) from error
 
     def _digest(self, value: Any) -> str:
         kind = type(value)
@@ -148,18 +150,26 @@ class _Walk:
     def _function(self, function: Any) -> Iterator[str]:
         code = function.__code__
         self._shared.sources.add(code.co_filename)
+        scope = function.__globals__
         for step in _all_instructions(code):
-            if step.opname.endswith("_GLOBAL") and step.argval in function.__globals__:
-                self._pending.append((step.argval, function.__globals__[step.argval]))
+            if step.opname.endswith("_GLOBAL") and step.argval in scope:
+                yield self._variable(step.argval, scope, scope[step.argval])
             elif step.opname == "IMPORT_NAME":
                 self._shared.modules.add(step.argval)
         for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
-            try:
-                self._pending.append((name, cell.cell_contents))
-            except ValueError:
-                continue
+            # A cell is empty until its variable is set.
+            with contextlib.suppress(ValueError):
+                yield self._variable(name, cell, cell.cell_contents)
         own = [function.__name__, function.__defaults__, function.__kwdefaults__, vars(function)]
         yield self._digest([code, *own])
+
+    def _variable(self, name: str, holder: Any, value: Any) -> str:
+        """Says which of the variables of that name it is: two closures may each have one."""
+        known = self._variables[name]
+        if id(holder) not in known:
+            known[id(holder)] = len(known)
+            self._pending.append((name, value))
+        return f"{name} {known[id(holder)]}"
 
     def _contents(self, value: Any) -> Any:
         kind, pandas = type(value), sys.modules.get("pandas")
@@ -185,6 +195,8 @@ class _Walk:
             return [list(value.names), str(getattr(value, "freq", "")), _column(value)]
         if kind.__module__.startswith("numba.") and hasattr(value, "py_func"):
             return [value.py_func, value.targetoptions]
+        if place := place_of(value):
+            return place
         if kind.__name__ in ("Generator", "RandomState", "Random"):
             self._shared.generators.add(self._name)
         reducer = cloudpickle.Pickler.dispatch_table.get(kind)
@@ -206,6 +218,12 @@ def is_imported(value: Any) -> bool:
     for part in value.__qualname__.split("."):
         found = getattr(found, part, None)
     return found is value
+
+
+def place_of(value: Any) -> tuple[str, str] | None:
+    """The module and name of an object of which each process has to use its own."""
+    found = (one for one in _OF_PROCESS if getattr(sys.modules.get(one[0]), one[1], None) is value)
+    return next(found, None)
 
 
 def _column(values: Any) -> list[Any]:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
 import functools
@@ -25,7 +26,7 @@ import cloudpickle
 import numpy
 
 from acme_js._arguments import Calls
-from acme_js._fingerprint import CACHED_FUNCTION, Fingerprints, is_imported
+from acme_js._fingerprint import CACHED_FUNCTION, Fingerprints, is_imported, place_of
 
 #: Memory of this size gets a file of its own, which workers map instead of reading it.
 MAPPED_BYTES = 2**20
@@ -37,6 +38,8 @@ LITERAL_CHARS = 200
 LABEL_ENTRIES = 100
 LABEL_DEPTH = 3
 LABEL_CHARS = 80
+#: More than any path has.
+LABEL_TEXT_CHARS = 16_384
 
 
 class PickledMap:
@@ -82,9 +85,8 @@ class PickledMap:
         kind = type(value)
         if kind in (type(None), bool) or (kind is float and math.isfinite(value)):
             return f"={value!r}"
-        if (kind is int and value.bit_length() <= 64) or (
-            kind is str and len(value) <= LITERAL_CHARS
-        ):
+        is_short = kind is str and len(value) <= LITERAL_CHARS
+        if is_short or (kind is int and value.bit_length() <= 64):
             return f"={value!a}"
         if isinstance(value, (numpy.number, numpy.bool_)) and kind is value.dtype.type:
             return f"~{value.dtype.str} {value.tobytes().hex()}"
@@ -98,7 +100,12 @@ class PickledMap:
         files = {archive: None}
 
         def store(buffer: pickle.PickleBuffer) -> str:
-            name = f"{self._fingerprints.of_buffer(memoryview(buffer).obj, buffer.raw())}.bin"
+            # The hash of a whole array is known already.
+            owner = memoryview(buffer).obj
+            is_array = type(owner) is numpy.ndarray and owner.nbytes == buffer.raw().nbytes
+            name = (
+                f"{self._fingerprints.of_buffer(owner if is_array else buffer, buffer.raw())}.bin"
+            )
             if not os.path.exists(os.path.join(folder, name)):
                 _publish(os.path.join(folder, name), lambda file: file.write(buffer.raw()), syncs)
             files[name] = None
@@ -140,6 +147,8 @@ class _Pickler(cloudpickle.Pickler):
         if kind is types.CodeType:
             # cloudpickle drops the file name, by which tracebacks find their lines.
             return marshal.loads, (marshal.dumps(value),)
+        if place := place_of(value):
+            return getattr, (sys.modules[place[0]], place[1])
         if kind is CACHED_FUNCTION and not is_imported(value):
             return functools.lru_cache(**value.cache_parameters()), (value.__wrapped__,)
         reduced = super().reducer_override(value)
@@ -169,19 +178,15 @@ def _label(value: Any, depth: int) -> Any:
     """What the table shows, and where acme looks for the names of input files."""
     if isinstance(value, numpy.generic) and value.dtype.kind in "biufU":
         value = value.item()
-    if value is None or isinstance(value, (bool, str)):
+    if value is None or isinstance(value, bool):
         return value
+    if isinstance(value, str):
+        return value[:LABEL_TEXT_CHARS]
     if isinstance(value, float):
         is_plain = math.isfinite(value) and not value.is_integer()
         return value if is_plain else {"$float": repr(float(value))}
-    if isinstance(value, int):
-        return (
-            value
-            if abs(value) <= 2**53
-            else f"{value:#x}"
-            if value.bit_length() > 999
-            else str(value)
-        )
+    if isinstance(value, int) and abs(value) <= 2**53:
+        return value
     if isinstance(value, (os.PathLike, datetime.date)):
         return str(value)
     if dataclasses.is_dataclass(value) and not isinstance(value, type):
@@ -195,9 +200,12 @@ def _label(value: Any, depth: int) -> Any:
         return f"{kind} {value.shape}"
     if isinstance(value, (list, tuple, dict, set, frozenset, bytes, bytearray)):
         return f"{kind} of {len(value)}"
-    text = getattr(value, "__name__", None) if callable(value) else None
-    text = text if isinstance(text, str) else repr(value)
-    return text if len(text) <= LABEL_CHARS and " at 0x" not in text else kind
+    # The user's classes may raise.
+    with contextlib.suppress(Exception):
+        text = value.__name__ if isinstance(value, (type, types.FunctionType)) else repr(value)
+        if len(text) <= LABEL_CHARS and " at 0x" not in text:
+            return text
+    return kind
 
 
 def _users_folders() -> list[str]:

@@ -94,6 +94,22 @@ class Functions(unittest.TestCase):
             after = parts(CELL.replace(old, new))
             self.assertEqual([one for one in before if before[one] != after[one]], [name], new)
 
+    def test_closures_with_equal_code_are_told_apart(self):
+        def constant(k):
+            return lambda: k
+
+        one, two = constant(1), constant(2)
+        lists = [[one, two, one], [one, two, two], [two, one, two], [one, one, two]]
+        found = {str(Fingerprints().parts("f", lambda x=steps: x)) for steps in lists}
+        self.assertEqual(len(found), len(lists))
+
+    def test_the_state_of_global_generators_is_no_part(self):
+        imports = "from random import gauss\nfrom numpy.random import rand\n"
+        cell = f"{imports}fit = lambda: gauss() + rand()"
+        before = parts(cell)
+        exec(f"{cell}\ngauss(0, 1), rand()", {})
+        self.assertEqual(parts(cell), before)
+
     def test_what_cannot_be_sent_is_named(self):
         lock = threading.Lock()
         with self.assertRaisesRegex(TypeError, "^lock cannot be sent"):

@@ -8,6 +8,7 @@ import enum
 import json
 import os
 import pathlib
+import random
 import subprocess
 import sys
 import tempfile
@@ -164,6 +165,12 @@ class Maps(unittest.TestCase):
         [failure] = json.loads(pathlib.Path("inverted/failures.json").read_text())["failures"]
         self.assertEqual(failure["arguments"], "0, 's'")
         self.assertRaises(ZeroDivisionError, pmap.compute, debug=True)
+
+    def test_imported_generators_and_the_environment_are_the_workers_own(self):
+        draws, environ = (random.uniform, np.random.uniform), os.environ
+        pmap = ParallelMap(lambda i: (*(one(0, 1) for one in draws), environ["ACME_SEED"]), [0, 1])
+        first, second = pmap.compute(write_worker_results=False)
+        self.assertEqual(len({*first, *second}), 6)
 
     def test_a_large_global_and_a_shared_generator_are_named(self):
         large, generator = np.zeros(101_000_000, "u1"), np.random.default_rng(1)
