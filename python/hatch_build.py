@@ -1,8 +1,8 @@
-"""Puts the scheduler into the wheel and the source distribution, built from this clone."""
+"""Puts acme's JavaScript into the wheel and the source distribution, built from this clone."""
 
 from __future__ import annotations
 
-import shutil
+import runpy
 import subprocess
 import tempfile
 from pathlib import Path
@@ -11,7 +11,7 @@ from typing import Any
 from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 
 
-class SchedulerHook(BuildHookInterface):
+class JavaScriptHook(BuildHookInterface):
     def initialize(self, version: str, build_data: dict[str, Any]) -> None:
         self._folder = tempfile.TemporaryDirectory(prefix="acme-wheel-")
         # A source distribution has it ready.
@@ -19,25 +19,24 @@ class SchedulerHook(BuildHookInterface):
         if not Path(self.root, "PKG-INFO").exists():
             modules = Path(self._folder.name, "node_modules")
             self._build(modules)
-        # An editable installation runs the scheduler of the clone, which is built by now.
+        # An editable installation runs the packages of the clone, which are built by now.
         if version != "editable":
-            target = "acme_dask/node_modules" if self.target_name == "wheel" else "node_modules"
+            target = "acme_js/node_modules" if self.target_name == "wheel" else "node_modules"
             build_data["force_include"][str(modules)] = target
 
     def finalize(self, version: str, build_data: dict[str, Any], artifact_path: str) -> None:
         self._folder.cleanup()
 
     def _build(self, modules: Path) -> None:
-        script = Path(self.root).resolve().parent / "scripts/collect-scheduler.mjs"
+        script = Path(self.root).resolve().parent / "scripts/collect-packages.mjs"
         if not script.exists():
             raise RuntimeError(
                 f"{script} is missing: this package is built in a whole clone of acme. Install "
                 "from there, or install a wheel that was built there"
             )
-        node = shutil.which("node")
-        if node is None:
-            raise RuntimeError(
-                "building acme's scheduler needs Node 20.19 or newer and npm, but there is no "
-                "`node` on the PATH. Install them, or install a wheel that was built elsewhere"
-            )
-        subprocess.run([node, script, modules], check=True)
+        node = runpy.run_path(str(Path(self.root, "src/acme_js/_node.py")))
+        try:
+            subprocess.run([node["find_node"](), script, modules], check=True)
+        except node["NodeError"] as error:
+            # Without a traceback, which would hide the message in the installer's output.
+            raise SystemExit(str(error)) from None

@@ -11,9 +11,9 @@ import { skipWithReason } from "../skip-with-reason.js";
 import { repositoryRoot } from "../tidy/repository.js";
 import { isNetworkFailure, mapWhenPacked } from "./tarballs.js";
 
-function firstCommands(page: string): string {
+function firstCommands(page: string, heading = ""): string {
   const text = readFileSync(join(repositoryRoot, page), "utf8");
-  return /```sh[^\n]*\n(.*?)```/s.exec(text)?.[1] ?? "";
+  return /```sh[^\n]*\n(.*?)```/s.exec(text.slice(text.indexOf(heading)))?.[1] ?? "";
 }
 
 it("the README's first commands install and run", { timeout: 900_000 }, async (context) => {
@@ -23,7 +23,7 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   mkdirSync(home);
   // The default of npm 12, which npm 11 can be given too.
   writeFileSync(join(home, ".npmrc"), "allow-git=none\n");
-  const install = firstCommands("docs/guide/installing.md");
+  const install = firstCommands("docs/guide/installing.md", "## The npm package");
   const url = `git+${pathToFileURL(repositoryRoot)}`;
   expect(install).toContain("git+file:///path/to/acme");
   const commands = install.replace("git+file:///path/to/acme", url) + firstCommands("README.md");

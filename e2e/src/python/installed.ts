@@ -23,7 +23,8 @@ export class Installation {
     this.python = join(folder, "venv/bin/python");
     // Modules are compiled when they are first imported, rather than all of them by pip.
     const own = { PYTHONPATH: undefined, PYTHONDONTWRITEBYTECODE: undefined };
-    this.env = { ...own, ACME_HOME: join(folder, "home"), ...env };
+    const inactive = { VIRTUAL_ENV: undefined, CONDA_PREFIX: undefined, ACME_NODE: undefined };
+    this.env = { ...own, ...inactive, ACME_HOME: join(folder, "home"), ...env };
   }
 
   /** Makes the environment; skips the test where Python cannot. */
@@ -38,6 +39,11 @@ export class Installation {
   async pip(command: "install" | "wheel", ...args: string[]): Promise<void> {
     const flags = ["--quiet", ...(command === "install" ? ["--no-compile"] : [])];
     await execa(this.python, ["-m", "pip", command, ...flags, ...args], { cwd: this.folder });
+  }
+
+  /** The path of a command that pip has installed. */
+  command(name: string): string {
+    return join(this.folder, "venv/bin", name);
   }
 
   /** Starts a script, behind the words of a launcher if there is one. */

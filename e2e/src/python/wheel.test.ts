@@ -1,6 +1,7 @@
-// One brief try of the wheel, installed outside the checkout; from-git.test.ts has the details.
+// One brief try of the wheel, installed outside the checkout; from-git.test.ts and
+// wheel-commands.test.ts have the details.
 import { once } from "node:events";
-import { readdirSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
@@ -25,7 +26,7 @@ async function stillRunning(pids: readonly string[]): Promise<string[]> {
   return stdout.split("\n").filter((line) => /^\s*[^Z\s]/.test(line));
 }
 
-it("the wheel's LocalCluster computes, and is gone after its program was killed", {
+it("the wheel's command and LocalCluster compute, and a killed program leaves nothing", {
   timeout: installingMs,
 }, async (context) => {
   using folder = new TestFolder();
@@ -40,12 +41,20 @@ it("the wheel's LocalCluster computes, and is gone after its program was killed"
     "needs Node 20.19 or newer, but there is no `node` on the PATH",
   );
 
+  writeFileSync(folder.file("f.py"), "import sys\ndef f(x): raise ValueError(sys.executable)");
+  const acme = installation.command("acme");
+  const map = ["map", "f.py#f", "--input", "0:1", "-o", "out", "--local"];
+  const failed = await execa(acme, map, { cwd: folder.path, env: installation.env, reject: false });
+  expect(failed.exitCode).toBe(1);
+  expect(failed.stderr).toContain(`ValueError: ${installation.python}`);
+  expect(failed.stderr).toContain(`to resume: ${acme} resume out`);
+
   const running = installation.run(program);
   context.onTestFinished(() => void running.kill("SIGKILL"));
   const [line] = await Promise.race([once(running.stdout, "data"), running.then(() => [])]);
   const [result, address, children] = JSON.parse(String(line));
   expect([result, address]).toEqual([3, expect.stringMatching(/^tls:\/\/127\.0\.0\.1:/)]);
-  expect(Object.values(children).join("\n")).toContain("site-packages/acme_dask/node_modules/");
+  expect(Object.values(children).join("\n")).toContain("site-packages/acme_js/node_modules/");
   expect(readdirSync(folder.file("home/clusters"))).toHaveLength(1);
   running.kill("SIGKILL");
   await expect.poll(() => stillRunning(Object.keys(children)), { timeout: 60_000 }).toEqual([]);

@@ -6,7 +6,8 @@
 ...     client.submit(sum, [1, 2]).result()
 3
 
-The scheduler is part of this package, and needs Node on the PATH.
+The scheduler is part of this package, and needs Node: in this environment, on the PATH, or named
+by ``ACME_NODE``.
 """
 
 from acme_dask._command import SchedulerError

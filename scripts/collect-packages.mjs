@@ -1,9 +1,9 @@
-// collect-scheduler.mjs FOLDER: bundles the scheduler and copies it, with the packages that it needs, into
-// a node_modules folder for the Python wheel. Optional packages are native code, and are left out so
-// that one wheel fits all platforms.
+// collect-packages.mjs FOLDER: bundles acme and copies it, with the packages that it needs, into a
+// node_modules folder for the Python wheel. Native add-ons are copied for this machine's platform only.
+// They are optional and fail to load elsewhere, so the wheel still runs on all platforms.
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, realpathSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
+import { delimiter, dirname, join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
@@ -13,22 +13,28 @@ const notLoaded = /\.(?:map|[cm]?ts|pyc)$/;
 /** Folder of each package that was copied, by name. */
 const copied = new Map();
 
-const [major, minor] = process.versions.node.split(".").map(Number);
-if (major < 20 || (major === 20 && minor < 19)) {
-  console.error(`Building acme's scheduler needs Node 20.19 or newer, not ${process.version}.`);
-  process.exit(1);
-}
-if (!isInstalled()) {
-  execFileSync("npx", ["-y", "pnpm@10", "install", "--frozen-lockfile"], {
-    cwd: root,
-    stdio: "inherit",
-  });
-}
+if (!isInstalled()) install();
 // Only now: it imports esbuild.
 const { bundlePackages } = await import("./bundle.mjs");
 await bundlePackages();
-copyPackage(join(root, "packages/scheduler"));
-cpSync(join(root, "LICENSE"), join(target, "@acme/scheduler/LICENSE"));
+copyPackage(join(root, "packages/acme"));
+cpSync(join(root, "LICENSE"), join(target, "@acme/acme/LICENSE"));
+
+function install() {
+  // This Node need not be on the PATH, where npx and pnpm look for it.
+  const PATH = [dirname(process.execPath), process.env.PATH].join(delimiter);
+  const options = { cwd: root, stdio: "inherit", env: { ...process.env, PATH } };
+  try {
+    execFileSync("npx", ["-y", "pnpm@10", "install", "--frozen-lockfile"], options);
+  } catch (error) {
+    if (error.code !== "ENOENT") throw error;
+    console.error(
+      `Building acme needs npm, but there is no npx next to ${process.execPath} or on the PATH. ` +
+        "Use a Node that includes npm, such as conda-forge's nodejs, or install a built wheel.",
+    );
+    process.exit(1);
+  }
+}
 
 /** pnpm keeps a copy of the lock file that it has installed. */
 function isInstalled() {
@@ -38,7 +44,8 @@ function isInstalled() {
 }
 
 function copyPackage(folder, parent) {
-  const { name, files, dependencies = {} } = JSON.parse(readFileSync(join(folder, "package.json")));
+  const manifest = JSON.parse(readFileSync(join(folder, "package.json")));
+  const { name, files, dependencies = {}, optionalDependencies = {} } = manifest;
   if (copied.get(name) === folder) return;
   // A second version of a package goes below the one that needs it.
   const destination = join(copied.has(name) ? join(parent, "node_modules") : target, name);
@@ -51,13 +58,18 @@ function copyPackage(folder, parent) {
   for (const part of parts) {
     cpSync(join(folder, part), join(destination, part), { recursive: true, filter });
   }
-  for (const each of Object.keys(dependencies)) copyPackage(findPackage(each, folder), destination);
+  for (const each of Object.keys({ ...dependencies, ...optionalDependencies })) {
+    const found = findPackage(each, folder);
+    if (found !== undefined) copyPackage(found, destination);
+    else if (!(each in optionalDependencies)) {
+      throw new Error(`${each} is not installed: run pnpm install`);
+    }
+  }
 }
 
 /** As Node looks for it; `require.resolve` refuses packages that do not export their manifest. */
 function findPackage(name, from) {
   const folder = join(from, "node_modules", name);
   if (existsSync(folder)) return realpathSync(folder);
-  if (dirname(from) === from) throw new Error(`${name} is not installed: run pnpm install`);
-  return findPackage(name, dirname(from));
+  return dirname(from) === from ? undefined : findPackage(name, dirname(from));
 }
