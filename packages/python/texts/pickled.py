@@ -167,8 +167,12 @@ class Results:
 
         datasets, references = [], {}
         for at, member in enumerate(members):
+            # As h5py does, with a data frame for example. Unless it is stacked, it stays a pickle.
+            is_stacked = at == 0 and self._rank is not None
+            is_like = hasattr(member, "__array__") and not isinstance(member, numpy.ndarray)
             try:
-                datasets.append(self._dataset(member))
+                plain = numpy.asarray(member) if is_stacked and is_like else member
+                datasets.append(self._dataset(plain))
                 references[id(member)] = _reference(at, member, datasets[at])
             except self._rules.Unstorable:
                 if self._rank is None or at == 0:
@@ -191,7 +195,14 @@ class Results:
     def _dataset(self, value: Any) -> Any:
         import numpy
 
-        if isinstance(value, (bytes, bytearray)):
+        if isinstance(value, range):
+            value = list(value)
+        elif type(value) is bytes and value.isascii() and b"\0" not in value:
+            # h5py stores bytes as text.
+            value = value.decode()
+        elif type(value) is numpy.ndarray and value.dtype.kind == "S" and value.tobytes().isascii():
+            value = value.astype(str)
+        elif isinstance(value, (bytes, bytearray)):
             return numpy.frombuffer(value, "u1")
         dataset = self._rules._dataset(value)
         if isinstance(dataset, numpy.ndarray) and dataset.dtype.kind != "U":

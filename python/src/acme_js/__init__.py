@@ -16,6 +16,7 @@ acme_js.fn('/shared/tasks.mjs#square')
 
 from __future__ import annotations
 
+import builtins
 import operator
 import os
 import sys
@@ -152,6 +153,9 @@ def map(
     client: Client, function: JsFunction, /, *iterables: Iterable[Any], **kwargs: Any
 ) -> list[Future]:
     """``client.map``, on JavaScript workers; further resources are kept."""
+    if callable(client):
+        # A script with `from acme_js import *` in place of ACME's means Python's own `map`.
+        return builtins.map(client, function, *iterables, **kwargs)  # type: ignore
     return client.map(function, *iterables, **_for_js(kwargs))
 
 

@@ -92,9 +92,10 @@ class Calls:
                 f"that each call gets one, or with shared({spread[0]}) that all get it whole"
             )
         for name in lists:
-            # ACME does not take apart an array of the shape (1, n).
+            # ACME does not take apart an array of the shape (1, n), and makes lists of ranges.
             is_spread = name in spread and len(given[name]) == self.count
-            marked[name] = Column(list(given[name])) if is_spread else shared(given[name])
+            whole = list(given[name]) if isinstance(given[name], range) else given[name]
+            marked[name] = Column(list(whole)) if is_spread else shared(whole)
         self.columns = {name: marked[name] for name in given}
 
     def arguments(self, position: int) -> tuple[list[Any], dict[str, Any]]:

@@ -9,14 +9,14 @@ import sys
 import time
 import warnings
 from collections.abc import Callable, Iterator
-from typing import Any
+from typing import Any, NoReturn
 
 from acme_js import _clusters
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._connection import Connection, Event
 from acme_js._display import Display, in_notebook
 from acme_js._errors import AcmeError
-from acme_js._options import OF_ACME, OF_DETACH, OURS, for_node, refuse_unknown
+from acme_js._options import OF_ACME, OF_DETACH, OURS, checked, for_node, refuse_unknown
 from acme_js._run import Results, Run
 
 #: They mean nothing without files, where ACME ignores them too.
@@ -40,7 +40,7 @@ class ParallelMap:
             raise TypeError(f"the first argument must be a function, not {type(func).__name__}")
         parameters = parameters_of(func) or {}
         names = OF_ACME | (OURS - parameters.keys())
-        self._options = {name: keywords.pop(name) for name in names & keywords.keys()}
+        self._options = checked({name: keywords.pop(name) for name in names & keywords.keys()})
         if parameters and not any(one.kind is one.VAR_KEYWORD for one in parameters.values()):
             refuse_unknown(keywords, names | parameters.keys(), "ParallelMap, with this function,")
         self._calls = Calls(func, args, keywords, self._options.get("n_inputs", "auto"))
@@ -111,6 +111,10 @@ class ParallelMap:
         """What the calls have returned, with their Python types, in the order of the inputs."""
         return self.run.results if self._values is None else self._values
 
+    @property
+    def config(self) -> NoReturn:
+        raise AttributeError("ACME's config is not supported; its output_dir is pmap.run.folder")
+
     def table(self) -> Any:
         """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
         return self.run.table()
@@ -131,10 +135,11 @@ class ParallelMap:
         self, options: dict[str, Any], whose: str, more: frozenset[str] = frozenset()
     ) -> dict[str, Any]:
         refuse_unknown(options, (OF_ACME | OURS | more) - {"n_inputs"}, whose)
-        return {"python": sys.executable, **self._options, **options}
+        return checked({"python": sys.executable, **self._options, **options})
 
     def _with_task_ids(self) -> Calls:
-        if "taskID" not in (parameters_of(self.func) or {}):
+        parameter = (parameters_of(self.func) or {}).get("taskID")
+        if parameter is None or parameter.default is parameter.empty:
             return self._calls
         calls = copy.copy(self._calls)
         calls.columns = {**calls.columns, "taskID": Column(list(range(calls.count)))}
@@ -191,10 +196,6 @@ class ParallelMap:
         shape = options.get("result_shape")
         if shape is None:
             return self._values
-        if list(shape).count(None) != 1 or not all(
-            size is None or size < numpy.inf for size in shape
-        ):
-            raise ValueError("in memory, result_shape needs one None and no numpy.inf")
         sizes = [self.n_inputs if size is None else size for size in shape]
         stacked = numpy.empty(sizes, options.get("result_dtype", "float"))
         slots = numpy.moveaxis(stacked, list(shape).index(None), 0)

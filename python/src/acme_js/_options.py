@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import difflib
 import math
+import os
 from collections.abc import Iterable, Mapping
 from typing import Any
 
@@ -28,6 +29,8 @@ _PER_CALL = ("cpus_per_call", "mem_per_call", "gpus_per_call", "time_limit")
 _IN_SECONDS = ("time_limit", "grace_period")
 _OUTPUTS = {"single_file": "single", "write_pickle": "serialized", "pack": "packed"}
 _RESUME = ("update", "accept_new_code", "redo")
+#: Node, which checks the other options, does not get these as they are.
+_SWITCHES = ("write_worker_results", "setup_interactive", "dryrun", *_OUTPUTS)
 
 
 def refuse_unknown(given: Iterable[str], known: Iterable[str], whose: str) -> None:
@@ -38,6 +41,21 @@ def refuse_unknown(given: Iterable[str], known: Iterable[str], whose: str) -> No
             raise TypeError(
                 f"{whose} takes no {name}" + "".join(f": did you mean {x}?" for x in near)
             )
+
+
+def checked(options: dict[str, Any]) -> dict[str, Any]:
+    for name in _SWITCHES:
+        if not isinstance(options.get(name, False), bool):
+            raise TypeError(f"{name} is {options[name]!r}: give True or False")
+    if not isinstance(options.get("output_dir") or "", (str, os.PathLike)):
+        raise TypeError(f"output_dir is {options['output_dir']!r}: give a path")
+    shape = options.get("result_shape")
+    if shape is not None:
+        if not isinstance(shape, (list, tuple)) or shape.count(None) != 1:
+            raise ValueError(f"result_shape is {shape!r}: give a tuple with one None for the calls")
+        if shape.count(math.inf) > options.get("write_worker_results", True):
+            raise ValueError("result_shape can have one numpy.inf in files, and none in memory")
+    return options
 
 
 def camel_case(name: str) -> str:

@@ -81,7 +81,7 @@ class _Unpickler(pickle.Unpickler):
 
 def _rebuilt(array: Any, description: Any) -> Any:
     if description == "bytes":
-        return array.tobytes()
+        return array.item().encode() if array.dtype.kind in "UO" else array.tobytes()
     if isinstance(description, str):
         item = array.item()
         is_real = isinstance(item, complex) and description != "complex"

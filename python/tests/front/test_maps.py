@@ -49,6 +49,7 @@ VALUES = [
     *({"a": 1.0, "b": (1, 2)}, {1: 2}, {"$float": "1"}, {1, 2}, range(3), decimal.Decimal("0.1")),
     *(Point(1, 2.0), Point(np.arange(9000.0), "y"), Fit(0.5, (1, 2)), Colour.RED),
     *(pathlib.Path("a"), datetime.datetime(2020, 1, 2, 3, 4, 5, 6), pd.Series({"a": 1.0})),
+    *(b"text", b"\xff", np.array([b"a", b"bc"], "S5"), np.array([b"a\0b"]), (np.eye(2), b"a")),
     pd.DataFrame({"a": [1, 2], "b": pd.Categorical(["x", "y"])}),
 ]
 
@@ -96,6 +97,7 @@ class Maps(unittest.TestCase):
 
     def test_stacked_results_keep_them_too(self):
         values = [np.int16([1, 2]), [3, 4.5], (np.float32([5, 6]), {"a": (1,)}, "text")]
+        values.append(pd.Series({"a": 7.0, "b": 8.0}))
         pmap = ParallelMap(lambda x: x, values, result_shape=(2, None), cleanup_payload=True)
         pmap.compute()
         self.assert_exactly(pmap.results, values)
