@@ -1,13 +1,15 @@
 // The figures that people read first: the tables and the chart of docs/benchmarks.md, and the table of
-// the README, all taken from one run in e2e/results/bench.md. The page's section on storing results has
-// a run of its own. Measures nothing.
+// the README, all taken from one run in e2e/results/bench.md. The page's other sections have
+// runs of their own. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repository } from "#e2e/harness/circumstances.js";
 import { alignedTable, readSections, summaryPath } from "#e2e/harness/summary.js";
 import { type Bar, ratioChart } from "./chart.js";
+import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
-import { storageSection } from "./storage-section.js";
+import { sectionOf } from "./own-suite.js";
+import { storageSuite } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
 type Peer = readonly [system: string, label: string];
@@ -66,6 +68,17 @@ export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
 ];
 
+const ownSuites = [storageSuite, notebookSuite];
+
+const recordedSuites = [
+  { record: "bench", workloads: headlineWorkloads } as const,
+  ...ownSuites.map(({ name, workloads }) => ({ record: `bench-${name}`, workloads }) as const),
+];
+
+/** The suite whose figures a page shows, all from one run; undefined for other workloads. */
+export const recordedSuiteOf = (workload: string) =>
+  recordedSuites.find(({ workloads }) => workloads.includes(workload));
+
 interface Row extends Bar {
   readonly cells: readonly string[];
 }
@@ -106,9 +119,12 @@ export function headlineFiles(): Map<string, string> {
     tableOf(rowsOf(sections, overheads)),
   ];
   const readme = [tableOf(ofJobs.filter((_, at) => jobs[at]?.[4])), `Measured on ${machine}.`];
-  const storage = storageSection(readSections(summaryPath("bench-storage")));
+  const parts: Record<string, string[]> = { headlines: page };
+  for (const suite of ownSuites) {
+    parts[suite.name] = sectionOf(suite, readSections(summaryPath(`bench-${suite.name}`)));
+  }
   return new Map([
-    ["docs/benchmarks.md", withParts("docs/benchmarks.md", { headlines: page, storage })],
+    ["docs/benchmarks.md", withParts("docs/benchmarks.md", parts)],
     ["README.md", withParts("README.md", { headlines: readme })],
     ["docs/images/benchmarks.svg", ratioChart(ofJobs)],
   ]);

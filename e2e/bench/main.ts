@@ -7,11 +7,10 @@ import {
   type PythonEnvironment,
 } from "#e2e/harness/python-environments.js";
 import { renewSection, summaryPath } from "#e2e/harness/summary.js";
-import { headlineWorkloads, writeHeadlines } from "./headlines.js";
+import { recordedSuiteOf, writeHeadlines } from "./headlines.js";
 import { type Options, parseOptions, usage } from "./options.js";
 import { Repetition, type SystemName } from "./repetition.js";
 import { type Taken, takeTurns } from "./run-workload.js";
-import { storageWorkloads } from "./storage-section.js";
 import { format, tableOf } from "./table.js";
 import type { Workload } from "./workload.js";
 
@@ -56,11 +55,11 @@ async function run(workload: Workload, options: Options): Promise<void> {
 
   // Figures of a whole run are not replaced by those of a partial one.
   if (quick || options.insecure || options.systems !== undefined || failures.length > 0) return;
-  const suite = [headlineWorkloads, storageWorkloads].find((one) => one.includes(workload.name));
-  if (newest === undefined && suite !== undefined && !runsAll(suite, options)) return;
+  const suite = recordedSuiteOf(workload.name);
+  if (newest === undefined && suite !== undefined && !runsAll(suite.workloads, options)) return;
   const versions = Object.assign({}, ...[...environments.values()].map((one) => one.versions));
   const origin = circumstances({ ...versions, ...(before && { before: commitOf(before) }) });
-  const record = suite === storageWorkloads ? "bench-storage" : "bench";
+  const record = suite?.record ?? "bench";
   const page = summaryPath(newest === undefined ? record : "bench-newest");
   renewSection(page, workload.name, [measures, origin, table, ...notes]);
 }
@@ -85,7 +84,8 @@ const options = optionsOrExit();
 if (options.help) console.log(usage);
 else {
   for (const workload of options.workloads) await run(workload, options);
-  const hasPages = runsAll(headlineWorkloads, options) || runsAll(storageWorkloads, options);
+  const suites = options.workloads.map(({ name }) => recordedSuiteOf(name));
+  const hasPages = suites.some((suite) => suite && runsAll(suite.workloads, options));
   if (hasPages && !process.exitCode) writeHeadlines();
   console.log(`\nDone in ${Math.round(process.uptime())} s`);
 }

@@ -1,7 +1,8 @@
 // The section on storing results compares each figure of acme with the peer's figure on the same terms.
 import { expect, it } from "vitest";
+import { sectionOf } from "./own-suite.js";
 import type { Result } from "./run-workload.js";
-import { storageSection, storageWorkloads } from "./storage-section.js";
+import { storageSuite } from "./storage-section.js";
 import { tableOf } from "./table.js";
 
 const spread = (median: number) => ({ median, min: median, max: median, count: 1 });
@@ -20,10 +21,10 @@ const figures: Result["figures"] = {
 
 const table = tableOf({ systems: ["acme", "dask", "floor", "joblib"], figures });
 const recordOf = (commit: string) => `- commit: ${commit}\n- machine: any\n\n${table}`;
-const record = new Map(storageWorkloads.map((name) => [name, recordOf("a")]));
+const record = new Map(storageSuite.workloads.map((name) => [name, recordOf("a")]));
 
 it("gives each ratio on its own terms", () => {
-  const text = storageSection(record).join("\n").replace(/ +/g, " ");
+  const text = sectionOf(storageSuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× | |");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× | 0.87× |");
   expect(text).toContain("| 30 × 50 MB, JavaScript | 1 s | ACME | 2 s | 2.00× | 1.50× |");
@@ -33,5 +34,5 @@ it("gives each ratio on its own terms", () => {
 
 it("refuses figures of different runs", () => {
   const mixed = new Map(record).set("storage-tiny", recordOf("b"));
-  expect(() => storageSection(mixed)).toThrow("pnpm bench storage renews them");
+  expect(() => sectionOf(storageSuite, mixed)).toThrow("pnpm bench storage renews them");
 });

@@ -1,10 +1,9 @@
 // The section of docs/benchmarks.md on storing results, made from the record of the suite `storage`.
 // Measures nothing, and reads no file.
 import { alignedTable } from "#e2e/harness/summary.js";
-import { originOf } from "./origin.js";
-import { format, medianIn } from "./table.js";
+import { measuredMedian, type OwnSuite, type Sections } from "./own-suite.js";
+import { format } from "./table.js";
 
-type Sections = ReadonlyMap<string, string>;
 type Peer = readonly [label: string, system: string, figure: string];
 /** `aim` is the least ratio that the project wants. */
 type Comparison = readonly [
@@ -48,41 +47,23 @@ const tiny: readonly Comparison[] = [
   ["10,000 results, `--pack`", "storage-packed", fromShell, joblib, 1],
 ];
 
-/** The workloads of the suite `storage`. */
-export const storageWorkloads: readonly string[] = [
-  ...new Set([...byDefault, ...onAcmesTerms, ...tiny].map(([, workload]) => workload)),
-];
-
-/** @throws Error if the record lacks the figure */
-function median(sections: Sections, workload: string, figure: string, system = "acme"): number {
-  const value = medianIn(sections.get(workload) ?? "", figure, system);
-  if (value === undefined) throw new Error(`${workload} has no figure "${figure}" of ${system}`);
-  return value;
-}
-
 function tableOf(sections: Sections, comparisons: readonly Comparison[]): string {
   const times = (ratio: number) => `${ratio.toFixed(2)}×`;
   const rows = comparisons.map(([what, workload, figure, [label, system, itsFigure], aim]) => {
-    const ours = median(sections, workload, figure);
-    const theirs = median(sections, workload, itsFigure, system);
+    const ours = measuredMedian(sections, workload, figure);
+    const theirs = measuredMedian(sections, workload, itsFigure, system);
     const ratios = [times(theirs / ours), aim === undefined ? "" : times(aim)];
     return [what, `${format(ours)} s`, label, `${format(theirs)} s`, ...ratios];
   });
   return alignedTable([["job", "acme", "beside", "its figure", "ratio", "aim"], ...rows]);
 }
 
-/** The paragraphs of the section. @throws Error if the record lacks a figure, or mixes runs */
-export function storageSection(sections: Sections): string[] {
-  if (!storageWorkloads.some((name) => sections.has(name))) {
-    return ["`pnpm bench storage` measures these figures and enters them here."];
-  }
-  const { machine, date, versions } = originOf(sections, "storage", storageWorkloads);
+function paragraphs(sections: Sections): string[] {
   const [inJavaScript, inPython] = languages.map((name) => {
     const figure = `${name}, a worker's peak above idle (results per slot)`;
-    return median(sections, large.workload, figure).toFixed(2);
+    return measuredMedian(sections, large.workload, figure).toFixed(2);
   });
   return [
-    `Measured on ${date} on ${machine}, with ${versions}.`,
     "With default options, acme syncs each result and copies it into a container that stands alone:",
     tableOf(sections, byDefault),
     'On ACME\'s terms, with `container: "linked"` and `fsync: false`, ' +
@@ -94,3 +75,9 @@ export function storageSection(sections: Sections): string[] {
       `for JavaScript, and at ${inPython} for Python, its Python process included. The aim is less than 1.5.`,
   ];
 }
+
+export const storageSuite: OwnSuite = {
+  name: "storage",
+  workloads: [...new Set([...byDefault, ...onAcmesTerms, ...tiny].map(([, workload]) => workload))],
+  paragraphs,
+};

@@ -7,6 +7,7 @@ import { graphs } from "./graphs.js";
 import { latency } from "./latency.js";
 import { launchers } from "./launchers.js";
 import { maps } from "./map.js";
+import { notebook } from "./notebook.js";
 import { observing } from "./observing.js";
 import { pages } from "./pages.js";
 import { parallelMap } from "./parallel-map.js";
@@ -28,6 +29,7 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "user-code": [userCode],
   requests: [requests],
   storage,
+  notebook,
   results,
   "python-functions": pythonResults,
   rerun,

@@ -86,13 +86,33 @@ function processes(): ProcessReading[] {
 /** Bytes in memory of a process and of all that it has started; what they share counts once. */
 export function residentBytes(pid: number): number {
   const all = familyOf(pid).map((each) => {
-    const text = readProc(`${each}/smaps_rollup`);
-    const kilobytes = (name: string) =>
-      Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, "m").exec(text)?.[1] ?? 0);
+    const kilobytes = memoryOf(each);
     const own = kilobytes("Private_Clean") + kilobytes("Private_Dirty");
     return { own, shared: kilobytes("Rss") - own };
   });
   return (sum(all.map(({ own }) => own)) + Math.max(...all.map(({ shared }) => shared))) * 1024;
+}
+
+/**
+ * The proportional set size (PSS) of a process and of all that it has started: each page that they map
+ * counts once. `anonymous` leaves out the pages of files, which the kernel can drop and read again.
+ */
+export function proportionalBytes(pid: number): { all: number; anonymous: number } {
+  // Not `familyOf`, which misses what other threads than the main one have started.
+  const all = processes();
+  const below = (top: number): number[] => [
+    top,
+    ...all.filter(({ parent }) => parent === top).flatMap((child) => below(child.pid)),
+  ];
+  const family = below(pid).map(memoryOf);
+  const bytes = (name: string) => sum(family.map((kilobytes) => kilobytes(name))) * 1024;
+  return { all: bytes("Pss"), anonymous: bytes("Pss_Anon") };
+}
+
+/** Kilobytes by the name that Linux gives them. */
+function memoryOf(pid: number): (name: string) => number {
+  const text = readProc(`${pid}/smaps_rollup`);
+  return (name) => Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, "m").exec(text)?.[1] ?? 0);
 }
 
 const familyOf = (pid: number): number[] => [pid, ...childrenOf(pid).flatMap(familyOf)];
