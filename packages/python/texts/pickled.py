@@ -13,6 +13,7 @@ import io
 import itertools
 import json
 import linecache
+import math
 import mmap
 import numbers
 import os
@@ -149,6 +150,8 @@ class Results:
             # The stacked array matters more than the type of what it was made from.
             recipe = _recipe(*self._as_stored(datasets, references, members))
         types["recipe"] = binascii.b2a_base64(recipe, newline=False).decode()
+        if self._rank is not None:
+            datasets = [_fitted(datasets[0], self._rank), *datasets[1:]]
         return [types, names, datasets]
 
     def _is_one_dataset(self, value: Any, members: list[Any]) -> bool:
@@ -215,6 +218,14 @@ class Results:
         except (TypeError, ValueError):
             pass
         raise self._rules.Unstorable
+
+
+def _fitted(dataset: Any, rank: int) -> Any:
+    """Without leading axes of length 1, as NumPy assigns it. A flat array gets its shape later."""
+    extra = dataset.ndim - rank
+    if extra < 0 or math.prod(dataset.shape[:extra]) != 1:
+        return dataset
+    return dataset.reshape(dataset.shape[extra:] or 1)
 
 
 class _Inexact(Exception):

@@ -201,10 +201,11 @@ class ParallelMap:
         slots = numpy.moveaxis(stacked, list(shape).index(None), 0)
         others = []
         for at, value in enumerate(self._values):
-            is_list = isinstance(value, (list, tuple))
-            slots[at], *rest = (
-                value if is_list and numpy.ndim(value[0]) != slots.ndim - 2 else [value]
+            # As in files, a list is several outputs unless it fits as a whole.
+            is_several = isinstance(value, (list, tuple)) and (
+                (len(value), *numpy.shape(value[0])) != slots.shape[1:]
             )
+            slots[at], *rest = value if is_several else [value]
             others += rest
         return [stacked, *others] if others else stacked
 

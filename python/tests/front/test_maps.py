@@ -97,7 +97,7 @@ class Maps(unittest.TestCase):
 
     def test_stacked_results_keep_them_too(self):
         values = [np.int16([1, 2]), [3, 4.5], (np.float32([5, 6]), {"a": (1,)}, "text")]
-        values.append(pd.Series({"a": 7.0, "b": 8.0}))
+        values += [pd.Series({"a": 7.0, "b": 8.0}), np.ones((1, 2))]
         pmap = ParallelMap(lambda x: x, values, result_shape=(2, None), cleanup_payload=True)
         pmap.compute()
         self.assert_exactly(pmap.results, values)

@@ -116,7 +116,7 @@ export function jobInProcess(
     ...placedFunction(facts, cwd),
     texts: textsOf(modules),
     form: pickledOf(fn) && options.output === "memory" ? "bytes" : formOf(options),
-    rank: storageRules(options).layout?.slot.length,
+    rank: rankOf(storageRules(options).layout?.slot),
   } as const;
   const { slots, memoryBytes } = taskNeeds(options);
   const spec: PythonSpec = {
@@ -170,3 +170,8 @@ export function functionOnDask({ fn, options }: MapPlan, context: ContextRules):
 /** A value as the program gets it: what has no form here is a handle. */
 export const pythonValue = ([kind, value]: PythonResult): unknown =>
   kind === "pickle" ? readPythonPickle(value as Uint8Array) : value;
+
+/** As in ACME, a single value fills a slot of one element, however many dimensions that has. */
+function rankOf(slot: readonly number[] | undefined): number | undefined {
+  return slot?.every((size) => size === 1) ? 0 : slot?.length;
+}
