@@ -55,7 +55,8 @@ def each(values: Iterable[Any]) -> Column | Columns:
 def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
     """One call per combination, as in ``grid(rate=[0.1, 1], depth=[2, 4])`` or ``grid(xs, ys)``."""
     if len(lists) == 1 and isinstance(lists[0], Mapping):
-        lists, named = (), {**lists[0], **named}
+        named = {**lists[0], **named}
+        lists = ()
     axes = [*lists, *named.values()]
     if bool(lists) == bool(named) or any(isinstance(axis, str) for axis in axes):
         raise TypeError("grid() takes lists, either all by name or all by position")

@@ -162,7 +162,7 @@ class ParallelMap:
                 return connection.ask(
                     {"op": op, "map": pickled.request, "options": options}, display
                 )
-            wish = {
+            wish: dict[str, Any] = {
                 k: options.pop(k) for k in ("outputDir", "cleanupThresholdDays") if k in options
             }
             wish.update(op="place", function=self._name, isTemporary=on_value is not None)
@@ -199,7 +199,7 @@ class ParallelMap:
         sizes = [self.n_inputs if size is None else size for size in shape]
         stacked = numpy.empty(sizes, options.get("result_dtype", "float"))
         slots = numpy.moveaxis(stacked, list(shape).index(None), 0)
-        others = []
+        others: list[Any] = []
         for at, value in enumerate(self._values):
             # As in files, a list is several outputs unless it fits as a whole.
             is_several = isinstance(value, (list, tuple)) and (
