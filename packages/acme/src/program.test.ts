@@ -17,6 +17,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     results: note("results"),
     cancel: note("cancel"),
     runs: note("runs"),
+    serve: note("serve"),
     env: note("env"),
     list: note("list"),
     status: note("status"),

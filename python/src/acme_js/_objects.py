@@ -101,7 +101,7 @@ class PickledMap:
 
         def store(buffer: pickle.PickleBuffer) -> str:
             # The hash of a whole array is known already.
-            owner = memoryview(buffer).obj
+            owner: Any = memoryview(buffer).obj
             is_array = type(owner) is numpy.ndarray and owner.nbytes == buffer.raw().nbytes
             name = (
                 f"{self._fingerprints.of_buffer(owner if is_array else buffer, buffer.raw())}.bin"
