@@ -1,7 +1,7 @@
 // docs/reference/configuration.md: configuration keys and environment variables.
 // Keys for batch jobs come from the source; the others are in settings.ts and are checked against it.
 import type { DeclarationReflection } from "typedoc";
-import type { SourceFile } from "../tidy/repository.js";
+import { readSource, type SourceFile } from "../tidy/repository.js";
 import { type Context, commentOf, linkTo, summaryOf } from "./api-entry.js";
 import type { Api } from "./api-model.js";
 import { code, fenced, type Page, pageText, table } from "./markdown.js";
@@ -50,7 +50,8 @@ function keyProblems(sources: readonly SourceFile[], described: readonly string[
 }
 
 function variableProblems(sources: readonly SourceFile[], described: readonly string[]): string[] {
-  const text = sources.map((source) => withoutComments(source.text)).join("\n");
+  const all = [...sources, readSource("python/src/acme_js/_node.py")];
+  const text = all.map((source) => withoutComments(source.text)).join("\n");
   const ours = matches(text, /\b(ACME_[A-Z\d]\w*)/g).filter(
     (name) => !name.includes("__") && !listed.notForUsers.test(name),
   );
