@@ -143,10 +143,11 @@ async function startWith(
   } catch (cause) {
     options.signal?.throwIfAborted();
     const why = cause instanceof Error ? cause.message : String(cause);
-    const forShell = isAcmeError(cause) ? cause.shellMessage : undefined;
+    const { shellMessage = why, pythonMessage = why } = isAcmeError(cause) ? cause : {};
     const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
     throw new NoClusterError(
-      (spell) => `no cluster of ${title} was started${purpose}: ${spell(why, forShell ?? why)}`,
+      (spell) =>
+        `no cluster of ${title} was started${purpose}: ${spell(why, shellMessage, pythonMessage)}`,
       { cause },
     );
   }

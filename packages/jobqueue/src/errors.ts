@@ -50,7 +50,11 @@ export interface CommandFailure {
 
 /** What works where there is no batch system. */
 export const withoutBatchSystem = (spell: Spelling): string =>
-  `to start workers on this machine instead: ${spell("const client = await localClusterSetup()", "--local")}`;
+  `to start workers on this machine instead: ${spell(
+    "const client = await localClusterSetup()",
+    "--local",
+    "local_cluster_setup(), or local=True for one map",
+  )}`;
 
 /** SLURM's commands are often installed where there is no SLURM. */
 export const hasNoSystem = ({

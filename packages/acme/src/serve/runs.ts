@@ -89,6 +89,7 @@ function summaryOf({ paths, inputs, failures, ...facts }: RunDescription): objec
 
 function progressOf({ calls, done, failed, failures, detached }: RunDescription): ServeEvent {
   const [first] = failures;
+  const waiting = detached?.waitingFor && `waiting for ${detached.waitingFor.text}`;
   return {
     event: "progress",
     total: calls,
@@ -97,6 +98,6 @@ function progressOf({ calls, done, failed, failures, detached }: RunDescription)
     firstFailure:
       first && shortenEnd(`call ${first.index}: ${first.error}`, commandLimits.errorChars),
     dashboard: detached?.dashboard?.link,
-    note: detached?.cause ?? detached?.waitingFor?.text,
+    note: detached?.cause ?? waiting ?? undefined,
   };
 }

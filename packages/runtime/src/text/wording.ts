@@ -4,8 +4,8 @@
 /** Whom a message is for; default: the author of a program. */
 export type Reader = "program" | "shell" | "python" | undefined;
 
-/** Spells an option for one reader. `flag` is for what the table below does not have. */
-export type Spelling = (option: string, flag?: string) => string;
+/** Spells an option for one reader. `flag` and `python` are for what the tables below do not have. */
+export type Spelling = (option: string, flag?: string, python?: string) => string;
 
 /**
  * A message, which may depend on its reader.
@@ -69,14 +69,19 @@ const keywords: Readonly<Record<string, string>> = {
 
 function inPython(flag: string): string {
   if (Object.hasOwn(keywords, flag)) return keywords[flag] as string;
-  if (/^--[a-z-]+$/.test(flag)) return flag.slice(2).replaceAll("-", "_");
+  const [, name, value] = /^--([a-z-]+)(?: (\S+))?$/.exec(flag) ?? [];
+  if (name !== undefined) {
+    const keyword = name.replaceAll("-", "_");
+    if (value === undefined) return keyword;
+    return `${keyword}=${/^\d+$/.test(value) ? value : JSON.stringify(value)}`;
+  }
   return /^\w+$/.test(flag) ? flag.replaceAll(/[A-Z]/g, (one) => `_${one.toLowerCase()}`) : flag;
 }
 
 export const spellingFor =
   (reader: Reader): Spelling =>
-  (option, flag = flags[option] ?? option) => {
-    if (reader === "python") return inPython(flag);
+  (option, flag = flags[option] ?? option, python = undefined) => {
+    if (reader === "python") return python ?? inPython(flag);
     return reader === "shell" ? flag : option;
   };
 

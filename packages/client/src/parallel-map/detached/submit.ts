@@ -6,9 +6,9 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
-import { nameText, OwnerToken } from "@acme/runs";
-import { commandText, standardError } from "@acme/runtime";
-import { counted, shellQuote } from "@acme/runtime/text";
+import { OwnerToken } from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import { counted } from "@acme/runtime/text";
 import { providerFor, startLocalCluster } from "../../cluster-provider.js";
 import { commandNotes } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
@@ -23,7 +23,7 @@ import {
   type MapPlan,
   storageRules,
 } from "../options/compute-options.js";
-import { asTyped, existingText, storedFunctionText } from "../report/advice.js";
+import { existingText, howToFollow, storedFunctionText } from "../report/advice.js";
 import { isRestored } from "../rerun/stored-code.js";
 import { RunFolder } from "../session/run-folder.js";
 import { removePrivateFiles } from "../status/end-run.js";
@@ -95,13 +95,9 @@ export async function detachRun(
   await folder.handOver();
   const { request, jobs } = submitted;
   await startSupervisor(request);
-  const which = folder.nameInFolder === undefined ? "" : ` ${nameText(request.name, "shell")}`;
-  const run = `${options.advice === "shell" ? asTyped(request.folder) : shellQuote(request.folder)}${which}`;
   const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
   say(`submitted ${calls}${placeText(submitted)}`);
-  say(`state and progress: ${commandText("acme")} results ${run}`);
-  say(`wait until it ends: ${commandText("acme")} results ${run} --wait`);
-  say(`cancel it:          ${commandText("acme")} cancel ${run}`);
+  for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) say(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }

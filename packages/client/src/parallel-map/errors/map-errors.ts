@@ -206,9 +206,14 @@ export class RunDetachedError extends AcmeError {
   readonly path: string;
 
   constructor(path: string, state: string) {
+    const commands =
+      `${commandText("acme")} results ${shellQuote(path)} --wait, ` +
+      `or end it with ${commandText("acme")} cancel ${shellQuote(path)}`;
+    const methods = `open_run(${JSON.stringify(path)}).wait(), or end it with .cancel()`;
     super(
-      `${path} holds a detached run whose state is ${state}: wait for it with ${commandText("acme")} results ` +
-        `${shellQuote(path)} --wait, or end it with ${commandText("acme")} cancel ${shellQuote(path)}`,
+      (spell) =>
+        `${path} holds a detached run whose state is ${state}: ` +
+        `wait for it with ${spell(commands, commands, methods)}`,
     );
     this.path = path;
   }

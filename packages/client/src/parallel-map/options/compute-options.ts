@@ -417,7 +417,10 @@ export interface CallFailed extends MapFailure {
 export function mapRules(options: ComputeMapOptions): MapRules {
   const { onError = "throw", timeLimitMs } = options;
   if (onError !== "throw" && onError !== "continue" && onError !== "fail-fast") {
-    throw new ArgumentError(`onError "${onError}" is unknown: give throw, continue or fail-fast`);
+    throw new ArgumentError(
+      (spell) =>
+        `${spell("onError", "--on-error")} "${onError}" is unknown: give throw, continue or fail-fast`,
+    );
   }
   for (const name of ["maxInFlight", "parallelism"] as const) {
     const count = options[name];
@@ -425,9 +428,11 @@ export function mapRules(options: ComputeMapOptions): MapRules {
     throw new ArgumentError(`${name} is ${count}: give a whole number of at least 1`);
   }
   if (timeLimitMs !== undefined && !(timeLimitMs > 0 && timeLimitMs <= mapLimits.timeLimitMaxMs)) {
+    const inUnit = (unit: string, ms: number) =>
+      `${timeLimitMs / ms}: give ${unit} above 0, up to ${mapLimits.timeLimitMaxMs / ms}`;
+    const text = inUnit("milliseconds", 1);
     throw new ArgumentError(
-      (spell) =>
-        `${spell("timeLimitMs")} is ${timeLimitMs}: give milliseconds above 0, up to ${mapLimits.timeLimitMaxMs}`,
+      (spell) => `${spell("timeLimitMs")} is ${spell(text, text, inUnit("seconds", 1000))}`,
     );
   }
   return {

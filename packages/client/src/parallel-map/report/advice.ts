@@ -29,6 +29,22 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
 
+/** What can be done with a run that has been detached. @param name - as for {@link howToGoOn} */
+export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
+  if (reader === "python") {
+    const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+    const run = `open_run(${JSON.stringify(folder)}${which})`;
+    return [`now or later, ${run} has wait(), table(), results and cancel()`];
+  }
+  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const run = `${reader === "shell" ? asTyped(folder) : shellQuote(folder)}${which}`;
+  return [
+    `state and progress: ${commandText("acme")} results ${run}`,
+    `wait until it ends: ${commandText("acme")} results ${run} --wait`,
+    `cancel it:          ${commandText("acme")} cancel ${run}`,
+  ];
+}
+
 const linkReasons: Readonly<Record<LinkReason, string>> = {
   asked: "as you asked",
   "disk-full": "since the disk or your quota has no room for a second copy",

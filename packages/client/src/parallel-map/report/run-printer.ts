@@ -168,8 +168,8 @@ export class RunPrinter {
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
     if (reader === "python") {
-      const text = `${counted(fallbacks.length, "result")} had no HDF5 form: the payload folder has them`;
-      if (fallbacks.length > 0) this.say(`${text}, and .results reads all`);
+      const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
+      if (fallbacks.length > 0) this.say(`${text}; .results has them in full`);
       return;
     }
     if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
