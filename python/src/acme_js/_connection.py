@@ -52,7 +52,7 @@ class Connection:
         self._decoder = codecs.getincrementaldecoder("utf-8")("replace")
         self._shown_bytes = 0
         self._unread = b""
-        self._requests = 0
+        self._requests = self._answered = 0
         self._lock = threading.Lock()
         self.close = weakref.finalize(self, _end, self._process, self._answers, self._messages)
         #: The scheduler's address, while the process has workers that outlast a map.
@@ -71,10 +71,16 @@ class Connection:
         """The result of a request. Before a KeyboardInterrupt is passed on, its work is stopped."""
         with self._lock:
             try:
+                if self._answered < self._requests:
+                    # After a second interrupt: the events of that request are not this one's.
+                    self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
                 answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
-            except BaseException:
+            except BaseException as cause:
                 with contextlib.suppress(AcmeError):
                     self._exchange({"op": "interrupt"}, display, None)
+                # Where in the waiting an interrupt has arrived is of no interest.
+                if isinstance(cause, KeyboardInterrupt):
+                    cause.__traceback__ = None
                 raise
         error = answer.get("error")
         if error is None:
@@ -97,7 +103,7 @@ class Connection:
         while True:
             for line in self._read(display):
                 if line.get("id") == self._requests:
-                    self.cluster = line["cluster"]
+                    self.cluster, self._answered = line["cluster"], self._requests
                     return line
                 if line.get("protocol", PROTOCOL) != PROTOCOL:
                     raise AcmeError(f"acme {line['version']} does not match acme_js: reinstall it")

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import collections
 import html
+import re
 import sys
 import time
 from typing import Any
@@ -13,6 +14,8 @@ MESSAGES_SHOWN = 20
 #: Between two lines of progress in a log file.
 LINE_SECONDS = 30
 BAR_WIDTH = 25
+#: Who speaks: acme, or a function by its name in JavaScript.
+SPEAKER = re.compile(r"^(?:acme(?: client)?:|<acme>|<\w+ClusterSetup>) ", re.MULTILINE)
 
 
 def in_notebook() -> bool:
@@ -30,6 +33,8 @@ class Display:
         self._on_terminal = not self._in_notebook and sys.stderr.isatty()
         self._messages: collections.deque[str] = collections.deque(maxlen=MESSAGES_SHOWN)
         self._warnings: list[str] = []
+        #: Of the workers that are waited for. Each replaces the one before.
+        self._status = ""
         self._handle: Any = None
         self._start = self._last_line = time.monotonic()
         self._has_ended = False
@@ -45,11 +50,14 @@ class Display:
 
     def say(self, text: str) -> None:
         if not self._in_notebook:
-            self._write(text)
+            self._write(SPEAKER.sub("acme: ", text))
             return
-        for line in text.splitlines():
+        for line in SPEAKER.sub("", text).splitlines():
+            # Its clock would stand still between two changes.
+            self._status = re.sub(r"\[.*?\] ?", "", line) if " workers ready: " in line else ""
             is_kept = "warning" in line.lower() and len(self._warnings) < MESSAGES_SHOWN
-            (self._warnings if is_kept else self._messages).append(line.removeprefix("acme: "))
+            if not self._status:
+                (self._warnings if is_kept else self._messages).append(line)
         self._draw()
 
     def update(self, progress: dict[str, Any]) -> None:
@@ -65,7 +73,7 @@ class Display:
     def _draw(self) -> None:
         has_progress = self._shows_progress and bool(self.progress)
         if self._in_notebook:
-            if has_progress or self._messages or self._warnings:
+            if has_progress or self._messages or self._warnings or self._status:
                 self._draw_in_notebook(has_progress)
         elif has_progress and self._on_terminal:
             bar = "#" * int(self._share() * BAR_WIDTH)
@@ -90,7 +98,7 @@ class Display:
             page += f' · <a href="{html.escape(shown["dashboard"])}" target="_blank">dashboard</a>'
         failure = self.progress.get("firstFailure")
         urgent = [f"first failure: {failure}"] * bool(failure) + self._warnings
-        lines = [*self._messages, *filter(None, [shown.get("note")])]
+        lines = [*self._messages, *filter(None, [self._status, shown.get("note")])]
         for style, texts in ("font-weight:bold", urgent), ("opacity:0.75", lines):
             text = html.escape("\n".join(texts))
             page += f'<pre style="margin:0;white-space:pre-wrap;{style}">{text}</pre>' * bool(text)
