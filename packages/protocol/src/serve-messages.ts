@@ -50,6 +50,8 @@ interface OfRun {
   readonly name?: string | undefined;
   /** Allows what executes the code of another user. */
   readonly trust?: boolean | undefined;
+  /** What the request `version` answered. Results of another version are not read. */
+  readonly version?: string | undefined;
 }
 
 /** A line that `acme serve` reads. */
@@ -61,7 +63,7 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
       readonly options: Options;
     }
   | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & OfRun)
-  | ({ readonly op: "describe" | "table" | "count" | "wait" | "cancel" } & OfRun)
+  | ({ readonly op: "describe" | "version" | "table" | "count" | "wait" | "cancel" } & OfRun)
   | ({ readonly op: "values"; readonly from: number; readonly to: number } & OfRun)
   | {
       readonly op: "setup";

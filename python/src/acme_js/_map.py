@@ -50,6 +50,7 @@ class ParallelMap:
         self.results_container: str | None = None
         name = getattr(getattr(func, "func", func), "__name__", type(func).__name__)
         self._name = name.strip("<>")
+        self._was_defined = self._is_defined()
         self._run: Run | None = None
         self._values: list[Any] | None = None
 
@@ -100,8 +101,8 @@ class ParallelMap:
         """The run folder that this map has computed or detached."""
         if self._run is None:
             raise AcmeError(
-                "this map has stored no results: compute() it with write_worker_results=True, or "
-                "read those of an earlier one with open_run(folder)",
+                "this map has stored no results: its compute() was not called, was refused, or "
+                "wrote no files. open_run(folder) reads what a folder holds",
                 "NO_RUN",
             )
         return self._run
@@ -137,6 +138,10 @@ class ParallelMap:
         refuse_unknown(options, (OF_ACME | OURS | more) - {"n_inputs"}, whose)
         return checked({"python": sys.executable, **self._options, **options})
 
+    def _is_defined(self) -> bool:
+        """Whether the function's name still means it, in the notebook or module that made it."""
+        return getattr(self.func, "__globals__", {}).get(self._name, self.func) is self.func
+
     def _with_task_ids(self) -> Calls:
         parameter = (parameters_of(self.func) or {}).get("taskID")
         if parameter is None or parameter.default is parameter.empty:
@@ -153,6 +158,12 @@ class ParallelMap:
         on_value: Callable[[Event], None] | None = None,
     ) -> Any:
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
+        if self._was_defined and not self._is_defined():
+            warnings.warn(
+                f"{self._name} was defined again after this map was made, and the map still has "
+                "the earlier function: make a new ParallelMap for the new one",
+                stacklevel=3,
+            )
         # Node starts while NumPy is imported and the fingerprints are made.
         with _connected(op) as connection, Display(self._name, shows_progress) as display:
             from acme_js._objects import PickledMap
@@ -176,13 +187,13 @@ class ParallelMap:
             except BaseException as error:
                 # After a refusal the folder holds the results of other code or inputs.
                 if run and (display.progress.get("done") or display.progress.get("failed")):
-                    self._run = run
+                    self._run = run._pinned()
                     self.results_container = run.results_container
                     if isinstance(error, KeyboardInterrupt):
                         folder = f"output_dir={run.folder!r}"
                         display.say(f"acme: interrupted; the same map with {folder} resumes it\n")
                 raise
-            self._run = run
+            self._run = run and run._pinned(connection)
             return answer
 
     def _collect(self, events: list[Event], options: dict[str, Any]) -> Any:

@@ -27,6 +27,7 @@ import numpy
 
 from acme_js._arguments import Calls
 from acme_js._fingerprint import CACHED_FUNCTION, Fingerprints, is_imported, place_of
+from acme_js._settings import changed_settings
 
 #: Memory of this size gets a file of its own, which workers map instead of reading it.
 MAPPED_BYTES = 2**20
@@ -72,7 +73,14 @@ class PickledMap:
                 'draws the same numbers: make one in the function, from os.environ["ACME_SEED"]',
                 stacklevel=4,
             )
-        self._pickled = {"parts": parts, "positional": calls.positional, "path": _users_folders()}
+        folders = _users_folders()
+        for setting in changed_settings(found.modules, folders):
+            warnings.warn(
+                f"{setting}, which workers import: pass the value as an argument, or edit the "
+                "file and reload the module",
+                stacklevel=4,
+            )
+        self._pickled = {"parts": parts, "positional": calls.positional, "path": folders}
         self.request = {
             "name": name,
             "imports": sorted(filter(_is_module_name, found.modules)),

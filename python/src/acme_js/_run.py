@@ -40,7 +40,7 @@ def open_run(
 
 
 class Run:
-    """A run folder; made by :func:`open_run`. It always shows what the folder holds now."""
+    """A run folder; made by :func:`open_run`. It shows what the folder holds now."""
 
     def __init__(self, folder: str, name: str | None, trust: bool = False) -> None:
         self.folder = folder
@@ -113,6 +113,12 @@ class Run:
         state = f", {run['detached']['state']}" if run["detached"] else ""
         counts = f"{run['done']} of {run['calls']} done, {run['failed']} failed"
         return f"<Run of {self.name} in {self.folder}: {counts}{state}>"
+
+    def _pinned(self, connection: Connection | None = None) -> Run:
+        """From now on it raises rather than show the results of another function or inputs."""
+        ask = {"op": "version", **self._which}
+        self._which["version"] = connection.ask(ask, Display()) if connection else self._read(ask)
+        return self
 
     def _work(self, request: dict[str, Any], display: Display) -> Any:
         with contextlib.closing(Connection()) as connection:

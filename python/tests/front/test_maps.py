@@ -140,7 +140,9 @@ class Maps(unittest.TestCase):
             return x * X.sum() + offset
 
         offset = 0
-        ParallelMap(scale, [1, 2], np.ones((2, 2)), output_dir="scaled").compute()
+        first = ParallelMap(scale, [1, 2], np.ones((2, 2)), output_dir="scaled")
+        first.compute()
+        earlier = first.results
         other = ParallelMap(scale, [1, 2], np.eye(2), output_dir="scaled")
         self.assertRaisesRegex(AcmeError, "X changed.*update=True", other.compute)
         self.assertRaisesRegex(AcmeError, "has stored no results", other.table)
@@ -148,12 +150,22 @@ class Maps(unittest.TestCase):
         more.compute(update=True)
         self.assertEqual(sorted(pathlib.Path("calls").read_text().split()), ["0", "1", "2"])
         self.assertEqual([more.results[at] for at in more.table()["call"]], [0, 4, 8])
+        self.assertRaisesRegex(AcmeError, "another map has since updated", list, earlier)
+        self.assertRaisesRegex(AcmeError, "another map has since updated", first.table)
         offset = 1
         self.assertRaisesRegex(AcmeError, r"\(offset changed\)", more.compute)
         self.assertEqual(len(more.plan()["outdated"][0]["calls"]), 3)
         more.compute(update=True)
         self.assertEqual(more.results[::-1], [9, 5, 1])
         self.assertEqual(len(os.listdir("scaled/.acme/.objects-scale")), 1)
+
+    def test_a_refusal_names_a_shared_argument_that_is_new(self):
+        def power(x, k=1):
+            return x**k
+
+        ParallelMap(power, [2, 3], output_dir="powers").compute()
+        squares = ParallelMap(power, [2, 3], k=2, output_dir="powers")
+        self.assertRaisesRegex(AcmeError, "k changed", squares.compute)
 
     def test_a_failure_raises_with_the_inputs_and_the_traceback(self):
         def invert(x, unit):

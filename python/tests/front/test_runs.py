@@ -72,6 +72,7 @@ class Runs(unittest.TestCase):
         write("code/run.py", "# A comment.\n" + SCRIPT)
         self.assert_prints(script(), "[11.0, 21.0]", "all 2 results already exist")
         write("data/b.txt", "30")
+        self.assert_prints(script(), "", r"data/b.txt changed: call 1.*update=True")
         self.assert_prints(script("update"), "[11.0, 301.0]", "1 kept, 0 new, 1 outdated")
         write("code/lab.py", "def scale(x):\n    return 100 * x\n")
         self.assert_prints(script(), "", r"code/lab.py changed.*update=True")
@@ -82,6 +83,17 @@ class Runs(unittest.TestCase):
         self.assertEqual(len(os.listdir(objects)), 4)
         self.assertEqual(acme("results", "out", "--tidy").returncode, 0)
         self.assertEqual(sorted(one.suffix for one in objects.iterdir()), [".bin", ".zip"])
+
+    def test_what_the_kernel_has_and_workers_lack_is_named(self):
+        write(
+            "code/lab.py", "K = 10\nSEEN = {}\ndef scale(x):\n    SEEN[x] = 1\n    return K * x\n"
+        )
+        changes = "lab.K = 5\nlab.scale(1)\nfit = lambda *_: 0\npmap.compute("
+        write("code/run.py", SCRIPT.replace("pmap.compute(", changes))
+        ended = script()
+        self.assert_prints(ended, "[11.0, 21.0]", "lab.K is 5 here and 10 in its file")
+        self.assertIn("fit was defined again", ended.stderr)
+        self.assertNotIn("SEEN", ended.stderr)
 
     def test_the_shell_resumes_a_moved_run_with_the_stored_code(self):
         write("../fails-b", "")

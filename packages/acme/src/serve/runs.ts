@@ -30,7 +30,14 @@ export class RunReader {
     return summaryOf(await describeRun(folder, { name }));
   }
 
-  async table({ folder, name }: OfRun): Promise<object> {
+  version(request: OfRun): Promise<string> {
+    return this.#values.version(request);
+  }
+
+  async table(request: OfRun): Promise<object> {
+    const { folder, name, version } = request;
+    // That refuses another version.
+    if (version !== undefined) await this.count(request);
     const results = await readResults(folder, { name });
     for await (const text of results.text("jsonl"))
       await this.#answers.tell({ event: "rows", text });

@@ -83,6 +83,7 @@ class Session {
       case "setup":
         return unlessInterrupted(setUpCluster(request), signal);
       case "describe":
+      case "version":
       case "table":
       case "count":
       case "values":

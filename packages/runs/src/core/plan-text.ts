@@ -45,9 +45,9 @@ export function updateText(reader: Reader, isCode: boolean): string {
           "`resume: { acceptNewCode: true }`",
           "outputDir",
         ];
-  const first = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
-  return (
-    `Give ${first}${update} to compute what differs (${plan} shows what), or another ${place} to ` +
-    "start from scratch."
-  );
+  const updating = `${update} to compute what differs (${plan} shows what), `;
+  const keeping = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
+  // A cell is run again mostly because it was edited.
+  const ways = reader === "python" ? updating + keeping : keeping + updating;
+  return `Give ${ways}or another ${place} to start from scratch.`;
 }

@@ -45,6 +45,8 @@ export interface PlanMap {
   readonly products: ReadonlyMap<number, readonly string[]>;
   readonly update: boolean;
   readonly acceptsNewCode: boolean;
+  /** Every changed file stops a plain resume, also those that otherwise only cause a warning. */
+  readonly isStrict?: boolean;
   /** The numbers of calls to make again. */
   readonly redo: ReadonlySet<number>;
   /** A path as messages show it. */

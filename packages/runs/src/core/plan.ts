@@ -190,7 +190,7 @@ class Planner {
   #changeOf(of: Staleness["of"], { path, isStrict }: FileChange): Staleness {
     return {
       of,
-      unheeded: isStrict ? "blocks" : "warns",
+      unheeded: isStrict || this.#map.isStrict ? "blocks" : "warns",
       reason: `${this.#map.shown(path)} changed`,
     };
   }

@@ -53,7 +53,11 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Kno
   if (wanted.length === 1) return found;
   // Programs and the command both ask, and neither says which of them it is.
   const ways = `${nameText(found.run.name)} or ${nameText(found.run.name, "shell")}`;
-  throw new NoRunError(folder, `holds runs of ${names}: say which, as in ${ways}`);
+  const inPython = `name=${JSON.stringify(found.run.name)}`;
+  throw new NoRunError(
+    folder,
+    (spell) => `holds runs of ${names}: say which, as in ${spell(ways, ways, inPython)}`,
+  );
 }
 
 /** Whether a run in this folder has to be named. */

@@ -99,7 +99,7 @@ try {
 }
 
 /** From the folder where it is typed, as long as that is shorter to read. */
-export function asTyped(folder: string): string {
+function asTyped(folder: string): string {
   const near = relative(typedIn, folder) || ".";
   return shellQuote(near.startsWith("..") ? folder : near);
 }

@@ -74,10 +74,11 @@ export class RunPrinter {
   say(text: string, level: LogLevel = "INFO"): void {
     this.log?.line(level, text);
     const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
-    if (!this.#prints || isQuiet) return;
+    // A notebook shows only the last of the other messages, and none without its progress display.
+    const warnsPython = this.#reader === "python" && level === "WARNING";
+    if (!warnsPython && (!this.#prints || isQuiet)) return;
     this.#bar?.clear();
-    // A notebook shows only the last of the other messages.
-    tell(this.#reader === "python" && level === "WARNING" ? `WARNING: ${text}` : text);
+    tell(warnsPython ? `WARNING: ${text}` : text);
   }
 
   /** Results are probably not what was meant. Like a warning of inputs, `--quiet` does not hide it. */

@@ -91,7 +91,8 @@ async function sharedChanges(before: Inputs, now: Inputs): Promise<string[]> {
     return isSame ? [] : ["the shared arguments have changed"];
   }
   const [was, is] = [sharedReferences(before), sharedReferences(now)];
-  const names = Object.keys(is).filter((name) => Object.hasOwn(was, name));
+  // One that is shared on one side only has been added or removed, or is now spread.
+  const names = Object.keys({ ...was, ...is });
   return names.flatMap((name) => (was[name] === is[name] ? [] : `${name} changed`));
 }
 

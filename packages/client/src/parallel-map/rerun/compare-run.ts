@@ -19,13 +19,14 @@ import {
   updateText,
 } from "@acme/runs";
 import { ArgumentError } from "../../errors.js";
+import { pickledOf } from "../../python/python-function.js";
 import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { runsStoredModules } from "./python-files.js";
 import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
-import type { Code } from "./stored-code.js";
+import { type Code, isRestored } from "./stored-code.js";
 
 /** A map, packed, and what its folder holds. */
 export interface RunAndMap {
@@ -102,6 +103,8 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     code: code.ofPlan,
     update: updates,
     acceptsNewCode: acceptNewCode,
+    // In a notebook the next cell uses the numbers, whatever a warning said.
+    isStrict: pickledOf(map.fn) !== undefined && !isRestored(map.fn),
     redo,
   };
   const stored = {

@@ -1,7 +1,14 @@
 // Hands Python the results of runs, one request after the other. It keeps what it has read of the last run
 // for as long as that is unchanged, and refuses what would execute another user's code.
 import { ArgumentError } from "@acme/protocol";
-import { findRun, type KnownRun, PythonValues, statOf, type WhichRun } from "@acme/runs";
+import {
+  findRun,
+  type KnownRun,
+  NoRunError,
+  PythonValues,
+  statOf,
+  type WhichRun,
+} from "@acme/runs";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { otherAuthorOf, otherOwnerOf } from "./run-author.js";
 
@@ -16,11 +23,18 @@ interface WhichResults extends WhichRun {
   readonly folder: string;
   /** Other users' pickles may be read. */
   readonly trust?: boolean | undefined;
+  /** Results are read only while the run has the function and inputs that this stands for. */
+  readonly version?: string | undefined;
 }
 
 /** @internal */
 export class PythonReader {
   #last: OpenedRun | undefined;
+
+  /** Stands for the function and inputs that the run has now. @throws NoRunError */
+  async version({ folder, name }: WhichResults): Promise<string> {
+    return versionOf(await findRun(folder, { name }));
+  }
 
   /** The number of calls. @throws NoRunError */
   async count(which: WhichResults): Promise<number> {
@@ -49,7 +63,17 @@ export class PythonReader {
     return { pickle: await pickle(), recipe, isTrusted: owner === undefined };
   }
 
-  async #open({ folder, name }: WhichResults): Promise<OpenedRun> {
+  async #open(which: WhichResults): Promise<OpenedRun> {
+    const opened = await this.#load(which);
+    if (which.version === undefined || which.version === versionOf(opened.known)) return opened;
+    throw new NoRunError(
+      which.folder,
+      "another map has since updated this folder with its own function or inputs: use that map or " +
+        "open_run(), or compute this one again with update=True",
+    );
+  }
+
+  async #load({ folder, name }: WhichResults): Promise<OpenedRun> {
     const last = this.#last;
     const isSame = last?.known.paths.folder === folder && last.known.paths.name === name;
     if (isSame && last.stamp === stampOf(last.known)) return last;
@@ -60,6 +84,9 @@ export class PythonReader {
     return this.#last;
   }
 }
+
+const versionOf = ({ run }: KnownRun): string =>
+  `${run.runId} ${run.code.at(-1)?.sha256} ${run.inputs.sha256}`;
 
 /** Changes when calls end, and when the run is updated or tidied. */
 function stampOf({ paths }: KnownRun): string {
