@@ -2,7 +2,7 @@
 //
 //   node pmcabc-gaussian.mjs                  on this machine
 //   mpirun -np 4 node pmcabc-gaussian.mjs     on three ranks
-//   spark-submit --master spark://head:7077 $(npx acme spark launcher) pmcabc-gaussian.mjs
+//   spark-submit --master spark://head:7077 $(acme spark launcher) pmcabc-gaussian.mjs
 //                                             on the executors of that Spark; or --master yarn
 //
 // The result is the same to the last digit.

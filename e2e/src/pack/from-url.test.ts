@@ -1,19 +1,23 @@
 // The first commands of the README, after the installation that it links to: from the
 // address of this repository to a first result. What is installed is its last commit.
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { expect, it, onTestFinished } from "vitest";
 import { npmEnvironment } from "../npm.js";
+import { examplesIn } from "../readme/examples.js";
 import { skipWithReason } from "../skip-with-reason.js";
-import { repositoryRoot } from "../tidy/repository.js";
+import { readSource, repositoryRoot } from "../tidy/repository.js";
 import { isNetworkFailure, mapWhenPacked } from "./tarballs.js";
 
-function firstCommands(page: string, heading = ""): string {
-  const text = readFileSync(join(repositoryRoot, page), "utf8");
-  return /```sh[^\n]*\n(.*?)```/s.exec(text.slice(text.indexOf(heading)))?.[1] ?? "";
+/** The first shell example of a page that contains `text`. */
+function commandsWith(page: string, text: string): string {
+  const examples = examplesIn(readSource(page).text);
+  return (
+    examples.find(({ language, code }) => language === "sh" && code.includes(text))?.code ?? ""
+  );
 }
 
 it("the README's first commands install and run", { timeout: 900_000 }, async (context) => {
@@ -23,10 +27,11 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   mkdirSync(home);
   // The default of npm 12, which npm 11 can be given too.
   writeFileSync(join(home, ".npmrc"), "allow-git=none\n");
-  const install = firstCommands("docs/guide/installing.md", "## The npm package");
+  const install = commandsWith("docs/guide/installing.md", "npm install git+");
   const url = `git+${pathToFileURL(repositoryRoot)}`;
   expect(install).toContain("git+file:///path/to/acme");
-  const commands = install.replace("git+file:///path/to/acme", url) + firstCommands("README.md");
+  const firstMap = commandsWith("README.md", "acme map");
+  const commands = install.replace("git+file:///path/to/acme", url) + firstMap;
   const project = join(folder, "analysis");
   mkdirSync(project);
   const env = { ...npmEnvironment(), HOME: home, ACME_HOME: join(home, ".acme") };
@@ -47,7 +52,9 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   expect(rows.map((row) => row[head.indexOf("loss")])).toEqual(["4", "1", "0", "1", "4"]);
 
   for (const command of ["acme", "acme-scheduler", "acme-worker"]) {
-    expect((await run(`npx ${command} --help`)).stdout).toContain(`Usage: ${command}`);
+    expect((await run(`node_modules/.bin/${command} --help`)).stdout).toContain(
+      `Usage: ${command}`,
+    );
   }
   writeFileSync(
     join(project, "sum.mjs"),

@@ -10,9 +10,9 @@ import { repository } from "../harness/circumstances.js";
 import { installShared } from "../harness/python-environments.js";
 
 const images = join(repository, "docs/images");
-// Below e2e, where `npx acme` finds the command.
 const cwd = mkdtempSync(join(repository, "e2e/dist/pictures-"));
-const PATH = `${dirname(installShared("python").python)}:${process.env.PATH}`;
+const commands = join(repository, "e2e/node_modules/.bin");
+const PATH = `${dirname(installShared("python").python)}:${commands}:${process.env.PATH}`;
 const env = { PATH, ACME_HOME: join(cwd, "home") };
 
 async function demoFigure(): Promise<void> {

@@ -56,8 +56,8 @@ export async function commandsPage(): Promise<Page> {
   ]);
   const text = pageText("the --help of each command", [
     "# Command reference",
-    "The output of `--help` for every command. In a project that has installed `@acme/acme`, run " +
-      "them with `npx`, as in `npx acme map --help`.",
+    "The output of `--help` for every command. After an installation with npm, " +
+      "[put the commands on the PATH](../guide/installing.md#the-commands-on-the-path).",
     table(["Command", "Purpose"], index),
     ...helps.flatMap(({ name, text }) => [`## ${name}`, fenced("text", text.trimEnd())]),
   ]);
