@@ -177,9 +177,10 @@ export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
 export { columnNames } from "./table/column-names.js";
 export { PythonValues } from "./table/python-values.js";
-export { type ResultRow, type RunResults, readResults } from "./table/read-results.js";
+export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
+export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export {
   type CleanupOptions,

@@ -84,6 +84,8 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   readonly #inputs: Inputs;
   readonly #earlier: EarlierRun | undefined;
   #resultsContainer: string | undefined;
+  /** Exists only for the compiler, which infers the rows of {@link readResults} from it. */
+  declare readonly callTypes?: { readonly args: CallArguments<A>; readonly result: R };
 
   /**
    * Defines a map. Nothing runs until `compute()`, `run()` or `detach()` is called.

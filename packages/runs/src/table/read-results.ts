@@ -15,22 +15,9 @@ import { logReader } from "./call-logs.js";
 import { readInputFields } from "./input-columns.js";
 import { readObject } from "./read-serialized.js";
 import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
+import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
 import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
 import { TableRows } from "./table-rows.js";
-
-/** One call of a run, with an additional field for each input and scalar result (null if missing). */
-export interface ResultRow {
-  /** The call's `taskId`, as used in its file names. */
-  readonly call: number;
-  /** State of the call; `"missing"` if it has not finished or its result is lost. */
-  readonly status: "done" | "failed" | "missing";
-  /** Error message of a failed call, else null. */
-  readonly error: string | null;
-  /** Duration of the last attempt in seconds; null if not recorded. */
-  readonly seconds: number | null;
-  /** Host of the last attempt; null if not recorded. */
-  readonly host: string | null;
-}
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
@@ -63,7 +50,25 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
 }
 
 /**
- * Reads the results of a run as a table. Also works during the run, after a crash and after `tidy`.
+ * Reads the results of a map as a table, with the row type inferred from its function. Results are null unless `status`
+ * is `"done"`. Also works during the run, after a crash and after `tidy`.
+ *
+ * @throws NoRunError if there is no run
+ * @example
+ * ```ts
+ * const map = new ParallelMap(({ lr }) => ({ loss: lr / 2 }), grid({ lr: [0.1, 1] }));
+ * await map.compute();
+ * for await (const { status, lr, loss } of await readResults(map)) {
+ *   if (status === "done" && loss < 0.1) console.log(lr);
+ * }
+ * ```
+ */
+export function readResults<Args, Result, Fields extends object = MapFields<Args, Result>>(
+  map: TypedMap<Args, Result>,
+  which?: WhichRun,
+): Promise<RunResults<Fields>>;
+/**
+ * Reads the results in a run folder as a table. `Fields` declares the inputs and results, and is not checked.
  *
  * @param target - the run folder, or the map
  * @throws NoRunError if there is no run
@@ -75,7 +80,11 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
  * }
  * ```
  */
-export async function readResults<Fields extends object = Record<string, unknown>>(
+export function readResults<Fields extends object = Record<string, unknown>>(
+  target: RunTarget,
+  which?: WhichRun,
+): Promise<RunResults<Fields>>;
+export async function readResults<Fields extends object>(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<RunResults<Fields>> {
