@@ -26,6 +26,7 @@ overrides:
 catalog:
   "@biomejs/biome": 2.6.11
   "@dagrejs/dagre": 3.1.5
+  "@observablehq/plot": 0.6.19
   "@rgrove/parse-xml": 4.2.3
   "@types/node": 20.19.43
   "@types/picomatch": 4.0.3

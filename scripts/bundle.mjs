@@ -172,7 +172,7 @@ async function bundlePackage(name) {
 /** A page for browsers, with all that it needs: clusters have no way to the internet. */
 async function bundlePage(root) {
   const target = join(root, "dist/page");
-  const stamp = stampOf([root, join(packages, "runtime")]);
+  const stamp = stampOf([root, join(packages, "runtime"), join(packages, "protocol")]);
   const stampFile = join(root, "dist/.bundle-stamp");
   if (existsSync(target) && existsSync(stampFile) && readFileSync(stampFile, "utf8") === stamp) {
     return false;
@@ -180,7 +180,10 @@ async function bundlePage(root) {
   const { outputFiles, metafile } = await build({
     metafile: true,
     absWorkingDir: root,
-    entryPoints: [{ in: "src/main.tsx", out: "dashboard" }],
+    entryPoints: [
+      { in: "src/main.tsx", out: "dashboard" },
+      { in: "src/results/main.tsx", out: "results" },
+    ],
     outdir: target,
     bundle: true,
     minify: true,
@@ -190,11 +193,45 @@ async function bundlePage(root) {
     logLevel: "warning",
   });
   mkdirSync(target, { recursive: true });
-  for (const { path, text } of outputFiles) replace(path, text);
-  replace(join(target, "index.html"), readFileSync(join(root, "src/index.html"), "utf8"));
+  const made = Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), text]));
+  const html = readFileSync(join(root, "src/index.html"), "utf8");
+  const files = {
+    "index.html": html,
+    "dashboard.js": made["dashboard.js"],
+    "dashboard.css": made["dashboard.css"],
+    "recording.html": singleFile(html, made, { entry: "dashboard", dataId: "recording" }),
+    // Its charts bring style elements of their own.
+    "results.html": singleFile(html, made, { entry: "results", dataId: "results", anyStyle: true }),
+  };
+  for (const [name, text] of Object.entries(files)) replace(join(target, name), text);
   replace(join(target, "third-party.txt"), noticesOf(root, Object.keys(metafile.inputs)));
   writeFileSync(stampFile, stamp);
   return true;
+}
+
+/** A page with its script and styles inside, which may load nothing. `filledPage` adds its title and data. */
+function singleFile(html, made, { entry, dataId, anyStyle = false }) {
+  // The bundler leaves neither of these outside of strings.
+  const script = made[`${entry}.js`]
+    .replace(/<\/(?=script)/gi, "<\\/")
+    .replaceAll("<!--", "\\x3c!--");
+  const style = made[`${entry}.css`].replace(/<\/(?=style)/gi, "<\\/");
+  const hashOf = (text) => `sha256-${createHash("sha256").update(text).digest("base64")}`;
+  const policy =
+    `default-src 'none'; script-src '${hashOf(script)}'; ` +
+    `style-src '${anyStyle ? "unsafe-inline" : hashOf(style)}'; ` +
+    "img-src data:; base-uri 'none'; form-action 'none'";
+  const head = [
+    `<meta name="generator" content="acme ${dataId}">`,
+    `<meta http-equiv="content-security-policy" content="${policy}">`,
+  ];
+  const [before, after] = html
+    .replace(/<meta charset[^>]*>/, (charset) => [charset, ...head].join("\n    "))
+    .replace(/<title>[^<]*/, "<title>")
+    .replace(/<link rel="stylesheet"[^>]*>/, () => `<style>${style}</style>`)
+    .split(/<script[^>]*><\/script>/);
+  const data = `<script type="application/json" id="${dataId}"></script>`;
+  return `${before}${data}\n    <script type="module">${script}</script>${after}`;
 }
 
 /** Entries that others import, as [name of the bundle, source]. */

@@ -115,7 +115,13 @@ describe.each(packages.map(({ manifest, folder: home }) => [manifest.name, home]
 it("the dashboard's tarball holds the page, and the licences of what it is made of", async (context) => {
   requireSuccess(context, packing);
   const paths = await listTarball(tarballs.get("@acme/dashboard")!);
-  for (const name of ["index.html", "dashboard.css", "dashboard.js", "third-party.txt"]) {
+  for (const name of [
+    "index.html",
+    "dashboard.css",
+    "dashboard.js",
+    "results.html",
+    "third-party.txt",
+  ]) {
     expect(paths).toContain(`dist/page/${name}`);
   }
 });

@@ -35,8 +35,19 @@ const besideRuntime: Readonly<Record<string, readonly string[]>> = {
   mpi: ["protocol", "config", "comm", "serialize", "credentials", "scheduler", "worker", "cluster"],
   // Run folders. Knows no cluster, and no function but as stored bytes.
   runs: [...foundations, "serialize", "credentials", "python"],
-  // Starts schedulers and workers only through `cluster`, which loads them lazily.
-  client: [...foundations, "comm", "serialize", "credentials", "python", "runs", "cluster", "mpi"],
+  // Starts schedulers and workers only through `cluster`, which loads them lazily. Of the dashboard it
+  // reads only the page of a run's report.
+  client: [
+    ...foundations,
+    "comm",
+    "serialize",
+    "credentials",
+    "python",
+    "runs",
+    "cluster",
+    "mpi",
+    "dashboard",
+  ],
   // Starts a scheduler in a thread, and workers by the path of their command.
   jobqueue: [...foundations, "comm", "credentials", "scheduler", "worker", "cluster", "client"],
   // What its ranks become it loads only under a launcher.

@@ -17,7 +17,8 @@ import { jobsText, listedJobs } from "./jobs.js";
 import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
 import { type Actions, program } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
-import { exitCodeAtEnd, printTable, resultsCommand } from "./results-report.js";
+import { exitCodeAtEnd, resultsCommand } from "./results-report.js";
+import { printRows } from "./results-rows.js";
 import { runsText } from "./run-list.js";
 import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
@@ -57,8 +58,9 @@ const actions: Actions = {
 
   async results(folder, flags) {
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
-    if (flags.table === undefined) give(await resultsCommand(folder, flags, tell));
-    else await printTable(folder, flags, tell);
+    if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
+      await printRows(folder, flags, tell);
+    else give(await resultsCommand(folder, flags, tell));
     process.exitCode ||= waited;
   },
 

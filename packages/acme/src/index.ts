@@ -184,6 +184,7 @@ export {
   type ResumeRunOptions,
   type RetireOptions,
   type RetryOptions,
+  type RowSelection,
   type RunDescription,
   RunDetachedError,
   RunFolderLinkError,
@@ -245,10 +246,12 @@ export {
   type WholeArguments,
   type WithPerCall,
   WorkersNotStartedError,
+  type WriteReportOptions,
   wait,
   waitForRun,
   /** @deprecated Internal. */
   workingFolderOf,
+  writeReport,
 } from "@acme/client";
 export {
   type Adaptive,

@@ -15,9 +15,11 @@ export const commandLimits = Object.freeze({
   /** Failed calls, and files that are not whole, that are listed. */
   failuresShown: 5,
   problemsShown: 20,
-  /** Calls whose arguments are listed, and characters of each. */
+  /** Values of an input that are listed, and characters of each. */
   inputsShown: 5,
   inputChars: 60,
+  /** Characters that a column of texts keeps in a terminal which is too narrow. */
+  narrowColumnChars: 14,
   /** Of the first line of an error. */
   errorChars: 200,
   /** For a scheduler to answer whether it runs. */

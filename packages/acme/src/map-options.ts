@@ -88,7 +88,10 @@ export interface ResultsFlags {
   consolidate?: boolean;
   tidy?: boolean;
   table?: TableFormat;
-  log?: number;
+  sort?: string;
+  head?: number;
+  /** True: the default file. */
+  report?: string | true;
 }
 
 /** What the commands do. */
@@ -258,10 +261,7 @@ function addResume(acme: Command, actions: MapActions): void {
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
 
-function callNumber(text: string): number {
-  if (/^\d+$/.test(text)) return Number(text);
-  throw new InvalidArgumentError("Give a number from the column call of --table.");
-}
+const otherThanRows = ["json", "paths", "verify", "consolidate", "tidy"];
 
 function addResults(acme: Command, actions: MapActions): void {
   acme
@@ -273,12 +273,24 @@ function addResults(acme: Command, actions: MapActions): void {
       new Option("--table [format]", "print a table of inputs and results, one row per call")
         .choices(["csv", "tsv", "jsonl"])
         .preset("csv")
-        .conflicts(["json", "paths", "verify", "consolidate", "tidy"]),
+        .conflicts(otherThanRows),
     )
     .addOption(
-      new Option("--log <call>", "print what the call with this number has printed")
-        .argParser(callNumber)
-        .conflicts(["table", "json", "paths", "verify", "consolidate", "tidy"]),
+      new Option(
+        "--sort <column>",
+        "print the rows sorted, as --sort loss; --sort=-accuracy descends",
+      ).conflicts(otherThanRows),
+    )
+    .addOption(
+      new Option("--head <n>", "print only the first rows")
+        .argParser(count)
+        .conflicts(otherThanRows),
+    )
+    .addOption(
+      new Option(
+        "--report [file]",
+        "write an HTML report with plots (default: FOLDER/report.html)",
+      ).conflicts([...otherThanRows, "table", "sort", "head"]),
     )
     .option("--wait", "wait for the run to end, and exit with the code of acme map")
     .option("--json", "print JSON to stdout")

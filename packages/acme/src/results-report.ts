@@ -2,20 +2,19 @@
 // nothing but a container: one that a killed run left behind its files, or that is to be consolidated.
 
 import { basename } from "node:path";
-import { pipeline } from "node:stream/promises";
 import {
   consolidate,
   describeRun,
   type RunDescription,
-  readResults,
   tidy,
   updateContainer,
   verify,
   waitForRun,
+  writeReport,
 } from "@acme/client";
 import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
-import { formatBytes, formatClock, shortenEnd } from "@acme/runtime/text";
+import { counted, formatBytes, formatClock, shellQuote, shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
@@ -32,13 +31,13 @@ export async function resultsCommand(
     verify: verifies,
     consolidate: consolidates,
     tidy: tidies,
-    log,
+    report,
   }: ResultsFlags,
   tell: (text: string) => void,
 ): Promise<MapOutcome> {
-  if (log !== undefined) {
-    const text = await (await readResults(folder, { name })).log(log);
-    return { lines: text === "" ? [] : [text.replace(/\n$/, "")], exitCode: 0 };
+  if (report !== undefined) {
+    const file = report === true ? undefined : report;
+    return { lines: [await writeReport(folder, { name, file })], exitCode: 0 };
   }
   await updateContainer(folder, { name });
   if (consolidates) tell(`consolidated ${await consolidate(folder, { name })}\n`);
@@ -58,18 +57,21 @@ export async function resultsCommand(
     const { problems } = checked;
     const shown = problems.slice(0, commandLimits.problemsShown).map(({ text }) => `  ${text}\n`);
     const more = problems.length - shown.length;
-    const all = `verified: ${checked.checked} files, ${problems.length} problems\n`;
+    const all = `verified: ${verifiedText(checked.checked, run)}, ${counted(problems.length, "problem")}\n`;
     tell(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
   }
   return { lines: paths ? run.paths : [], exitCode };
 }
+
+const verifiedText = (files: number, { done }: RunDescription): string =>
+  files === 0 && done > 0 ? "the container" : counted(files, "file");
 
 function tidiedText(removed: number, { container, notHdf5, name }: RunDescription): string {
   const rest =
     notHdf5 === 0
       ? `all results are in ${container}`
       : `keep ${name}_payload: ${notHdf5} results are complete only there`;
-  return `tidied: ${removed} files removed, ${rest}\n`;
+  return `tidied: ${counted(removed, "file")} removed, ${rest}\n`;
 }
 
 /** Waits for the end of a run. @returns what `acme map` would have exited with */
@@ -77,22 +79,6 @@ export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Pro
   const { detached, failed, missing } = await waitForRun(folder, { name });
   if (detached?.state === "cancelled") return 130;
   return failed > 0 || missing || detached?.state === "died" ? 1 : 0;
-}
-
-/** Prints a row per call to standard output. @throws NoRunError, NoResultError */
-export async function printTable(
-  folder: string,
-  { name, table }: ResultsFlags,
-  tell: (text: string) => void,
-): Promise<void> {
-  const results = await readResults(folder, { name });
-  for (const warning of results.warnings) tell(`acme: WARNING: ${warning}\n`);
-  try {
-    await pipeline(results.text(table), process.stdout);
-  } catch (error) {
-    // The reader has seen enough, as `head` does.
-    if ((error as NodeJS.ErrnoException).code !== "EPIPE") throw error;
-  }
 }
 
 /** The run as a table, and its first failures. @param name - if one had to be given */
@@ -108,11 +94,18 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
     ["failed", String(failed)],
     ["missing", missing === null ? "?" : String(missing)],
+    ...timeRows(run),
     ["size", formatBytes(bytes, "short")],
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
-  return linesText(rows) + failuresText(run) + warningsText(run) + adviceText(run, name);
+  return (
+    linesText(rows) +
+    failuresText(run) +
+    warningsText(run) +
+    adviceText(run, name) +
+    lookText(run, name)
+  );
 }
 
 const warningsText = ({ warnings, detached }: RunDescription): string =>
@@ -161,15 +154,44 @@ function resultRows({ shape, fields, notHdf5, done }: RunDescription): [string, 
 const namesText = (names: readonly string[]): string =>
   shortenEnd(names.join(", "), commandLimits.errorChars);
 
-/** What the first calls were given; `--json` tells of all. */
+/** The distinct values of each input; `--json` has those of every call. */
 function inputRows({ inputs }: RunDescription): [string, string][] {
   const { inputsShown } = commandLimits;
-  return Object.entries(inputs ?? {}).map(([name, values], at) => {
-    const isShared = values.every((value) => value === values[0]);
-    const shown = values.slice(0, isShared ? 1 : inputsShown).map(shortText);
-    const more = !isShared && values.length > inputsShown ? ", …" : "";
-    return [at === 0 ? "inputs" : "", `${name}: ${shown.join(", ")}${more}`];
+  const all = Object.entries(inputs ?? {}).map(([name, values]) => ({
+    name,
+    values: [...groupBy(values, keyOf).values()].map(([first]) => first),
+    keys: values.map(keyOf),
+  }));
+  const lines = all.map(({ name, values }) => {
+    const shown = values.slice(0, inputsShown).map(shortText).join(", ");
+    return `${name}: ${shown}${values.length > inputsShown ? `, … (${values.length} values)` : ""}`;
   });
+  const axes = all.filter(({ values }) => values.length > 1);
+  const sizes = axes.map(({ values }) => values.length);
+  const combinations = new Set(
+    axes[0]?.keys.map((_, at) => axes.map(({ keys }) => keys[at]).join("\n")),
+  );
+  const isGrid = axes.length > 1 && combinations.size === sizes.reduce((a, b) => a * b);
+  const title = isGrid ? [`a grid of ${sizes.join(" × ")}`] : [];
+  return [...title, ...lines].map((line, at) => [at === 0 ? "inputs" : "", line]);
+}
+
+const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
+
+function timeRows({ totalSeconds, slowest, inputs, done }: RunDescription): [string, string][] {
+  if (slowest === null) return [];
+  const { index, taskId = index, seconds } = slowest;
+  const mean = secondsText(totalSeconds / done);
+  return [
+    ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
+    ["slowest", `call ${taskId}${givenText(inputs, index)}: ${secondsText(seconds)}`],
+  ];
+}
+
+function secondsText(seconds: number): string {
+  const [minutes, rest] = [Math.floor(Math.round(seconds) / 60), Math.round(seconds) % 60];
+  if (minutes >= 60) return `${Math.floor(minutes / 60)} h ${minutes % 60} min`;
+  return minutes > 0 ? `${minutes} min ${rest} s` : `${Number(seconds.toPrecision(2))} s`;
 }
 
 function shortText(value: unknown): string {
@@ -239,14 +261,26 @@ function apartText({ notHdf5, fields, folder, computedBy }: RunDescription): str
 }
 
 function goOnText(run: RunDescription, name?: string): string {
-  const { folder, failed, missing, computedBy, detached, owner } = run;
+  const { failed, missing, computedBy, detached, owner } = run;
   // On another machine a coordinator that has died seems alive for a while.
   if (computedBy !== null && detached === null) {
     return `being computed by process ${computedBy.pid} on ${computedBy.host}\n`;
   }
   if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
-  return `to resume: ${commandText("acme")} resume ${folder}${name === undefined ? "" : ` --name ${name}`}\n`;
+  return `to resume: ${commandText("acme")} resume ${runWords(run, name)}\n`;
+}
+
+/** The words that select the run in a command. */
+const runWords = ({ folder }: RunDescription, name?: string): string =>
+  [folder, ...(name === undefined ? [] : ["--name", name])].map(shellQuote).join(" ");
+
+function lookText(run: RunDescription, name?: string): string {
+  const [acme, words, [first]] = [commandText("acme"), runWords(run, name), run.failures];
+  const id = first?.taskId ?? first?.index;
+  const ofFailure = `to see why call ${id} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
+  const ofResults = `for plots and a table: ${acme} results ${words} --report\n`;
+  return (first === undefined ? "" : ofFailure) + (run.done + run.failed === 0 ? "" : ofResults);
 }
 
 const percent = (part: number, all: number): string =>

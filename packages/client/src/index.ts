@@ -183,6 +183,7 @@ export {
   type ResumeOptions,
   type ResumeRunOptions,
   type RetryOptions,
+  type RowSelection,
   type RunDescription,
   RunDetachedError,
   RunFolderLinkError,
@@ -220,8 +221,10 @@ export {
   type Whole,
   type WholeArguments,
   type WithPerCall,
+  type WriteReportOptions,
   waitForRun,
   workingFolderOf,
+  writeReport,
 } from "./parallel-map/index.js";
 export type { CallNeeds, JobWish, ProvideOptions } from "./provide-options.js";
 export { kwargs, type PythonFunction, python } from "./python/python-function.js";

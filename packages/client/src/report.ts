@@ -8,7 +8,7 @@ import { AcmeError, expectKind, isAcmeError, type WireValue } from "@acme/protoc
 import { assertFunction } from "./graph/call-keys.js";
 import type { SchedulerCall, Session } from "./shell/session.js";
 
-/** Thrown when {@link Client.report} cannot record or write its report. */
+/** Thrown when {@link Client.report} or {@link writeReport} cannot make or write its report. */
 export class ReportError extends AcmeError {
   readonly code = "REPORT_FAILED";
   /** Path of the report file. */

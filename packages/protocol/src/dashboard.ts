@@ -2,6 +2,17 @@
 // a report that opens without a scheduler. Plain JSON, in a form that the page draws without looking
 // anything up. Bounded by whoever makes it, and each list says how much it left out.
 
+export {
+  type ArrayPreview,
+  type CallOutput,
+  type Cell,
+  type FailureGroup,
+  type PageColumn,
+  pageJson,
+  type Requested,
+  type ResultsPage,
+} from "./results-page.js";
+
 /** Numbers of tasks by state, by dask's names. */
 export type StateCounts = Readonly<Record<string, number>>;
 
@@ -435,3 +446,16 @@ const escapes: Readonly<Record<string, string>> = {
 /** For HTML, in which what people have written stays text. */
 export const escapeHtml = (text: string): string =>
   text.replace(/[&<>"]/g, (sign) => escapes[sign] as string);
+
+/**
+ * A page that has everything in one file, with its title and data.
+ *
+ * @param template - one that the dashboard's build makes
+ * @param json - from `pageJson`
+ */
+export function filledPage(template: string, title: string, json: string): string {
+  const start = template.indexOf("</title>");
+  const end = template.indexOf("</script>");
+  const [head, middle] = [template.slice(0, start), template.slice(start, end)];
+  return `${head}${escapeHtml(title)}${middle}${json}${template.slice(end)}`;
+}

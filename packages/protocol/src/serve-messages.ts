@@ -64,6 +64,7 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
     }
   | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & OfRun)
   | ({ readonly op: "describe" | "version" | "table" | "count" | "wait" | "cancel" } & OfRun)
+  | ({ readonly op: "report"; readonly file?: string | undefined } & OfRun)
   | ({ readonly op: "values"; readonly from: number; readonly to: number } & OfRun)
   | {
       readonly op: "setup";

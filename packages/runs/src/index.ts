@@ -175,12 +175,16 @@ export { CallKills } from "./state/call-kills.js";
 export { FileSurvey, type HashFiles } from "./state/file-survey.js";
 export { ResultListing } from "./state/result-listing.js";
 export { type CallState, callsIn, RunState, type StoredResult } from "./state/run-state.js";
+export { logReader } from "./table/call-logs.js";
 export { columnNames } from "./table/column-names.js";
+export { type NumericArray, numericArrays } from "./table/numeric-arrays.js";
+export { type OpenTable, openTable } from "./table/open-table.js";
 export { PythonValues } from "./table/python-values.js";
 export { type RunResults, readResults } from "./table/read-results.js";
 export { readSerialized } from "./table/read-serialized.js";
 export { isResultsTable, type TableFormat, unescaped } from "./table/results-table.js";
 export type { MapFields, ResultRow, TypedMap } from "./table/row-types.js";
+export type { RowSelection } from "./table/select-rows.js";
 export { acceptPlan } from "./upkeep/accept-plan.js";
 export {
   type CleanupOptions,

@@ -92,6 +92,8 @@ export const resultLimits = Object.freeze({
   cellBytes: 2 ** 14,
   /** Calls whose files are read before other work gets its turn. */
   callsAtOnce: 256,
+  /** Columns that a message names. */
+  columnsTold: 40,
 });
 
 export const rerunLimits = Object.freeze({

@@ -36,6 +36,7 @@ from acme_js._clusters import (
 from acme_js._errors import AcmeError, MapError
 from acme_js._map import ParallelMap
 from acme_js._node import NodeError
+from acme_js._report import Report
 from acme_js._run import Results, Run, open_run
 
 if TYPE_CHECKING:
@@ -51,6 +52,7 @@ __all__ = [
     "NodeError",
     "PYTHON",
     "ParallelMap",
+    "Report",
     "Results",
     "Run",
     "annotate",

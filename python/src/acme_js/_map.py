@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import os
 import random
 import sys
 import time
@@ -17,6 +18,7 @@ from acme_js._connection import Connection, Event
 from acme_js._display import Display, in_notebook
 from acme_js._errors import AcmeError
 from acme_js._options import OF_ACME, OF_DETACH, OURS, checked, for_node, refuse_unknown
+from acme_js._report import Report
 from acme_js._run import Results, Run
 
 #: They mean nothing without files, where ACME ignores them too.
@@ -119,6 +121,10 @@ class ParallelMap:
     def table(self) -> Any:
         """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
         return self.run.table()
+
+    def report(self, file: str | os.PathLike[str] | None = None) -> Report:
+        """Writes a page with plots, table and failures, which a notebook shows inline."""
+        return self.run.report(file)
 
     def cleanup(self) -> None:
         """Does nothing: workers that were started for a map end with it."""

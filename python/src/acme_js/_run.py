@@ -13,6 +13,7 @@ from typing import Any
 from acme_js._connection import Connection, Event
 from acme_js._display import Display
 from acme_js._options import OF_DETACH, OURS, for_node, refuse_unknown
+from acme_js._report import Report
 
 #: Results that are asked for at once while iterating.
 VALUES_AT_ONCE = 1000
@@ -78,6 +79,14 @@ class Run:
             frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
             frame["call"] = range(len(rows))
         return frame
+
+    def report(self, file: str | os.PathLike[str] | None = None) -> Report:
+        """Writes a page with plots, table and failures; by default ``report.html`` in the folder.
+
+        >>> open_run("fits").report()  # doctest: +SKIP
+        """
+        where = {} if file is None else {"file": os.path.abspath(os.path.expanduser(file))}
+        return Report(self._read({"op": "report", **where}))
 
     def wait(self) -> Run:
         """Shows the progress until the run has ended. Interrupting this does not cancel the run."""

@@ -9,6 +9,7 @@ import {
   readResults,
   updateContainer,
   waitForRun,
+  writeReport,
 } from "@acme/client";
 import type { ServeEvent, ServeRequest } from "@acme/protocol";
 import { shortenEnd } from "@acme/runtime/text";
@@ -35,13 +36,22 @@ export class RunReader {
   }
 
   async table(request: OfRun): Promise<object> {
-    const { folder, name, version } = request;
-    // That refuses another version.
-    if (version !== undefined) await this.count(request);
+    const { folder, name } = await this.#unlessUpdated(request);
     const results = await readResults(folder, { name });
     for await (const text of results.text("jsonl"))
       await this.#answers.tell({ event: "rows", text });
     return { columns: results.columns, warnings: results.warnings };
+  }
+
+  async report(request: OfRun & { readonly op: "report" }): Promise<string> {
+    const { folder, name } = await this.#unlessUpdated(request);
+    return writeReport(folder, { name, file: request.file });
+  }
+
+  /** @throws NoRunError if the run has another version than the request names */
+  async #unlessUpdated(request: OfRun): Promise<OfRun> {
+    if (request.version !== undefined) await this.count(request);
+    return request;
   }
 
   count(request: OfRun): Promise<number> {

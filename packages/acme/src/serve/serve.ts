@@ -85,6 +85,7 @@ class Session {
       case "describe":
       case "version":
       case "table":
+      case "report":
       case "count":
       case "values":
       case "cancel":

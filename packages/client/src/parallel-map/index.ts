@@ -14,6 +14,7 @@ export {
   type ResultRow,
   ResultShapeError,
   ResultValueError,
+  type RowSelection,
   RunFolderLinkError,
   RunFolderLostError,
   RunInUseError,
@@ -82,6 +83,7 @@ export { type ListedRun, type ListRunsOptions, listRuns } from "./status/list-ru
 export { type LiveRun, liveRuns } from "./status/live-runs.js";
 export type { RunWait } from "./status/outlook.js";
 export { PythonReader } from "./status/python-reader.js";
+export { type WriteReportOptions, writeReport } from "./status/results-page/write-report.js";
 export type { DetachedStatus } from "./status/status.js";
 export { type UnendedRun, unendedRuns } from "./status/unended-runs.js";
 export { consolidate, tidy, updateContainer } from "./status/upkeep.js";

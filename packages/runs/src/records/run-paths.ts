@@ -50,6 +50,7 @@ export interface RunPaths {
   /** Meant for people, so they are not hidden. */
   readonly provenance: string;
   readonly failures: string;
+  readonly report: string;
 }
 
 /** What decides where the files of a run are, besides its folder. */
@@ -70,7 +71,8 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
   const records = isGuest ? join(main, guestFolder(name)) : main;
   const payloadName = kind === "serialized" ? "." : `${name}_payload`;
   const payload = join(folder, payloadName);
-  const shown = (title: string) => join(folder, `${title}${isGuest ? `_${name}` : ""}.json`);
+  const shown = (title: string, type = "json") =>
+    join(folder, `${title}${isGuest ? `_${name}` : ""}.${type}`);
   return {
     name,
     folder,
@@ -96,6 +98,7 @@ export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
     logs: join(main, "logs"),
     provenance: shown("provenance"),
     failures: shown("failures"),
+    report: shown("report", "html"),
   };
 }
 

@@ -1,6 +1,6 @@
 // Reads what single calls of a run have printed, from their log files or from packs.
 // Changes nothing.
-import { readFile } from "node:fs/promises";
+import { constants, open } from "node:fs/promises";
 import { join } from "node:path";
 import { systemCodeOf } from "../errors.js";
 import { isPackOf } from "../packs/pack-format.js";
@@ -15,18 +15,39 @@ export async function packedLogsOf({ run, paths }: KnownRun) {
   return { place, packs, logs: await PackedLogs.read(place, packs) };
 }
 
-/** Gives the log of a call by its number; empty if it has printed nothing. Packs are scanned once, when needed. */
-export function logReader(known: KnownRun): (id: number) => Promise<string> {
+/**
+ * Gives the log of a call by its number; empty if it has printed nothing. Packs are scanned once, when needed.
+ *
+ * @param how - `lastBytes`: of a longer log it gives about so much of the end, after a mark
+ */
+export function logReader(
+  known: KnownRun,
+  { lastBytes = Number.POSITIVE_INFINITY }: { readonly lastBytes?: number } = {},
+): (id: number) => Promise<string> {
   const { logs: folder, name } = known.paths;
   let packed: ReturnType<typeof packedLogsOf> | undefined;
   return async (id) => {
     if (known.rules.kind === "packed") {
       packed ??= packedLogsOf(known);
-      return (await packed).logs.textOf(id);
+      const text = (await packed).logs.textOf(id);
+      return text.length > lastBytes ? `…${text.slice(-lastBytes)}` : text;
     }
-    return readFile(join(folder, `${name}_${id}.log`), "utf8").catch((error: unknown) => {
+    return endOfFile(join(folder, `${name}_${id}.log`), lastBytes).catch((error: unknown) => {
       if (systemCodeOf(error) === "ENOENT") return "";
       throw error;
     });
   };
+}
+
+async function endOfFile(path: string, bytes: number): Promise<string> {
+  // In another user's run, a link could bring one of the reader's own files into a report.
+  const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
+  try {
+    const { size } = await file.stat();
+    if (size <= bytes) return await file.readFile("utf8");
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(bytes), 0, bytes, size - bytes);
+    return `…${buffer.toString("utf8", 0, bytesRead)}`;
+  } finally {
+    await file.close();
+  }
 }

@@ -7,17 +7,16 @@ import { withPlainNumbers } from "@acme/runtime/values";
 import { onlyElement } from "../container/fields.js";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
-import { resultLimits } from "../limits.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
-import { warningsOf } from "../records/run-description.js";
-import { RunState, type StoredResult } from "../state/run-state.js";
+import type { RunState, StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
-import { readInputFields } from "./input-columns.js";
+import { openTable } from "./open-table.js";
 import { readObject } from "./read-serialized.js";
 import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
 import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
+import { type RowSelection, selectRows } from "./select-rows.js";
 import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
-import { TableRows } from "./table-rows.js";
+import type { TableRows } from "./table-rows.js";
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
 export interface RunResults<Fields extends object = Record<string, unknown>>
@@ -26,12 +25,20 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   readonly count: number;
   /** The column names. */
   readonly columns: readonly string[];
+  /** The names of the columns with inputs. */
+  readonly inputColumns: readonly string[];
+  /** The names of the columns with results. */
+  readonly resultColumns: readonly string[];
   /** What makes results doubtful, and notes on data missing from the table; usually empty. */
   readonly warnings: readonly string[];
-  /** Reads all rows into an array. */
-  rows(): Promise<(Fields & ResultRow)[]>;
+  /**
+   * Reads the rows into an array; `{ sort: "loss", head: 5 }` gives the five lowest.
+   *
+   * @throws ArgumentError if there is no such column
+   */
+  rows(selection?: RowSelection): Promise<(Fields & ResultRow)[]>;
   /** Streams the table as `acme results --table` prints it, for `writeFile`. @param format - default: `"csv"` */
-  text(format?: TableFormat): AsyncIterable<string>;
+  text(format?: TableFormat, selection?: RowSelection): AsyncIterable<string>;
   /**
    * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
    * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
@@ -90,13 +97,11 @@ export async function readResults<Fields extends object>(
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
   const known = await findRun(folderOf(target), which);
-  const state = await RunState.load(known, { streams: true });
-  const inputs = await readInputFields(known, state.count);
-  const table = await TableRows.survey(state, inputs ?? (() => []));
+  const { state, table, warnings } = await openTable(known);
   const { columns } = table;
   const readLog = logReader(known);
-  async function* eachRow(): AsyncGenerator<Fields & ResultRow> {
-    for await (const batch of table.read()) {
+  async function* eachRow(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
+    for await (const batch of selectRows(table, selection)) {
       for (const cells of batch) {
         const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
         yield Object.fromEntries(fields) as Fields & ResultRow;
@@ -106,18 +111,16 @@ export async function readResults<Fields extends object>(
   return {
     count: state.count,
     columns,
-    warnings: [
-      ...warningsOf(known.run),
-      ...(inputs ? [] : [withoutInputs]),
-      ...(table.hasTooMany ? [tooManyFields] : []),
-    ],
+    inputColumns: table.inputColumns,
+    resultColumns: table.resultColumns,
+    warnings,
     [Symbol.asyncIterator]: eachRow,
-    async rows() {
+    async rows(selection) {
       const rows: (Fields & ResultRow)[] = [];
-      for await (const row of eachRow()) rows.push(row);
+      for await (const row of eachRow(selection)) rows.push(row);
       return rows;
     },
-    text: (format = "csv") => textOf(table, format),
+    text: (format = "csv", selection = {}) => textOf(table, format, selection),
     value: async <T>(call: number) => (await readValue(state, table, call)) as T,
     async log(call) {
       positionOf(state, call);
@@ -126,19 +129,18 @@ export async function readResults<Fields extends object>(
   };
 }
 
-const withoutInputs =
-  "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +
-  "when this version starts the map";
-
-const tooManyFields = `the table has only the first ${resultLimits.fields} fields of inputs or results`;
-
-async function* textOf(table: TableRows, format: TableFormat): AsyncGenerator<string> {
+async function* textOf(
+  table: TableRows,
+  format: TableFormat,
+  selection: RowSelection,
+): AsyncGenerator<string> {
   if (!tableFormats.includes(format)) {
     throw new ArgumentError(`the format "${format}" is unknown: give ${tableFormats.join(", ")}`);
   }
   const { columns } = table;
+  const batches = selectRows(table, selection);
   yield headerLine(columns, format);
-  for await (const batch of table.read()) {
+  for await (const batch of batches) {
     yield batch.map((cells) => rowLine(columns, cells, format)).join("");
   }
 }

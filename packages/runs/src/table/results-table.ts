@@ -1,6 +1,7 @@
 // The table of a run as text, and how `readTable` knows it again: which columns it always has, and how
 // its texts are kept from being taken for formulas or numbers. Reads and writes no files.
 import { isMissingText } from "@acme/config";
+import { isNumberText, withoutFormula } from "@acme/runtime/text";
 import { floatText, isWholeFloat } from "@acme/runtime/values";
 import { jsonText } from "../inputs/json-text.js";
 
@@ -39,22 +40,16 @@ function cellText(cell: unknown): string {
   if (typeof cell === "bigint" || typeof cell === "boolean") return String(cell);
   if (isWholeFloat(cell)) return floatText(cell);
   const given = typeof cell === "string" ? cell : jsonText(cell);
-  const text = needsEscape(given) ? `'${given}` : given;
+  const text = withoutFormula(given);
   return needsQuotes(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
-const formula = /^'*(?:[\t\r\n]|\s*[-+=@＝＋－＠])/;
-const number = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
-
-/** Also a text that looks like an escaped one, so that the apostrophe can be taken off again. */
-const needsEscape = (text: string): boolean => formula.test(text) && !number.test(text);
-
 /** The text of a cell of such a table, as it was before it was escaped for spreadsheets. */
 export const unescaped = (text: string): string =>
-  text.startsWith("'") && needsEscape(text.slice(1)) ? text.slice(1) : text;
+  text.startsWith("'") && withoutFormula(text.slice(1)) === text ? text.slice(1) : text;
 
 /** Quotes also mark a text that would otherwise be read as another type. */
 const needsQuotes = (text: string): boolean =>
   /[",;\t\r\n]|^\s|\s$|^(?:true|false|[-+]?inf(?:inity)?)$/i.test(text) ||
-  number.test(text) ||
+  isNumberText(text) ||
   isMissingText(text);

@@ -107,6 +107,14 @@ export class TableRows {
     return objectFiles(folder, written).flatMap((file) => readFields(file).fields);
   }
 
+  get inputColumns(): readonly string[] {
+    return this.columns.slice(1, 1 + this.#inputs.size);
+  }
+
+  get resultColumns(): readonly string[] {
+    return this.columns.slice(1 + this.#inputs.size, -statusColumns.length);
+  }
+
   /** Whether an output has one element in every call. */
   isSingle(output: string): boolean {
     return this.#results.has(keyOf([output]));

@@ -1,5 +1,6 @@
 // Pure helpers for lists, objects and arrays, which cores and the dashboard may import too.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
+export { compareKeys, numberIn, type SortKey, sortKeyOf } from "./cell-order.js";
 export {
   addTo,
   definedOnly,

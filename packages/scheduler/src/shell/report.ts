@@ -1,13 +1,13 @@
 // A report: the dashboard's page in one file that opens anywhere, without a scheduler and without a network.
 // Puts together what it tells, and the page around it. What people wrote stays text in it.
-import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import {
-  escapeHtml,
   type Failure,
+  filledPage,
   type Profile,
+  pageJson,
   type Recording,
   type Status,
   type TaskDetails,
@@ -91,47 +91,25 @@ export const dashboardFile = (name: string): string =>
 
 /** One HTML file that shows the recording, made a little in each turn: a long run has megabytes. */
 export async function reportInSteps(recording: Recording): Promise<string> {
-  return pageAround(await inSteps(dataIn(recording)), recording.title);
+  return filledPage(
+    dashboardFile("recording.html"),
+    recording.title,
+    await inSteps(dataIn(recording)),
+  );
 }
 
-/**
- * As JSON without mark-up: whatever people have written, nothing in it can end the element around it. Text
- * that is added to text is copied only once, when it is sent.
- */
+/** Text that is added to text is copied only once, when it is sent. */
 function* dataIn({ timeline, ...others }: Recording): Generator<undefined, string> {
-  const written = (value: unknown) => JSON.stringify(value).replaceAll("<", "\\u003c");
   const { parts, ...frame } = timeline;
-  let data = `{"timeline":${written(frame).slice(0, -1)},"parts":[`;
+  let data = `{"timeline":${pageJson(frame).slice(0, -1)},"parts":[`;
   for (const [i, part] of parts.entries()) {
     data += `${i === 0 ? "" : ","}${JSON.stringify(part)}`;
     yield;
   }
   data += "]}";
   for (const [name, value] of Object.entries(others)) {
-    data += `,"${name}":${written(value)}`;
+    data += `,"${name}":${pageJson(value)}`;
     yield;
   }
   return `${data}}`;
 }
-
-function pageAround(data: string, title: string): string {
-  // The bundler leaves neither of these outside of strings.
-  const script = dashboardFile("dashboard.js")
-    .replace(/<\/(?=script)/gi, "<\\/")
-    .replaceAll("<!--", "\\x3c!--");
-  const style = dashboardFile("dashboard.css").replace(/<\/(?=style)/gi, "<\\/");
-  const policy =
-    `default-src 'none'; script-src '${hashOf(script)}'; style-src '${hashOf(style)}'; ` +
-    "img-src data:; base-uri 'none'; form-action 'none'";
-  const head = `<meta http-equiv="content-security-policy" content="${policy}">`;
-  const [before, after] = dashboardFile("index.html")
-    .replace(/<meta charset[^>]*>/, (charset) => `${charset}\n    ${head}`)
-    .replace(/<title>[^<]*<\/title>/, () => `<title>${escapeHtml(title)}</title>`)
-    .replace(/<link rel="stylesheet"[^>]*>/, () => `<style>${style}</style>`)
-    .split(/<script[^>]*><\/script>/);
-  const recording = `<script type="application/json" id="recording">${data}</script>`;
-  return `${before}${recording}\n    <script type="module">${script}</script>${after}`;
-}
-
-const hashOf = (text: string): string =>
-  `sha256-${createHash("sha256").update(text).digest("base64")}`;

@@ -5,12 +5,14 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { inspectFile } from "@acme/hdf5";
 import {
+  type CallState,
   type ContainerFields,
   fieldsIn,
   findRun,
   folderOf,
   givenArguments,
   holdsNothing,
+  type KnownRun,
   otherTaskId,
   ownerOf,
   plainEntries,
@@ -48,6 +50,14 @@ export interface RunDescription {
   readonly failed: number;
   /** Number of calls that are neither done nor failed; null if `calls` is. */
   readonly missing: number | null;
+  /** Sum of the durations of the successful calls, in seconds. */
+  readonly totalSeconds: number;
+  /** The successful call that took longest, with its `taskId` if that differs from its index; null if none. */
+  readonly slowest: {
+    readonly index: number;
+    readonly taskId?: number;
+    readonly seconds: number;
+  } | null;
   /** Number of results stored as `.msgpack` or `.pickle` files, which {@link readSerialized} reads. */
   readonly notHdf5: number;
   /** Fields of object results that the container holds; null if none, as while the run is in progress. */
@@ -134,6 +144,7 @@ export async function describeRun(
     done: results.length,
     failed: failures.length,
     missing: calls === null ? null : calls - ended,
+    ...timesOf(all, known),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
     // Of a folder of ours that may not be written to, a machine elsewhere cannot be told.
@@ -156,6 +167,21 @@ export async function describeRun(
       written.packed ? paths.container : join(folder, written.file),
     ),
     warnings: warningsOf(run),
+  };
+}
+
+function timesOf(
+  calls: readonly CallState[],
+  known: KnownRun,
+): Pick<RunDescription, "totalSeconds" | "slowest"> {
+  const times = calls.map(({ result }) => result?.entry?.ms ?? 0);
+  const longest = times.reduce((a, b) => Math.max(a, b), 0);
+  const index = times.indexOf(longest);
+  const seconds = (ms: number) => Math.round(ms * 1e3) / 1e6;
+  return {
+    totalSeconds: seconds(times.reduce((a, b) => a + b, 0)),
+    slowest:
+      longest > 0 ? { index, ...otherTaskId(known.calls, index), seconds: seconds(longest) } : null,
   };
 }
 

@@ -42,6 +42,7 @@ import {
   write,
   writeJson,
 } from "./records.js";
+import { writeReportOf } from "./results-page/write-report.js";
 import { otherAuthorOf } from "./run-author.js";
 import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "./status.js";
 import { type FoundSubmission, submissionIn } from "./submission.js";
@@ -104,6 +105,10 @@ async function conclude(
     await findRun(found.folder, found)
       .then(refreshContainer)
       .catch(() => {});
+    // Before the command, which may mail it.
+    await findRun(found.folder, found)
+      .then((known) => writeReportOf(known, { end }))
+      .catch((error: Error) => warn(given, error));
   }
   // Version 0.2.0 has noted the start of the command in the run folder.
   if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return;

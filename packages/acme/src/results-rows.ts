@@ -1,0 +1,132 @@
+// Prints the rows of a run for `acme results`: as CSV and its like for programs, or aligned for people.
+// Reads through the client package, and changes nothing.
+import { pipeline } from "node:stream/promises";
+import { type RunResults, readResults } from "@acme/client";
+import { roundedText, shortenMiddle } from "@acme/runtime/text";
+import { numberIn } from "@acme/runtime/values";
+import { commandLimits } from "./limits.js";
+import type { ResultsFlags } from "./map-options.js";
+import { cut, visible, widthOf } from "./terminal-text.js";
+
+type Row = Readonly<Record<string, unknown>>;
+
+/** @throws NoRunError, NoResultError; ArgumentError if there is no such column */
+export async function printRows(
+  folder: string,
+  { name, table, sort, head }: ResultsFlags,
+  tell: (text: string) => void,
+): Promise<void> {
+  const results = await readResults(folder, { name });
+  for (const warning of results.warnings) tell(`acme: WARNING: ${warning}\n`);
+  if (table !== undefined) return print(results.text(table, { sort, head }));
+  const rows = await results.rows({ sort, head });
+  const width = process.stdout.columns || Number(process.env.COLUMNS) || Number.POSITIVE_INFINITY;
+  const { lines, hidden } = alignedRows(results, rows, { sort, width });
+  await print(lines.map((line) => `${line}\n`));
+  if (hidden.length > 0)
+    tell(`${cut(`no room for ${visible(hidden.join(", "))}`, width - 21)}: --table prints all\n`);
+}
+
+async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<void> {
+  try {
+    await pipeline(texts, process.stdout);
+  } catch (error) {
+    // The reader has seen enough, as `head` does.
+    if ((error as NodeJS.ErrnoException).code !== "EPIPE") throw error;
+  }
+}
+
+interface Column {
+  readonly name: string;
+  /** With its name first. */
+  readonly cells: readonly string[];
+  readonly isNumeric: boolean;
+  width: number;
+}
+
+const gap = "  ";
+
+/** @returns also the names of the columns that did not fit */
+export function alignedRows(
+  {
+    columns: all,
+    inputColumns,
+    resultColumns,
+  }: Pick<RunResults, "columns" | "inputColumns" | "resultColumns">,
+  rows: readonly Row[],
+  { sort = "", width }: { readonly sort?: string | undefined; readonly width: number },
+): { lines: string[]; hidden: string[] } {
+  const sorted = all.includes(sort) ? sort : sort.slice(1);
+  const hasOthers = rows.some(({ status }) => status !== "done");
+  const varies = (name: string) =>
+    rows.some((row) => textOf(row[name]) !== textOf(rows[0]?.[name]));
+  // By importance. An input that all these rows share may still be what makes them the best.
+  const wanted = [
+    ...["call", sorted, ...(hasOthers ? ["status"] : [])],
+    ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],
+    ...["seconds", ...(hasOthers ? ["error"] : [])],
+  ];
+  const columns = [...new Set(wanted)]
+    .filter((name) => all.includes(name))
+    .map((name) => columnOf(name, rows));
+  const shown = fitted(columns, width).sort((a, b) => placeOf(a.name) - placeOf(b.name));
+  function placeOf(name: string): number {
+    return name === "error" ? all.length : all.indexOf(name);
+  }
+  const lines = Array.from({ length: rows.length + 1 }, (_, at) =>
+    shown
+      .map((column) => cellAt(column, at))
+      .join(gap)
+      .trimEnd(),
+  );
+  return { lines, hidden: columns.filter((one) => !shown.includes(one)).map(({ name }) => name) };
+}
+
+function textOf(value: unknown): string {
+  if (typeof value === "number") return roundedText(value);
+  const text =
+    typeof value === "object" && value !== null ? JSON.stringify(value) : String(value ?? "");
+  return visible(text.trim());
+}
+
+function columnOf(name: string, rows: readonly Row[]): Column {
+  const values = rows.map((row) => row[name] ?? null);
+  const chars = name === "error" ? commandLimits.errorChars : commandLimits.inputChars;
+  const cells = [name, ...values].map((value) => shortenMiddle(textOf(value), chars));
+  const isNumeric = values.every((value) => value === null || numberIn(value) !== undefined);
+  return {
+    name,
+    cells,
+    isNumeric,
+    width: cells.reduce((most, one) => Math.max(most, widthOf(one)), 0),
+  };
+}
+
+/** Takes columns while they fit with their texts shortened, and then gives those the room that is left. */
+function fitted(columns: readonly Column[], width: number): Column[] {
+  const least = (column: Column) =>
+    column.isNumeric ? column.width : Math.min(column.width, commandLimits.narrowColumnChars);
+  let room = width + gap.length;
+  const shown = columns.filter((column, at) => {
+    const fits = at < 2 || least(column) + gap.length <= room;
+    if (fits) room -= least(column) + gap.length;
+    return fits;
+  });
+  for (const column of shown) {
+    const more = Math.max(0, Math.min(room, column.width - least(column)));
+    column.width = least(column) + more;
+    room -= more;
+  }
+  return shown;
+}
+
+/** Numbers stand on the right. Paths differ at their ends, and errors at their beginnings. */
+function cellAt({ name, cells, isNumeric, width }: Column, at: number): string {
+  const whole = cells[at] ?? "";
+  const isCut = widthOf(whole) > width;
+  const text = isCut
+    ? cut(name === "error" ? whole : shortenMiddle(whole, width - 1), width)
+    : whole;
+  const padding = " ".repeat(Math.max(0, width - widthOf(text)));
+  return isNumeric ? padding + text : text + padding;
+}

@@ -1,0 +1,174 @@
+// Previews of the arrays that calls have returned: curves in one chart, and images on one colour scale.
+// The arrays come reduced with the report.
+import type { ArrayPreview } from "@acme/protocol/dashboard";
+import { groupBy } from "@acme/runtime/values";
+import * as Plot from "@observablehq/plot";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { count } from "../shell/formats.js";
+import { Panel } from "../shell/parts.js";
+import { Chart } from "./chart.js";
+import { filteredText } from "./plots.js";
+import { colourOf, numberAxis } from "./result-charts.js";
+import type { Open, Run } from "./run.js";
+
+/** Until the reader asks for all. */
+const imagesShown = 16;
+
+interface Props {
+  readonly run: Run;
+  readonly previews: readonly ArrayPreview[];
+  readonly open?: Open;
+}
+
+export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[]; open: Open }) {
+  const groups = useMemo(() => {
+    const calls = new Set(rows.map((row) => run.callAt(row)));
+    const shown = run.page.previews.filter(({ call }) => calls.has(call));
+    return groupsOf(shown.sort((a, b) => a.call - b.call));
+  }, [run, rows]);
+  if (groups.length === 0) return null;
+  return (
+    <Panel title="Arrays" class="arrays" aside={filteredText(run, rows)}>
+      {groups.map(([key, previews]) => (
+        <Group key={key} run={run} previews={previews} open={open} />
+      ))}
+    </Panel>
+  );
+}
+
+export function CallArrays({ run, call }: { run: Run; call: number }) {
+  const groups = useMemo(
+    () => groupsOf(run.page.previews.filter((one) => one.call === call)),
+    [run, call],
+  );
+  return (
+    <>
+      {groups.map(([key, previews]) => (
+        <Group key={key} run={run} previews={previews} />
+      ))}
+    </>
+  );
+}
+
+const groupsOf = (previews: readonly ArrayPreview[]) => [
+  ...groupBy(previews, ({ name, width }) => `${name} ${width === undefined}`),
+];
+
+function Group(props: Props) {
+  const { previews } = props;
+  const [{ name, shape, width }] = previews as [ArrayPreview];
+  const isAlike = previews.every((one) => String(one.shape) === String(shape));
+  const facts = [
+    isAlike ? shape.join(" × ") : "of different shapes",
+    shape.filter((size) => size > 1).length > 2 && "its first slice",
+    props.open && count(previews.length, "call"),
+  ];
+  return (
+    <>
+      <h3>
+        {name} ({facts.filter(Boolean).join(", ")})
+      </h3>
+      {width === undefined ? <Curves {...props} /> : <Images {...props} />}
+    </>
+  );
+}
+
+function Curves({ run, previews, open }: Props) {
+  const options = (width: number): Plot.PlotOptions => {
+    const [only, other] = run.inputs;
+    const colour =
+      previews.length > 1 ? colourOf(only && !other ? only : run.column("call")) : null;
+    const points = previews.flatMap(({ call, indexes = [], values }) => {
+      const row = run.rowOf(call) as number;
+      return values.map((y, at) => ({ row, x: indexes[at], y: y ?? NaN, colour: colour?.at(row) }));
+    });
+    const title = ({ row }: { row: number }) => `call ${run.callAt(row)}\n${run.inputsText(row)}`;
+    const stroke = colour ? "colour" : "var(--done)";
+    return {
+      height: Math.min(300, 0.6 * width),
+      marginLeft: 56,
+      marginBottom: 36,
+      x: { label: "index", labelArrow: false },
+      y: { label: null, grid: true, ...numberAxis(points.map(({ y }) => y)) },
+      ...(colour && { color: colour.scale }),
+      marks: [
+        Plot.line(points, { x: "x", y: "y", z: "row", stroke, strokeWidth: 1.25 }),
+        open && Plot.tip(points, Plot.pointer({ x: "x", y: "y", title })),
+      ],
+    };
+  };
+  return (
+    <div class="one-chart">
+      <Chart
+        label={`${previews[0]?.name} of each call`}
+        options={options}
+        of={[previews]}
+        {...(open && { open })}
+      />
+    </div>
+  );
+}
+
+/** Values of both signs get a scale with zero in its middle. */
+function scaleOf(previews: readonly ArrayPreview[]): Plot.ScaleOptions {
+  const values = Float64Array.from(
+    previews.flatMap((one) => one.values.filter((v) => v !== null)),
+  ).sort();
+  const [least = 0, most = 0] = [values[0], values.at(-1)];
+  if (!(least < 0 && most > 0)) return { type: "linear", scheme: "viridis", domain: [least, most] };
+  const reach = Math.max(most, -least);
+  return { type: "linear", scheme: "burd", domain: [-reach, reach] };
+}
+
+function Images({ run, previews, open }: Props) {
+  const [showsAll, setShowsAll] = useState(false);
+  const color = useMemo(() => scaleOf(previews), [previews]);
+  const legend = useRef<HTMLDivElement>(null);
+  useEffect(() => {
+    legend.current?.replaceChildren(Plot.legend({ color, ticks: 4, tickFormat: "~g" }));
+  }, [color]);
+  const shown = showsAll ? previews : previews.slice(0, imagesShown);
+  return (
+    <>
+      <div ref={legend} />
+      <div class="images">
+        {shown.map((preview) => {
+          const row = run.rowOf(preview.call) as number;
+          const picture = <Picture key={preview.call} preview={preview} color={color} />;
+          if (open === undefined) return picture;
+          return (
+            <button
+              type="button"
+              key={preview.call}
+              title={run.inputsText(row)}
+              onClick={() => open(row)}
+            >
+              {picture}
+              <span>{run.inputs.length === 1 ? run.inputsText(row) : `call ${preview.call}`}</span>
+            </button>
+          );
+        })}
+      </div>
+      {shown.length === previews.length ? null : (
+        <button type="button" onClick={() => setShowsAll(true)}>
+          Show all {previews.length}
+        </button>
+      )}
+    </>
+  );
+}
+
+function Picture({ preview, color }: { preview: ArrayPreview; color: Plot.ScaleOptions }) {
+  const canvas = useRef<HTMLCanvasElement>(null);
+  const { values, width = 1 } = preview;
+  useEffect(() => {
+    const context = canvas.current?.getContext("2d") as CanvasRenderingContext2D;
+    const scale = Plot.scale({ color });
+    for (const [at, value] of values.entries()) {
+      if (value === null) continue;
+      context.fillStyle = scale.apply(value);
+      context.fillRect(at % width, Math.floor(at / width), 1, 1);
+    }
+  }, [preview, color]);
+  return <canvas ref={canvas} width={width} height={values.length / width} />;
+}

@@ -1,0 +1,69 @@
+// One call of a report, beside the page: its inputs, results, error, arrays and log.
+// Knows nothing of the other calls.
+import { useEffect, useRef } from "preact/hooks";
+import { bytes, duration } from "../shell/formats.js";
+import { Facts, Printed } from "../shell/parts.js";
+import { CallArrays } from "./arrays.js";
+import type { Run } from "./run.js";
+import { Pairs } from "./summary.js";
+
+export function CallDetails({ run, row, close }: { run: Run; row: number; close: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null);
+  useEffect(() => dialog.current?.showModal(), []);
+  const call = run.callAt(row);
+  const { outputs, runWords } = run.page;
+  const { log, stack } = outputs[call] ?? {};
+  const cell = (name: string) => run.column(name).values[row] ?? null;
+  const milliseconds = (name: string) => 1000 * Number(cell(name) ?? Number.NaN);
+  const error = cell("error");
+  return (
+    <dialog class="drawer" ref={dialog} onClose={close} closedby="any">
+      <button type="button" class="close" onClick={close} title="Close (Escape)">
+        ✕<span class="unseen"> close</span>
+      </button>
+      <h1>
+        Call {call}: <span class={String(cell("status"))}>{cell("status")}</span>
+      </h1>
+      <Facts
+        of={[
+          ["Time", duration(milliseconds("seconds"))],
+          ["CPU time", duration(milliseconds("cpu_seconds"))],
+          ["Peak memory", bytes(cell("peak_bytes") as number | null)],
+          ["Host", cell("host") ?? "–"],
+        ]}
+      />
+      <Values run={run} row={row} title="Inputs" of="input" />
+      <Values run={run} row={row} title="Results" of="result" />
+      <CallArrays run={run} call={call} />
+      {error === null ? null : (
+        <>
+          <h3>Error</h3>
+          <Printed text={errorText(String(error), stack)} />
+        </>
+      )}
+      <h3>Log</h3>
+      {log ? <Printed text={log} /> : null}
+      {log === "" ? <p class="soft">It printed nothing.</p> : null}
+      {log === undefined ? <p class="soft">The report has no room for this call's log.</p> : null}
+      <h3>To read the whole log, or to run this call again under a debugger</h3>
+      <Printed text={`acme log ${runWords} ${call}\nacme debug ${runWords} ${call}`} />
+    </dialog>
+  );
+}
+
+function errorText(error: string, stack = ""): string {
+  return stack.includes(error.split("\n", 1)[0] ?? "") ? stack : `${error}\n${stack}`.trim();
+}
+
+function Values({ run, row, title, of }: { run: Run; row: number; title: string; of: string }) {
+  const pairs = run.columns
+    .filter(({ role, values }) => role === of && (of === "input" || values[row] !== null))
+    .map(({ name, values }) => [name, String(values[row])] as const);
+  if (pairs.length === 0) return null;
+  return (
+    <>
+      <h3>{title}</h3>
+      <Pairs of={pairs} />
+    </>
+  );
+}

@@ -1,0 +1,12 @@
+// Names a call by its number and inputs, and opens its details.
+// Knows nothing of how those are shown.
+import type { Open, Run } from "./run.js";
+
+export const CallLink = ({ run, row, open }: { run: Run; row: number; open: Open }) => (
+  <>
+    <button type="button" class="link" onClick={() => open(row)}>
+      call {run.callAt(row)}
+    </button>
+    {run.inputs.length === 0 ? "" : ` (${run.inputsText(row)})`}
+  </>
+);

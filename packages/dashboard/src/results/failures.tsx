@@ -1,0 +1,58 @@
+// The failed calls of a report by cause, each with what its calls have in common.
+// The groups come with the report, and count all calls of the run.
+import type { FailureGroup } from "@acme/protocol/dashboard";
+import { count, number } from "../shell/formats.js";
+import { Panel } from "../shell/parts.js";
+import { CallLink } from "./call-link.js";
+import type { Open, Run } from "./run.js";
+
+/** Of each cause, so many calls are named with their inputs. */
+const callsNamed = 3;
+
+export function Failures({ run, open }: { run: Run; open: Open }) {
+  const { failures, counts } = run.page;
+  if (failures.length === 0) return null;
+  return (
+    <Panel title="Failures" class="causes" aside={count(counts.failed, "call")}>
+      {failures.map((group) => (
+        <Cause key={group.calls[0]} run={run} group={group} open={open} />
+      ))}
+    </Panel>
+  );
+}
+
+function Cause({ run, group, open }: { run: Run; group: FailureGroup; open: Open }) {
+  const rows = group.calls.flatMap((call) => run.rowOf(call) ?? []).slice(0, callsNamed);
+  const more = group.count - rows.length;
+  return (
+    <article>
+      <p class="message failed">
+        <b>{number(group.count)} ×</b> {group.error}
+      </p>
+      {group.count > 1 && run.inputs.length > 0 ? <Common group={group} /> : null}
+      <ul>
+        {rows.map((row) => (
+          <li key={row}>
+            <CallLink run={run} row={row} open={open} />
+          </li>
+        ))}
+        {more > 0 ? <li class="soft">and {number(more)} more</li> : null}
+      </ul>
+    </article>
+  );
+}
+
+function Common({ group: { common, matching, count: failed } }: { group: FailureGroup }) {
+  if (matching === failed && common.length === 0)
+    return <p>Every call that has ended failed this way.</p>;
+  if (common.length === 0)
+    return <p class="soft">No input sets these calls apart from the others.</p>;
+  return (
+    <p>
+      In common: <b>{common.join(", ")}</b>.{" "}
+      {matching === failed
+        ? "Every such call failed this way."
+        : `${number(failed)} of ${number(matching)} such calls failed this way.`}
+    </p>
+  );
+}

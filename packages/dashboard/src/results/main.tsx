@@ -1,0 +1,36 @@
+// The report of a run begins here: it reads the data in its own file, and puts the sections in order.
+// Asks no scheduler.
+import type { ResultsPage } from "@acme/protocol/dashboard";
+import { render } from "preact";
+import { useMemo, useState } from "preact/hooks";
+import { Arrays } from "./arrays.js";
+import { CallDetails } from "./call-details.js";
+import { Failures } from "./failures.js";
+import { Plots } from "./plots.js";
+import { filterRows, noFilter } from "./row-filter.js";
+import { RowsTable } from "./rows-table.js";
+import { Run } from "./run.js";
+import { Origin, Summary } from "./summary.js";
+import { Usage } from "./usage.js";
+import "./results.css";
+
+function Report({ run }: { run: Run }) {
+  const [filter, setFilter] = useState(noFilter);
+  const [opened, open] = useState<number | null>(null);
+  const rows = useMemo(() => filterRows(run, filter), [run, filter]);
+  return (
+    <main class="report">
+      <Summary run={run} />
+      <Plots run={run} rows={rows} open={open} />
+      <Arrays run={run} rows={rows} open={open} />
+      <Failures run={run} open={open} />
+      <RowsTable run={run} rows={rows} filter={filter} onFilter={setFilter} open={open} />
+      <Usage run={run} open={open} />
+      <Origin run={run} />
+      {opened === null ? null : <CallDetails run={run} row={opened} close={() => open(null)} />}
+    </main>
+  );
+}
+
+const page: ResultsPage = JSON.parse(document.getElementById("results")?.textContent ?? "");
+render(<Report run={new Run(page)} />, document.body);

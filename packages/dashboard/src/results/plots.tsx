@@ -1,0 +1,136 @@
+// A result against the inputs, with its lowest and highest value, and the reader's choice of other columns.
+// Shows the rows that pass the table's filter.
+import { useMemo, useState } from "preact/hooks";
+import { number } from "../shell/formats.js";
+import { Panel } from "../shell/parts.js";
+import { CallLink } from "./call-link.js";
+import { Chart } from "./chart.js";
+import { type Axes, isGrid, plotsShown, plottable, pointsShown, usualAxes } from "./plot-choice.js";
+import { heatMap, pointsChart } from "./result-charts.js";
+import { type Column, cellText, extremesOf, type Open, type Run } from "./run.js";
+
+interface Props {
+  readonly run: Run;
+  readonly rows: readonly number[];
+  readonly open: Open;
+}
+
+export function Plots({ run, rows, open }: Props) {
+  const results = useMemo(() => plottable(run), [run]);
+  const [result, setResult] = useState(results[0]);
+  const [x, setX] = useState<Column>();
+  const [second, setSecond] = useState<Column>();
+  const axes = useMemo(
+    (): Axes[] => (x ? [second ? [x, second] : [x]] : usualAxes(run)),
+    [run, x, second],
+  );
+  // Time and memory have a section of their own.
+  if (result === undefined || (results[0]?.role !== "result" && run.page.previews.length > 0))
+    return null;
+  const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
+  return (
+    <Panel title="Results" class="plots" aside={filteredText(run, rows)}>
+      <div class="tools">
+        <Choice label="Plot" of={results} chosen={result} onChange={setResult} />
+        <Choice label="against" of={others} chosen={x} none="the inputs" onChange={setX} />
+        {x ? (
+          <Choice label="and" of={others} chosen={second} none="nothing" onChange={setSecond} />
+        ) : null}
+      </div>
+      <Extremes run={run} rows={rows} open={open} result={result} />
+      <div class={axes.length > 1 ? "small-charts" : "one-chart"}>
+        {axes.map((one) => (
+          <ResultChart
+            key={one[0].name}
+            run={run}
+            rows={rows}
+            open={open}
+            result={result}
+            axes={one}
+          />
+        ))}
+      </div>
+      <p class="soft">{legendText({ run, rows }, axes)}</p>
+    </Panel>
+  );
+}
+
+export const filteredText = (run: Run, rows: readonly number[]): string | undefined =>
+  rows === run.rows
+    ? undefined
+    : `${number(rows.length)} of ${number(run.rows.length)} calls, by the table's filter`;
+
+const isHeatMap = ([x, second]: Axes): boolean => second !== undefined && isGrid(x, second);
+
+function legendText({ run, rows }: Omit<Props, "open">, axes: readonly Axes[]): string {
+  const [first] = axes as [Axes];
+  const isMap = isHeatMap(first);
+  const cells = first[0].levels.length * (first[1]?.levels.length ?? 1);
+  const hasMeans = !first[1] && axes.some(([x]) => 2 * x.levels.length <= x.values.length);
+  return [
+    isMap && cells < run.rows.length && "A cell is the mean of its calls.",
+    hasMeans && "Lines and diamonds are means of the calls with the same value.",
+    run.page.counts.failed > 0 && "× marks failed calls.",
+    !isMap &&
+      rows.length > pointsShown &&
+      `About ${number(pointsShown)} calls are drawn, the extremes included.`,
+    axes.length === plotsShown &&
+      run.inputs.length > plotsShown &&
+      `The first ${plotsShown} inputs are shown.`,
+  ]
+    .filter(Boolean)
+    .join(" ");
+}
+
+function ResultChart({ run, rows, open, result, axes }: Props & { result: Column; axes: Axes }) {
+  const [x, second] = axes;
+  const options = (width: number) => {
+    const drawing = { run, rows, result, x, second, width };
+    return second && isHeatMap(axes) ? heatMap({ ...drawing, second }) : pointsChart(drawing);
+  };
+  const label = `${result.name} against ${axes.map((column) => column?.name).join(" and ")}`;
+  return <Chart label={label} options={options} of={[rows, result, axes]} open={open} />;
+}
+
+/** Which end is the best, only the reader knows. */
+function Extremes({ run, rows, open, result }: Props & { result: Column }) {
+  const extremes = extremesOf(result.numbers as Float64Array, rows) ?? [];
+  return (
+    <ul class="extremes">
+      {extremes.map((row, at) => (
+        <li key={at}>
+          {at === 0 ? "Lowest" : "Highest"} {result.name}: <b>{cellText(result.values[row])}</b> in{" "}
+          <CallLink run={run} row={row} open={open} />
+        </li>
+      ))}
+    </ul>
+  );
+}
+
+function Choice(props: {
+  label: string;
+  of: readonly Column[];
+  chosen: Column | undefined;
+  /** What no column stands for, if that can be chosen. */
+  none?: string;
+  onChange: (column: Column | undefined) => void;
+}) {
+  const { label, of, chosen, none, onChange } = props;
+  return (
+    <label>
+      {label}{" "}
+      <select
+        aria-label={label}
+        value={chosen ? of.indexOf(chosen) : -1}
+        onChange={({ currentTarget }) => onChange(of[Number(currentTarget.value)])}
+      >
+        {none === undefined ? null : <option value={-1}>{none}</option>}
+        {of.map(({ name }, at) => (
+          <option key={name} value={at}>
+            {name}
+          </option>
+        ))}
+      </select>
+    </label>
+  );
+}

@@ -1,0 +1,219 @@
+// The options of Observable Plot for a result against one input, or over a grid of two.
+// Which of them is drawn is decided elsewhere.
+import { shortenMiddle } from "@acme/runtime/text";
+import { groupBy } from "@acme/runtime/values";
+import * as Plot from "@observablehq/plot";
+import { isLogarithmic, thinned } from "./plot-choice.js";
+import { type Column, cellText, type Run } from "./run.js";
+
+export interface Drawing {
+  readonly run: Run;
+  readonly rows: readonly number[];
+  /** It has numbers. */
+  readonly result: Column;
+  readonly x: Column;
+  readonly second?: Column | undefined;
+  readonly width: number;
+}
+
+const labelChars = 16;
+const charPx = 6.5;
+/** With more distinct values, a colour is a scale instead of a list. */
+const colourLevels = 10;
+
+const tickText = (value: unknown): string =>
+  typeof value === "number"
+    ? cellText(Number(value.toPrecision(4)))
+    : shortenMiddle(String(value), labelChars);
+
+const meanOf = (rows: readonly number[], numbers: Float64Array): number =>
+  rows.reduce((sum, row) => sum + (numbers[row] as number), 0) / rows.length;
+
+const failedOf = ({ run, rows }: Drawing): number[] => {
+  const { values } = run.column("status");
+  return rows.filter((row) => values[row] === "failed");
+};
+
+function tipText({ run, result }: Drawing, row: number): string {
+  const value = result.values[row];
+  const what =
+    value === null ? run.column("status").values[row] : `${result.name} = ${cellText(value)}`;
+  return `call ${run.callAt(row)}: ${what}\n${run.inputsText(row)}`;
+}
+
+/** Plot labels only some ticks of a logarithmic axis, unless it is given a function. */
+export const numberAxis = (values: readonly number[]): Plot.ScaleOptions =>
+  isLogarithmic(values)
+    ? { type: "log", tickFormat: "~g" }
+    : { type: "linear", tickFormat: tickText };
+
+/** An axis of texts, of which as many are labelled as there is room for. */
+function levelAxis(labels: readonly string[], roomPx: number, isVertical = false) {
+  const longestPx = charPx * labels.reduce((most, one) => Math.max(most, tickText(one).length), 0);
+  const isTurned = !isVertical && labels.length * (longestPx + 8) > roomPx;
+  const every = Math.ceil((labels.length * 18) / roomPx);
+  const ticks = labels.filter((_, at) => at % every === 0);
+  const axis = { domain: labels, ticks, tickFormat: tickText, tickRotate: isTurned ? -40 : 0 };
+  return { axis, marginPx: isVertical ? longestPx + 30 : 38 + (isTurned ? 0.65 * longestPx : 0) };
+}
+
+const labelAt = ({ values }: Column, row: number): string => String(values[row]);
+
+/** Points; a line joins them, or their means where several calls have the same value of the input. */
+export function pointsChart(drawing: Drawing): Plot.PlotOptions {
+  const { rows, result, x, second, width } = drawing;
+  const numbers = result.numbers as Float64Array;
+  const isNumeric =
+    x.numbers !== null && !x.values.includes(null) && x.numbers.every(Number.isFinite);
+  const xAt = (row: number) => (isNumeric ? (x.numbers?.[row] as number) : labelAt(x, row));
+  const known = rows.filter((row) => Number.isFinite(numbers[row]));
+  const [drawn, failed] = [thinned(known, numbers), thinned(failedOf(drawing), numbers)];
+  const colour = second && colourOf(second);
+  const points = drawn.map((row) => ({
+    row,
+    x: xAt(row),
+    y: numbers[row],
+    colour: colour?.at(row),
+  }));
+  const present = new Set([...drawn, ...failed].map(xAt));
+  const labels = isNumeric ? [] : x.levels.map(String).filter((label) => present.has(label));
+  const { axis, marginPx } = levelAxis(labels, width - 80);
+  const isCrowded = drawn.length > 200;
+  return {
+    height: Math.min(300, 0.55 * width) + marginPx,
+    marginLeft: 56,
+    marginTop: 26,
+    marginBottom: marginPx,
+    x: {
+      label: x.name,
+      labelArrow: false,
+      inset: 10,
+      ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
+    },
+    y: {
+      label: result.name,
+      labelArrow: false,
+      grid: true,
+      insetTop: 6,
+      insetBottom: 16,
+      ...numberAxis(known.map((row) => numbers[row] as number)),
+    },
+    ...(colour && { color: colour.scale }),
+    marks: [
+      Plot.dot(points, {
+        x: "x",
+        y: "y",
+        fill: colour ? "colour" : "var(--done)",
+        r: isCrowded ? 2 : 3.5,
+        fillOpacity: isCrowded ? 0.5 : 0.9,
+      }),
+      colour ? null : meansMark(drawing, known, { xAt, isNumeric }),
+      Plot.dot(failed, {
+        x: xAt,
+        frameAnchor: "bottom",
+        dy: -5,
+        symbol: "times",
+        stroke: "var(--failed)",
+      }),
+      Plot.tip(points, Plot.pointer({ x: "x", y: "y", title: ({ row }) => tipText(drawing, row) })),
+    ],
+  };
+}
+
+function meansMark(
+  { run, result, x }: Drawing,
+  known: readonly number[],
+  { xAt, isNumeric }: { xAt: (row: number) => number | string; isNumeric: boolean },
+): Plot.Markish {
+  const numbers = result.numbers as Float64Array;
+  const isRepeated = 2 * x.levels.length <= x.values.length;
+  const isSweep = run.inputs.length === 1 && run.inputs[0] === x;
+  if (x.levels.length > 500 || !(isRepeated || (isSweep && isNumeric))) return null;
+  const means = [...groupBy(known, xAt)].map(([at, rows]) => ({ x: at, y: meanOf(rows, numbers) }));
+  const look = {
+    x: "x",
+    y: "y",
+    stroke: isRepeated ? "var(--text)" : "var(--done)",
+    strokeWidth: 1.5,
+  };
+  if (!isNumeric) return Plot.dot(means, { ...look, symbol: "diamond2", r: 5 });
+  return Plot.line(
+    means.sort((a, b) => Number(a.x) - Number(b.x)),
+    look,
+  );
+}
+
+/** How a column colours points or curves. */
+export function colourOf(column: Column) {
+  const { name, numbers, levels } = column;
+  if (numbers !== null && levels.length > colourLevels) {
+    const scale: Plot.ScaleOptions = {
+      legend: true,
+      label: name,
+      scheme: "viridis",
+      range: [0.15, 0.9],
+      ...numberAxis(levels.map(Number)),
+    };
+    return { scale, at: (row: number): number | string => numbers[row] as number };
+  }
+  const legend = levels.length <= colourLevels;
+  const tickFormat = (label: string) => `${name} = ${tickText(label)}`;
+  const scale: Plot.ScaleOptions = {
+    type: "categorical",
+    legend,
+    domain: levels.map(String),
+    tickFormat,
+  };
+  return { scale, at: (row: number): number | string => labelAt(column, row) };
+}
+
+/** A cell for each combination, with the mean if it has several calls. */
+export function heatMap(drawing: Drawing & { readonly second: Column }): Plot.PlotOptions {
+  const { rows, result, x, second: y, width } = drawing;
+  const numbers = result.numbers as Float64Array;
+  const failed = new Set(failedOf(drawing));
+  const groups = groupBy(rows, (row) => JSON.stringify([x.values[row], y.values[row]]));
+  const cells = [...groups.values()].map((all) => {
+    const known = all.filter((row) => Number.isFinite(numbers[row]));
+    const [row = all[0]] = known;
+    const value = meanOf(known, numbers);
+    const title =
+      known.length > 1
+        ? `mean of ${known.length} calls: ${cellText(value)}`
+        : tipText(drawing, row);
+    const hasFailed = all.some((one) => failed.has(one));
+    return { row, x: labelAt(x, row), y: labelAt(y, row), value, title, hasFailed };
+  });
+  const filled = cells.filter(({ value }) => Number.isFinite(value));
+  const plotPx = Math.min(420, Math.max(160, 40 * y.levels.length));
+  const left = levelAxis(y.levels.map(String), plotPx, true);
+  const bottom = levelAxis(x.levels.map(String), width - left.marginPx);
+  const hasRoom = (width - left.marginPx) / x.levels.length > 50 && plotPx / y.levels.length > 16;
+  const place = { x: "x", y: "y" };
+  const inverse = { fill: "white", stroke: "rgb(0 0 0 / 60%)", strokeWidth: 2.5 };
+  return {
+    height: plotPx + bottom.marginPx,
+    marginLeft: left.marginPx,
+    marginBottom: bottom.marginPx,
+    x: { type: "band", label: x.name, padding: 0.03, round: false, ...bottom.axis },
+    y: { type: "band", label: y.name, padding: 0.03, round: false, reverse: true, ...left.axis },
+    color: {
+      legend: filled.length > 0,
+      label: result.name,
+      scheme: "viridis",
+      ticks: 4,
+      ...numberAxis(filled.map(({ value }) => value)),
+    },
+    marks: [
+      Plot.cell(filled, { ...place, fill: "value" }),
+      hasRoom
+        ? Plot.text(filled, { ...place, ...inverse, text: ({ value }) => tickText(value) })
+        : null,
+      Plot.dot(
+        cells.filter((cell) => cell.hasFailed),
+        { ...place, symbol: "times", r: 5, stroke: "var(--failed)", strokeWidth: 2 },
+      ),
+      Plot.tip(cells, Plot.pointer({ ...place, title: "title" })),
+    ],
+  };
+}

@@ -1,0 +1,182 @@
+// The table of a report, a page of rows at a time, with its filter, its choice of columns and its download.
+// Which rows pass the filter is decided elsewhere, since the plots follow it too.
+import { useMemo, useState } from "preact/hooks";
+import { count, number } from "../shell/formats.js";
+import { Panel, SearchField } from "../shell/parts.js";
+import { csvOf, type Filter, type Order, sortRows } from "./row-filter.js";
+import { type Column, cellText, type Open, type Run } from "./run.js";
+
+const pageRows = 25;
+
+interface Props {
+  readonly run: Run;
+  readonly rows: readonly number[];
+  readonly filter: Filter;
+  readonly onFilter: (filter: Filter) => void;
+  readonly open: Open;
+}
+
+export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
+  const [order, setOrder] = useState<Order>({ name: "call", descends: false });
+  const [names, setNames] = useState(() => usualColumns(run));
+  const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
+  // Another filter or order begins on its first page.
+  const [place, setPlace] = useState({ of: sorted, from: 0 });
+  const from = place.of === sorted ? place.from : 0;
+  const to = Math.min(from + pageRows, sorted.length);
+  const turn = (by: number) => () => setPlace({ of: sorted, from: from + by * pageRows });
+  const columns = run.columns.filter(({ name }) => names.has(name));
+  return (
+    <Panel title="Calls" class="calls" aside="Choose a row to see its inputs, error and log">
+      <div class="tools">
+        <FilterFields run={run} filter={filter} onFilter={onFilter} />
+        <button type="button" onClick={() => download(run, sorted)}>
+          Download CSV
+        </button>
+      </div>
+      <ColumnChoice run={run} names={names} onChange={setNames} />
+      <div class="scrolls">
+        <table>
+          <Heads columns={columns} order={order} onOrder={setOrder} />
+          <tbody>
+            {sorted.slice(from, to).map((row) => (
+              <Row key={row} columns={columns} row={row} open={open} />
+            ))}
+          </tbody>
+        </table>
+      </div>
+      <div class="tools pages">
+        <button type="button" disabled={from === 0} onClick={turn(-1)}>
+          Previous
+        </button>
+        <button type="button" disabled={to === sorted.length} onClick={turn(1)}>
+          Next
+        </button>
+        <span class="soft" role="status">
+          {to === 0
+            ? "No call matches"
+            : `${number(from + 1)}–${number(to)} of ${count(sorted.length, "call")}`}
+        </span>
+      </div>
+    </Panel>
+  );
+}
+
+/** Without the inputs that all calls share, and what is rarely looked at. */
+function usualColumns({ columns }: Run): ReadonlySet<string> {
+  const isUsual = ({ name, role, varies, values }: Column) => {
+    if (role === "input") return varies;
+    if (name === "error") return values.some(Boolean);
+    return role === "result" || ["call", "status", "seconds"].includes(name);
+  };
+  return new Set(columns.filter(isUsual).map(({ name }) => name));
+}
+
+function FilterFields({ run, filter, onFilter }: Pick<Props, "run" | "filter" | "onFilter">) {
+  const example = run.columns.find(({ role, numbers }) => role === "result" && numbers !== null);
+  return (
+    <>
+      <SearchField
+        what={`words, or compare: ${example?.name ?? "seconds"} < 1`}
+        label="calls"
+        text={filter.text}
+        onChange={(text) => onFilter({ ...filter, text })}
+      />
+      <select
+        aria-label="Status"
+        value={filter.status}
+        onChange={({ currentTarget }) => onFilter({ ...filter, status: currentTarget.value })}
+      >
+        <option value="">any status</option>
+        {run.column("status").levels.map((status) => (
+          <option key={status}>{status}</option>
+        ))}
+      </select>
+    </>
+  );
+}
+
+function ColumnChoice(props: {
+  run: Run;
+  names: ReadonlySet<string>;
+  onChange: (names: ReadonlySet<string>) => void;
+}) {
+  const { run, names, onChange } = props;
+  const toggle = (name: string) => () => {
+    const next = new Set(names);
+    if (!next.delete(name)) next.add(name);
+    onChange(next);
+  };
+  return (
+    <details class="column-choice">
+      <summary>
+        Columns ({names.size} of {run.columns.length})
+      </summary>
+      {run.columns.slice(1).map(({ name }) => (
+        <label key={name}>
+          <input type="checkbox" checked={names.has(name)} onChange={toggle(name)} /> {name}
+        </label>
+      ))}
+    </details>
+  );
+}
+
+const alignment = ({ numbers }: Column): string => (numbers === null ? "text" : "");
+
+function Heads(props: { columns: readonly Column[]; order: Order; onOrder: (to: Order) => void }) {
+  const { columns, order, onOrder } = props;
+  const way = order.descends ? "descending" : "ascending";
+  return (
+    <thead>
+      <tr>
+        {columns.map((column) => {
+          const { name, role } = column;
+          const isSorted = name === order.name;
+          const sort = () => onOrder({ name, descends: isSorted && !order.descends });
+          return (
+            <th
+              key={name}
+              class={`${alignment(column)} ${role}`}
+              aria-sort={isSorted ? way : undefined}
+            >
+              <button type="button" onClick={sort}>
+                {name}
+              </button>
+            </th>
+          );
+        })}
+      </tr>
+    </thead>
+  );
+}
+
+function Row({ columns, row, open }: { columns: readonly Column[]; row: number; open: Open }) {
+  return (
+    <tr onClick={() => open(row)}>
+      {columns.map((column) => {
+        const { name, values } = column;
+        const text = cellText(values[row]);
+        const tone = name === "error" || (name === "status" && text === "failed") ? "failed" : "";
+        return (
+          <td key={name} class={`${alignment(column)} ${tone}`} title={String(values[row] ?? "")}>
+            {name === "call" ? (
+              <button type="button" class="link">
+                {text}
+              </button>
+            ) : (
+              text
+            )}
+          </td>
+        );
+      })}
+    </tr>
+  );
+}
+
+/** All columns of the rows that pass the filter, in the table's order. */
+function download(run: Run, rows: readonly number[]): void {
+  const link = document.createElement("a");
+  link.href = URL.createObjectURL(new Blob([csvOf(run.columns, rows)], { type: "text/csv" }));
+  link.download = `${run.page.function}.csv`;
+  link.click();
+}

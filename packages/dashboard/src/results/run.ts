@@ -1,0 +1,104 @@
+// The data of a report as its sections use it: columns with their numbers and distinct values, and calls in
+// words. Knows nothing of how they are shown.
+import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
+import { roundedText } from "@acme/runtime/text";
+import { compareKeys, numberIn, sortKeyOf } from "@acme/runtime/values";
+
+/** Shows the details of the call in a row. */
+export type Open = (row: number) => void;
+
+export const cellText = (cell: Cell | undefined): string =>
+  typeof cell === "number" ? roundedText(cell) : String(cell ?? "");
+
+export class Column implements PageColumn {
+  readonly name: string;
+  readonly role: PageColumn["role"];
+  readonly values: readonly Cell[];
+  readonly varies: boolean;
+  #numbers: Float64Array | null | undefined;
+  #levels: readonly Cell[] | undefined;
+
+  constructor({ name, role, values }: PageColumn) {
+    this.name = name;
+    this.role = role;
+    this.values = values;
+    // A failed call has no results, which does not make them vary.
+    const first = values.find((one) => one !== null);
+    this.varies = values.some((one) => one !== first && (one !== null || role === "input"));
+  }
+
+  /** NaN for a missing value; null unless the column has numbers, and nothing else. */
+  get numbers(): Float64Array | null {
+    if (this.#numbers !== undefined) return this.#numbers;
+    const { values, role } = this;
+    // The mean of a result that is true or false is a rate.
+    const numberOf = (cell: Cell) =>
+      typeof cell === "boolean" && role === "result" ? Number(cell) : numberIn(cell);
+    const given = values.filter((cell) => cell !== null);
+    const isNumeric = given.length > 0 && given.every((cell) => numberOf(cell) !== undefined);
+    this.#numbers = isNumeric ? Float64Array.from(values, (cell) => numberOf(cell) ?? NaN) : null;
+    return this.#numbers;
+  }
+
+  /** Its distinct values, in order. */
+  get levels(): readonly Cell[] {
+    this.#levels ??= [...new Set(this.values)]
+      .map((cell) => ({ cell, key: sortKeyOf(cell) }))
+      .sort((a, b) => compareKeys(a.key, b.key))
+      .map(({ cell }) => cell);
+    return this.#levels;
+  }
+}
+
+/** Inputs that tell one call from the others in a line of text. */
+const inputsNamed = 6;
+
+export class Run {
+  readonly page: ResultsPage;
+  readonly columns: readonly Column[];
+  readonly rows: readonly number[];
+  /** Those that differ between calls. */
+  readonly inputs: readonly Column[];
+  #rowsOfCalls: ReadonlyMap<Cell, number> | undefined;
+
+  constructor(page: ResultsPage) {
+    this.page = page;
+    this.columns = page.columns.map((column) => new Column(column));
+    this.rows = Array.from(this.column("call").values.keys());
+    this.inputs = this.columns.filter(({ role, varies }) => role === "input" && varies);
+  }
+
+  /** The name must be that of a column. */
+  column(name: string): Column {
+    return this.columns.find((column) => column.name === name) as Column;
+  }
+
+  callAt(row: number): number {
+    return this.column("call").values[row] as number;
+  }
+
+  /** Undefined if the call is not in the sample. */
+  rowOf(call: number): number | undefined {
+    this.#rowsOfCalls ??= new Map(this.column("call").values.map((one, row) => [one, row]));
+    return this.#rowsOfCalls.get(call);
+  }
+
+  /** `lr = 0.1, depth = 3` */
+  inputsText(row: number): string {
+    const named = this.inputs.slice(0, inputsNamed);
+    const texts = named.map(({ name, values }) => `${name} = ${cellText(values[row])}`);
+    return [...texts, ...(named.length < this.inputs.length ? ["…"] : [])].join(", ");
+  }
+}
+
+/** The rows with the lowest and the highest value; undefined if none has a number. */
+export function extremesOf(
+  numbers: Float64Array,
+  rows: readonly number[],
+): readonly [lowest: number, highest: number] | undefined {
+  const known = rows.filter((row) => !Number.isNaN(numbers[row]));
+  if (known.length === 0) return undefined;
+  const best = (sign: number) =>
+    known.reduce((a, b) => (sign * (numbers[b] as number) < sign * (numbers[a] as number) ? b : a));
+  return [best(1), best(-1)];
+}

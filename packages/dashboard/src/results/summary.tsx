@@ -1,0 +1,77 @@
+// The top and the end of a report: the state of the run with its warnings and advice, and what made it.
+// Shows no single call.
+import { count, duration, number } from "../shell/formats.js";
+import { Facts, Meter, Panel } from "../shell/parts.js";
+import type { Run } from "./run.js";
+
+const states: Readonly<Record<string, readonly [text: string, tone: string]>> = {
+  done: ["finished", "done"],
+  failed: ["finished, with failures", "failed"],
+  running: ["still running", "warn"],
+  waiting: ["waiting", "warn"],
+};
+
+export function Summary({ run }: { run: Run }) {
+  const { state, counts, totalSeconds, warnings, advice, notes, madeMs, folder } = run.page;
+  const { done, failed, missing } = counts;
+  const all = done + failed + missing;
+  const [text, tone] = states[state] ?? [state, "failed"];
+  const made = new Date(madeMs).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
+  return (
+    <section class="panel summary">
+      <h1>
+        {run.page.function}: <span class={tone}>{text}</span>
+      </h1>
+      <p class="soft">
+        {folder}, as of {made}
+      </p>
+      <Meter
+        label={`${done} of ${count(all, "call")} done, ${failed} failed`}
+        parts={[
+          [done / all, "done"],
+          [failed / all, "failed"],
+        ]}
+      />
+      <Facts
+        of={[
+          ["Calls", number(all)],
+          ["Done", number(done)],
+          ["Failed", number(failed)],
+          ["Not finished", number(missing)],
+          ["Time in all calls", duration(1000 * totalSeconds)],
+        ]}
+      />
+      <Remarks label="Warning" tone="warn" texts={warnings} />
+      <Remarks label="Advice" tone="" texts={advice} />
+      <Remarks label="Note" tone="soft" texts={notes} />
+    </section>
+  );
+}
+
+const Remarks = (props: { label: string; tone: string; texts: readonly string[] }) => (
+  <>
+    {props.texts.map((text) => (
+      <p key={text} class={`remark ${props.tone}`}>
+        <b>{props.label}:</b> {text}
+      </p>
+    ))}
+  </>
+);
+
+export const Origin = ({ run }: { run: Run }) => (
+  <Panel title="What made it">
+    <Pairs of={run.page.origin} />
+  </Panel>
+);
+
+/** Names with their values, one below the other. */
+export const Pairs = (props: { of: readonly (readonly [name: string, text: string])[] }) => (
+  <dl class="pairs">
+    {props.of.map(([name, text]) => (
+      <div key={name}>
+        <dt>{name}</dt>
+        <dd>{text}</dd>
+      </div>
+    ))}
+  </dl>
+);

@@ -1,0 +1,148 @@
+// Where time and memory went: their distributions against what was requested, and the calls that took most.
+// Shows all rows of the report, whatever the table's filter.
+import type { Requested } from "@acme/protocol/dashboard";
+import * as Plot from "@observablehq/plot";
+import { useMemo } from "preact/hooks";
+import { bytes, duration } from "../shell/formats.js";
+import { Panel } from "../shell/parts.js";
+import { CallLink } from "./call-link.js";
+import { Chart } from "./chart.js";
+import type { Open, Run } from "./run.js";
+
+const bins = 30;
+const callsListed = 5;
+/** Values that span more than this factor get a logarithmic axis. */
+const linearSpan = 30;
+
+interface Measure {
+  readonly title: string;
+  readonly column: string;
+  readonly most: string;
+  readonly format: (value: number) => string;
+  readonly requested: Requested | undefined;
+}
+
+export function Usage({ run, open }: { run: Run; open: Open }) {
+  const { requests } = run.page;
+  const time = (seconds: number) => duration(1000 * seconds);
+  const measures: Measure[] = [
+    {
+      title: "Time",
+      column: "seconds",
+      most: "Slowest calls",
+      format: time,
+      requested: requests.seconds,
+    },
+    {
+      title: "Peak memory",
+      column: "peak_bytes",
+      most: "Largest calls",
+      format: bytes,
+      requested: requests.bytes,
+    },
+  ];
+  return (
+    <div class="columns">
+      {measures.map((measure) => (
+        <Distribution key={measure.column} run={run} open={open} measure={measure} />
+      ))}
+    </div>
+  );
+}
+
+function Distribution({ run, open, measure }: { run: Run; open: Open; measure: Measure }) {
+  const { title, column, most, format, requested } = measure;
+  const valueAt = (row: number) => run.column(column).numbers?.[row] ?? 0;
+  const rows = useMemo(() => {
+    const all = run.column(column).numbers ?? [];
+    const measured = run.rows.filter((row) => (all[row] as number) > 0);
+    return measured.sort((a, b) => (all[b] as number) - (all[a] as number));
+  }, [run, column]);
+  if (rows.length === 0) return null;
+  const options = () => {
+    const { what = "", amount } = requested ?? {};
+    if (typeof amount !== "object")
+      return histogram(rows.map(valueAt), format, amount && [what, amount]);
+    const shares = rows.map((row) => (100 * valueAt(row)) / (amount[row] as number));
+    const chart = histogram(
+      shares.filter(Number.isFinite),
+      (share) => `${Number(share.toPrecision(2))} %`,
+      [what, 100],
+    );
+    return { ...chart, x: { ...chart.x, label: "of each call's own request" } };
+  };
+  const median = format(valueAt(rows[rows.length >> 1] as number));
+  return (
+    <Panel title={title} class={`usage ${column}`} aside={`median ${median}`}>
+      <Chart label={`${title} of the calls`} options={options} of={[rows]} />
+      <h3>{most}</h3>
+      <ol>
+        {rows.slice(0, callsListed).map((row) => (
+          <li key={row}>
+            <b>{format(valueAt(row))}</b> <CallLink run={run} row={row} open={open} />
+            {run.column("status").values[row] === "failed" ? (
+              <span class="failed"> failed</span>
+            ) : null}
+          </li>
+        ))}
+      </ol>
+    </Panel>
+  );
+}
+
+function histogram(
+  values: readonly number[],
+  format: (value: number) => string,
+  limit: readonly [what: string, amount: number] | undefined | 0,
+): Plot.PlotOptions {
+  const least = values.reduce((a, b) => Math.min(a, b), limit ? limit[1] : Infinity);
+  const most = 1.02 * values.reduce((a, b) => Math.max(a, b), limit ? limit[1] : 0);
+  const isLog = most > linearSpan * least;
+  const edges = Array.from({ length: bins + 1 }, (_, k) =>
+    isLog ? least * (most / least) ** (k / bins) : (most * k) / bins,
+  );
+  const counts = new Array<number>(bins).fill(0);
+  for (const value of values) {
+    const share = isLog ? Math.log(value / least) / Math.log(most / least) : value / most;
+    const bin = Math.floor(share * bins);
+    counts[bin] = (counts[bin] ?? 0) + 1;
+  }
+  const bars = counts.map((calls, k) => ({ calls, from: edges[k], to: edges[k + 1] }));
+  const highest = Math.max(...counts);
+  return {
+    height: 180,
+    marginTop: 28,
+    marginLeft: 48,
+    marginRight: 28,
+    marginBottom: 36,
+    // Round numbers of bytes or seconds are not round in the units that are shown.
+    x: {
+      type: isLog ? "log" : "linear",
+      label: null,
+      labelArrow: false,
+      ticks: edges.filter((_, k) => k % 10 === 0),
+      tickFormat: format,
+    },
+    y: {
+      label: "calls",
+      labelArrow: false,
+      grid: true,
+      ticks: Math.min(4, highest),
+      tickFormat: ",d",
+    },
+    marks: [
+      Plot.rectY(bars, { x1: "from", x2: "to", y: "calls", fill: "var(--done)", insetLeft: 1 }),
+      limit ? Plot.ruleX([limit[1]], { stroke: "var(--warn)", strokeWidth: 2 }) : null,
+      limit
+        ? Plot.text([limit[1]], {
+            x: (at) => at,
+            text: () => `${limit[0]}: ${format(limit[1])}`,
+            frameAnchor: "top",
+            textAnchor: "end",
+            dy: -14,
+            fill: "var(--warn)",
+          })
+        : null,
+    ],
+  };
+}

@@ -1,0 +1,38 @@
+// The arrays of numbers in the result of a call, whether they are outputs or fields of an object.
+// Loads no code of the run.
+import { convert, type NDArray } from "@acme/hdf5";
+import { orElse, sizeOf } from "@acme/runtime/values";
+import { arrayIn, objectFiles, readFields } from "../container/object-files.js";
+import type { CallState, RunState, StoredResult } from "../state/run-state.js";
+import { arrayShapes, arraysOf } from "./stored-calls.js";
+
+export interface NumericArray {
+  readonly name: string;
+  readonly shape: readonly number[];
+  readonly data: Float64Array;
+}
+
+/** Those with several elements, of a call that is done. @throws Error if its files are gone or damaged */
+export async function numericArrays(state: RunState, call: CallState): Promise<NumericArray[]> {
+  const { written, folder } = call.result as StoredResult;
+  const outputs = [...arrayShapes(written)].flatMap(([name, shape]) =>
+    sizeOf(shape) > 1 ? name : [],
+  );
+  // The numbers of a Python tuple are columns already.
+  const hasOutputs = outputs.length > 0 && written.types?.columns === undefined;
+  const found: [string, NDArray | undefined][] = hasOutputs
+    ? [...(await arraysOf(state, call, outputs))]
+    : [];
+  for (const file of objectFiles(folder, written)) {
+    for (const { path, value } of readFields(file, { readsAll: true }).fields) {
+      if (typeof value === "object") found.push([path.join("."), arrayIn(value)]);
+    }
+  }
+  return found.flatMap(([name, array]) => {
+    const size = array === undefined ? 0 : sizeOf(array.shape);
+    // Complex numbers have two elements each.
+    if (array === undefined || size < 2 || array.data.length !== size) return [];
+    const data = orElse(() => convert(array, "float64").data as Float64Array, undefined);
+    return data === undefined ? [] : { name, shape: array.shape, data };
+  });
+}

@@ -1,0 +1,32 @@
+// The table of a run together with the state that it was read from, and what is doubtful about it.
+// Changes nothing in the folder.
+import { resultLimits } from "../limits.js";
+import { warningsOf } from "../records/run-description.js";
+import type { KnownRun } from "../records/run-file.js";
+import { RunState } from "../state/run-state.js";
+import { readInputFields } from "./input-columns.js";
+import { TableRows } from "./table-rows.js";
+
+export interface OpenTable {
+  readonly state: RunState;
+  readonly table: TableRows;
+  readonly warnings: readonly string[];
+}
+
+export async function openTable(known: KnownRun): Promise<OpenTable> {
+  const state = await RunState.load(known, { streams: true });
+  const inputs = await readInputFields(known, state.count);
+  const table = await TableRows.survey(state, inputs ?? (() => []));
+  const warnings = [
+    ...warningsOf(known.run),
+    ...(inputs ? [] : [withoutInputs]),
+    ...(table.hasTooMany ? [tooManyFields] : []),
+  ];
+  return { state, table, warnings };
+}
+
+const withoutInputs =
+  "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +
+  "when this version starts the map";
+
+const tooManyFields = `the table has only the first ${resultLimits.fields} fields of inputs or results`;

@@ -1,0 +1,71 @@
+// Sorts the rows of a run's table, and takes the first of them.
+// Does not know how rows are read or shown.
+import { ArgumentError, checkOptions } from "@acme/protocol";
+import { compareKeys, type SortKey, sortKeyOf } from "@acme/runtime/values";
+import { firstOf } from "../core/plan-text.js";
+import { resultLimits } from "../limits.js";
+import type { TableRows } from "./table-rows.js";
+
+/** Which rows of a run's table to read, and in which order. */
+export interface RowSelection {
+  /**
+   * The column to sort by; with a leading `-`, descending. Texts that are numbers sort as numbers. Missing
+   * values and NaN come after the others, and calls that are not done come last.
+   */
+  readonly sort?: string | undefined;
+  /** The number of rows to keep. Default: all. */
+  readonly head?: number | undefined;
+}
+
+interface Keyed {
+  readonly cells: unknown[];
+  readonly key: SortKey;
+  readonly isDone: boolean;
+}
+
+/** Some rows at a time. @throws ArgumentError, before any is read */
+export function selectRows(table: TableRows, selection: RowSelection): AsyncIterable<unknown[][]> {
+  checkOptions(["sort", "head"], selection);
+  const { sort, head = Number.POSITIVE_INFINITY } = selection;
+  if (!(head >= 0) || Math.floor(head) !== head) {
+    throw new ArgumentError(`head must be a whole number of rows, not ${head}`);
+  }
+  if (sort === undefined) return firstRows(table, head);
+  const { columns } = table;
+  const descends = !columns.includes(sort) && String(sort).startsWith("-");
+  const name = descends ? sort.slice(1) : sort;
+  if (columns.includes(name)) return sortedRows(table, { name, descends }, head);
+  const known = firstOf(columns, ", ", resultLimits.columnsTold);
+  throw new ArgumentError(`there is no column "${name}" to sort by; the table has ${known}`);
+}
+
+async function* firstRows(table: TableRows, head: number): AsyncGenerator<unknown[][]> {
+  let left = head;
+  for await (const batch of table.read()) {
+    yield batch.slice(0, left);
+    left -= batch.length;
+    if (left <= 0) return;
+  }
+}
+
+async function* sortedRows(
+  table: TableRows,
+  { name, descends }: { readonly name: string; readonly descends: boolean },
+  head: number,
+): AsyncGenerator<unknown[][]> {
+  const [column, status] = [table.columns.indexOf(name), table.columns.indexOf("status")];
+  const compare = (a: Keyed, b: Keyed) =>
+    Number(b.isDone) - Number(a.isDone) || compareKeys(a.key, b.key, descends);
+  let kept: Keyed[] = [];
+  for await (const batch of table.read()) {
+    for (const cells of batch) {
+      kept.push({ cells, key: sortKeyOf(cells[column]), isDone: cells[status] === "done" });
+    }
+    // The best few of a million rows need no memory for all.
+    if (kept.length > 2 * head) kept = kept.sort(compare).slice(0, head);
+  }
+  const rows = kept.sort(compare).slice(0, head);
+  for (let from = 0; from < rows.length; from += resultLimits.callsAtOnce) {
+    yield rows.slice(from, from + resultLimits.callsAtOnce).map(({ cells }) => cells);
+  }
+}

@@ -1,0 +1,41 @@
+// The order of the cells of a table's column, which the terminal and the report share.
+// Knows no columns or rows.
+
+const decimal = /^\s*[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?\s*$/i;
+const nonFinite = /^\s*(?:([-+]?)inf(?:inity)?|(nan))\s*$/i;
+
+/** The number that a cell stands for, also as text: a program's inputs and outputs are texts. */
+export function numberIn(cell: unknown): number | undefined {
+  if (typeof cell === "number") return cell;
+  if (typeof cell === "bigint" || cell instanceof Number) return Number(cell);
+  if (typeof cell !== "string") return undefined;
+  if (decimal.test(cell)) return Number(cell);
+  const [isNumber, sign, nan] = nonFinite.exec(cell) ?? [];
+  if (isNumber === undefined) return undefined;
+  return nan ? Number.NaN : Number(`${sign}Infinity`);
+}
+
+/** Null for a missing value or NaN. */
+export type SortKey = number | bigint | string | null;
+
+export function sortKeyOf(cell: unknown): SortKey {
+  if (cell === null || cell === undefined) return null;
+  if (typeof cell === "bigint") return cell;
+  const number = numberIn(cell);
+  if (number !== undefined) return Number.isNaN(number) ? null : number;
+  return typeof cell === "string" ? cell : JSON.stringify(cell);
+}
+
+let collator: Intl.Collator | undefined;
+
+const rankOf = (key: SortKey): number => (key === null ? 2 : Number(typeof key === "string"));
+
+/** In both directions, numbers come first and missing values last. `sub-2` comes before `sub-10`. */
+export function compareKeys(a: SortKey, b: SortKey, descends = false): number {
+  if (a === null || b === null || rankOf(a) !== rankOf(b)) return rankOf(a) - rankOf(b);
+  const sign = descends ? -1 : 1;
+  if (typeof a !== "string" && typeof b !== "string") return sign * (Number(a > b) - Number(a < b));
+  // Making one takes milliseconds, which most processes need not spend.
+  collator ??= new Intl.Collator("en", { numeric: true });
+  return sign * collator.compare(String(a), String(b));
+}
