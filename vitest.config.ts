@@ -65,12 +65,13 @@ const long = [
   "e2e/src/{mpi,python,spark}/**/*.test.ts",
   "e2e/src/{front,security}/python.test.ts",
   "e2e/src/backend/contract.test.ts",
-  "e2e/src/front/{connect,frames,page}.test.ts",
+  "e2e/src/front/{connect,frames,page,results-page}.test.ts",
   "e2e/src/functions/newest-node.test.ts",
 ];
 
 /** The same of one package. */
 const longUnits = [
+  "packages/acme/src/results-rows.test.ts",
   "packages/client/src/command/run-command.test.ts",
   "packages/client/src/parallel-map/calls/result-files.test.ts",
   "packages/client/src/parallel-map/session/{consolidate,folder-truth}.test.ts",
@@ -91,7 +92,7 @@ const longUnits = [
 const soak = [
   "e2e/src/resilience/{gigabytes,much-data,open-files,service,ten-kills}.test.ts",
   "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
-  "e2e/src/map/{million-rows,packed-many}.test.ts",
+  "e2e/src/map/{large-report,million-rows,packed-many}.test.ts",
 ];
 
 /** What everybody does on SLURM, the demo's job, and one try of each other batch system. */

@@ -1,10 +1,11 @@
 // `pnpm docs:pictures`: makes the pictures in docs/images from the real product: the demo's figure, the
-// tutorial's plot, and the dashboard. The chart of the benchmarks is made by `pnpm bench`. Needs Chromium.
+// tutorial's plot, a report, and the dashboard. The chart of the benchmarks is made by `pnpm bench`. Needs Chromium.
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { execa } from "execa";
-import { chromium } from "playwright-core";
+import { type Browser, chromium } from "playwright-core";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { repository } from "../harness/circumstances.js";
 import { installShared } from "../harness/python-environments.js";
@@ -14,6 +15,11 @@ const cwd = mkdtempSync(join(repository, "e2e/dist/pictures-"));
 const commands = join(repository, "e2e/node_modules/.bin");
 const PATH = `${dirname(installShared("python").python)}:${commands}:${process.env.PATH}`;
 const env = { PATH, ACME_HOME: join(cwd, "home") };
+
+async function startBrowser(): Promise<Browser> {
+  const executablePath = (await execa("sh", ["-c", "command -v chromium"])).stdout;
+  return chromium.launch({ executablePath, args: ["--no-sandbox"] });
+}
 
 async function demoFigure(): Promise<void> {
   const demo = join(repository, "scripts/demo.mjs");
@@ -39,8 +45,7 @@ async function dashboard(): Promise<void> {
   writeFileSync(analysis, readFileSync(analysis, "utf8").replace(' if ms != "n/a"', ""));
   const inputs = ["--input", "participants.csv", "--share", "resamples=4000"];
   await acme.run("map", "analysis.py#fit", ...inputs, "-o", "many", "--local", "--detach");
-  const executablePath = (await execa("sh", ["-c", "command -v chromium"])).stdout;
-  const browser = await chromium.launch({ executablePath, args: ["--no-sandbox"] });
+  const browser = await startBrowser();
   try {
     let run = await acme.describe("many");
     for (; run.done < 30 && run.detached?.state === "running"; await sleep(1_000)) {
@@ -57,7 +62,35 @@ async function dashboard(): Promise<void> {
   }
 }
 
+const sweep = `import math
+
+def train(lr, depth):
+    if lr * depth > 0.7:
+        raise FloatingPointError(f"the loss diverged at step {round(100 / lr)}")
+    return {"loss": 0.2 + (math.log10(lr) + 2) ** 2 / 2 + abs(depth - 6) / 8}
+`;
+
+async function report(): Promise<void> {
+  const acme = new AcmeCommand(cwd, env);
+  writeFileSync(join(cwd, "sweep.py"), sweep);
+  const inputs = ["--grid", "-i", "lr=0.001,0.003,0.01,0.03,0.1,0.3", "-i", "depth=2:12:2"];
+  await acme.run("map", "sweep.py#train", ...inputs, "-o", "sweep", "--local");
+  const { stdout: file } = await acme.run("results", "sweep", "--report");
+  // The picture is not to show where it was made.
+  writeFileSync(file, readFileSync(file, "utf8").replaceAll(cwd, "/data/ada"));
+  const browser = await startBrowser();
+  try {
+    const page = await browser.newPage({ viewport: { width: 820, height: 790 } });
+    await page.goto(pathToFileURL(file).href);
+    await page.locator(".usage svg").last().waitFor();
+    await page.screenshot({ path: join(images, "report.png") });
+  } finally {
+    await browser.close();
+  }
+}
+
 try {
+  await report();
   await demoFigure();
   await tutorialPlot();
   await dashboard();

@@ -16,7 +16,7 @@ export const commandLimits = Object.freeze({
   failuresShown: 5,
   problemsShown: 20,
   /** Values of an input that are listed, and characters of each. */
-  inputsShown: 5,
+  inputsShown: 8,
   inputChars: 60,
   /** Characters that a column of texts keeps in a terminal which is too narrow. */
   narrowColumnChars: 14,

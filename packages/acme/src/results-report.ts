@@ -172,16 +172,24 @@ function inputRows({ inputs }: RunDescription): [string, string][] {
     axes[0]?.keys.map((_, at) => axes.map(({ keys }) => keys[at]).join("\n")),
   );
   const isGrid = axes.length > 1 && combinations.size === sizes.reduce((a, b) => a * b);
-  const title = isGrid ? [`a grid of ${sizes.join(" × ")}`] : [];
+  const title = isGrid
+    ? [`a grid of ${axes.map(({ name }) => name).join(" × ")} (${sizes.join(" × ")})`]
+    : [];
   return [...title, ...lines].map((line, at) => [at === 0 ? "inputs" : "", line]);
 }
 
 const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
 
-function timeRows({ totalSeconds, slowest, inputs, done }: RunDescription): [string, string][] {
+function timeRows({
+  totalSeconds,
+  slowest,
+  inputs,
+  done,
+  failed,
+}: RunDescription): [string, string][] {
   if (slowest === null) return [];
   const { index, taskId = index, seconds } = slowest;
-  const mean = secondsText(totalSeconds / done);
+  const mean = secondsText(totalSeconds / (done + failed));
   return [
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
     ["slowest", `call ${taskId}${givenText(inputs, index)}: ${secondsText(seconds)}`],

@@ -123,10 +123,11 @@ function fitted(columns: readonly Column[], width: number): Column[] {
 /** Numbers stand on the right. Paths differ at their ends, and errors at their beginnings. */
 function cellAt({ name, cells, isNumeric, width }: Column, at: number): string {
   const whole = cells[at] ?? "";
-  const isCut = widthOf(whole) > width;
-  const text = isCut
-    ? cut(name === "error" ? whole : shortenMiddle(whole, width - 1), width)
-    : whole;
+  let text = name === "error" ? cut(whole, width) : whole;
+  // A character may take two columns.
+  for (let chars = width - 1; chars > 0 && widthOf(text) > width; chars--) {
+    text = shortenMiddle(whole, chars);
+  }
   const padding = " ".repeat(Math.max(0, width - widthOf(text)));
   return isNumeric ? padding + text : text + padding;
 }

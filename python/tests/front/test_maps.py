@@ -159,6 +159,15 @@ class Maps(unittest.TestCase):
         self.assertEqual(more.results[::-1], [9, 5, 1])
         self.assertEqual(len(os.listdir("scaled/.acme/.objects-scale")), 1)
 
+    def test_a_report_shows_itself_in_a_notebook(self):
+        pmap = ParallelMap(lambda x: {"loss": x, "w": np.eye(2)}, [1, 2], output_dir="shown")
+        pmap.compute()
+        report = pmap.report()
+        self.assertEqual(os.fspath(report), os.path.abspath("shown/report.html"))
+        self.assertIn('"width":2,"values":[1,0,0,1]', pathlib.Path(report).read_text())
+        self.assertRegex(report._repr_html_(), '^<iframe [^<]*srcdoc="&lt;!doctype[^<]*</iframe>$')
+        self.assertEqual(acme_js.open_run("shown").report("a.html").path, os.path.abspath("a.html"))
+
     def test_a_refusal_names_a_shared_argument_that_is_new(self):
         def power(x, k=1):
             return x**k

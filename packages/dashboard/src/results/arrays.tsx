@@ -59,7 +59,7 @@ function Group(props: Props) {
   const [{ name, shape, width }] = previews as [ArrayPreview];
   const isAlike = previews.every((one) => String(one.shape) === String(shape));
   const facts = [
-    isAlike ? shape.join(" × ") : "of different shapes",
+    isAlike ? `${shape.join(" × ")} values` : "of different shapes",
     shape.filter((size) => size > 1).length > 2 && "its first slice",
     props.open && count(previews.length, "call"),
   ];

@@ -1,7 +1,9 @@
 // One call of a report, beside the page: its inputs, results, error, arrays and log.
 // Knows nothing of the other calls.
+
+import { sizeText } from "@acme/runtime/text";
 import { useEffect, useRef } from "preact/hooks";
-import { bytes, duration } from "../shell/formats.js";
+import { duration } from "../shell/formats.js";
 import { Facts, Printed } from "../shell/parts.js";
 import { CallArrays } from "./arrays.js";
 import type { Run } from "./run.js";
@@ -28,7 +30,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
         of={[
           ["Time", duration(milliseconds("seconds"))],
           ["CPU time", duration(milliseconds("cpu_seconds"))],
-          ["Peak memory", bytes(cell("peak_bytes") as number | null)],
+          ["Peak memory", cell("peak_bytes") ? sizeText(Number(cell("peak_bytes"))) : "–"],
           ["Host", cell("host") ?? "–"],
         ]}
       />

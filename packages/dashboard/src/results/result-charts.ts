@@ -41,7 +41,6 @@ function tipText({ run, result }: Drawing, row: number): string {
   return `call ${run.callAt(row)}: ${what}\n${run.inputsText(row)}`;
 }
 
-/** Plot labels only some ticks of a logarithmic axis, unless it is given a function. */
 export const numberAxis = (values: readonly number[]): Plot.ScaleOptions =>
   isLogarithmic(values)
     ? { type: "log", tickFormat: "~g" }
@@ -190,7 +189,7 @@ export function heatMap(drawing: Drawing & { readonly second: Column }): Plot.Pl
   const bottom = levelAxis(x.levels.map(String), width - left.marginPx);
   const hasRoom = (width - left.marginPx) / x.levels.length > 50 && plotPx / y.levels.length > 16;
   const place = { x: "x", y: "y" };
-  const inverse = { fill: "white", stroke: "rgb(0 0 0 / 60%)", strokeWidth: 2.5 };
+  const inverse = { fill: "white", stroke: "#222", strokeWidth: 3 };
   return {
     height: plotPx + bottom.marginPx,
     marginLeft: left.marginPx,

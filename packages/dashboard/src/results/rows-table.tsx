@@ -6,7 +6,7 @@ import { Panel, SearchField } from "../shell/parts.js";
 import { csvOf, type Filter, type Order, sortRows } from "./row-filter.js";
 import { type Column, cellText, type Open, type Run } from "./run.js";
 
-const pageRows = 25;
+const pageRows = 20;
 
 interface Props {
   readonly run: Run;
@@ -25,7 +25,10 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   const from = place.of === sorted ? place.from : 0;
   const to = Math.min(from + pageRows, sorted.length);
   const turn = (by: number) => () => setPlace({ of: sorted, from: from + by * pageRows });
-  const columns = run.columns.filter(({ name }) => names.has(name));
+  // Errors are wide, and would push the columns after them out of sight.
+  const columns = run.columns
+    .filter(({ name }) => names.has(name))
+    .sort((a, b) => Number(a.name === "error") - Number(b.name === "error"));
   return (
     <Panel title="Calls" class="calls" aside="Choose a row to see its inputs, error and log">
       <div class="tools">

@@ -1,9 +1,10 @@
 // Where time and memory went: their distributions against what was requested, and the calls that took most.
 // Shows all rows of the report, whatever the table's filter.
 import type { Requested } from "@acme/protocol/dashboard";
+import { sizeText } from "@acme/runtime/text";
 import * as Plot from "@observablehq/plot";
 import { useMemo } from "preact/hooks";
-import { bytes, duration } from "../shell/formats.js";
+import { duration } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
@@ -37,7 +38,7 @@ export function Usage({ run, open }: { run: Run; open: Open }) {
       title: "Peak memory",
       column: "peak_bytes",
       most: "Largest calls",
-      format: bytes,
+      format: sizeText,
       requested: requests.bytes,
     },
   ];
@@ -79,10 +80,13 @@ function Distribution({ run, open, measure }: { run: Run; open: Open; measure: M
       <ol>
         {rows.slice(0, callsListed).map((row) => (
           <li key={row}>
-            <b>{format(valueAt(row))}</b> <CallLink run={run} row={row} open={open} />
-            {run.column("status").values[row] === "failed" ? (
-              <span class="failed"> failed</span>
-            ) : null}
+            <b>{format(valueAt(row))}</b>
+            <span>
+              <CallLink run={run} row={row} open={open} />
+              {run.column("status").values[row] === "failed" ? (
+                <span class="failed"> failed</span>
+              ) : null}
+            </span>{" "}
           </li>
         ))}
       </ol>
@@ -115,12 +119,11 @@ function histogram(
     marginLeft: 48,
     marginRight: 28,
     marginBottom: 36,
-    // Round numbers of bytes or seconds are not round in the units that are shown.
     x: {
       type: isLog ? "log" : "linear",
       label: null,
       labelArrow: false,
-      ticks: edges.filter((_, k) => k % 10 === 0),
+      ticks: isLog ? powersOfTen(least, most) : 4,
       tickFormat: format,
     },
     y: {
@@ -145,4 +148,12 @@ function histogram(
         : null,
     ],
   };
+}
+
+function powersOfTen(least: number, most: number): number[] {
+  const first = Math.ceil(Math.log10(least));
+  return Array.from(
+    { length: Math.floor(Math.log10(most)) - first + 1 },
+    (_, k) => 10 ** (first + k),
+  );
 }

@@ -55,3 +55,7 @@ export const formatWalltime = (seconds: number): string =>
 /** The inside of a progress bar, which is full only when `share` is 1. */
 export const barText = (share: number, width: number, empty = " "): string =>
   "#".repeat(Math.floor(width * share)).padEnd(width, empty);
+
+/** In the decimal units in which people ask for memory. */
+export const sizeText = (bytes: number): string =>
+  bytes < 1e9 ? `${Math.round(bytes / 1e6)} MB` : `${Number((bytes / 1e9).toFixed(1))} GB`;

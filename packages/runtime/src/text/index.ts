@@ -9,6 +9,7 @@ export {
   shellQuote,
   shortenEnd,
   shortenMiddle,
+  sizeText,
 } from "./format.js";
 export { tsxIn } from "./node-options.js";
 export { type UnknownOption, unknownOption } from "./option-names.js";

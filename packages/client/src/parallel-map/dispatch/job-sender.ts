@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { parseBytes } from "@acme/config";
 import { interruptionsTopic, type WireMap } from "@acme/protocol";
 import type { Wording } from "@acme/runtime/text";
-import { formatWalltime } from "@acme/runtime/text";
+import { formatWalltime, sizeText } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { CallInterruptedError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -16,7 +16,6 @@ import { CallKilledError, errorCodeOf, isOutOfMemory } from "../errors/map-error
 import type { OwnArgs } from "../inputs/call-source.js";
 import { type MapPlan, mapRules } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
-import { sizeText } from "../report/call-usages.js";
 import { readJson, writeJson } from "../status/records.js";
 import type { DoneCalls } from "./job-groups.js";
 import { JobPools, nameOf, type Pool } from "./job-pools.js";

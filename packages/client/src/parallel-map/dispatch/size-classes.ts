@@ -1,6 +1,6 @@
 // Sorts calls of different sizes into a few sizes of jobs, and shares a limited number of workers among
 // those. Pure: it knows neither clusters nor options.
-import { counted } from "@acme/runtime/text";
+import { counted, sizeText } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
 import {
@@ -9,7 +9,6 @@ import {
   originOf,
   requestAt,
 } from "../inputs/call-requests.js";
-import { sizeText } from "../report/call-usages.js";
 
 const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
 

@@ -1,7 +1,7 @@
 // The time, CPU time and peak memory of the calls of a run, and what to ask for next time. Reads and
 // writes no files.
 import { CallKills, type MeasuredCall, UsageColumns } from "@acme/runs";
-import { counted, spellingFor } from "@acme/runtime/text";
+import { counted, sizeText, spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
 import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
 import { RepeatedDraws } from "./repeated-draws.js";
@@ -78,7 +78,3 @@ const roundUp = (bytes: number): number => {
   const step = bytes > 1e9 ? 1e9 : 1e8;
   return Math.ceil(bytes / step) * step;
 };
-
-/** In the decimal units in which people ask for memory. */
-export const sizeText = (bytes: number): string =>
-  bytes < 1e9 ? `${Math.round(bytes / 1e6)} MB` : `${Number((bytes / 1e9).toFixed(1))} GB`;

@@ -1,9 +1,10 @@
 // The advice at the end of a run whose calls may have asked for different amounts of memory. One size for all of
 // those would be wrong, so each call is compared with its own request.
 import { type CallList, taskIdAt } from "@acme/runs";
+import { sizeText } from "@acme/runtime/text";
 import type { CallRequests } from "../inputs/call-requests.js";
 import type { SizedOptions } from "../options/cluster-options.js";
-import { type CallUsages, sizeText } from "./call-usages.js";
+import type { CallUsages } from "./call-usages.js";
 
 /** @param calls - the numbers of the calls, if they have a run folder */
 export function requestAdvice(

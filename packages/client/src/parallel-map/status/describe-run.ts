@@ -50,9 +50,9 @@ export interface RunDescription {
   readonly failed: number;
   /** Number of calls that are neither done nor failed; null if `calls` is. */
   readonly missing: number | null;
-  /** Sum of the durations of the successful calls, in seconds. */
+  /** Sum of the durations of the calls that have ended, in seconds; of each, its last attempt. */
   readonly totalSeconds: number;
-  /** The successful call that took longest, with its `taskId` if that differs from its index; null if none. */
+  /** The call that took longest, with its `taskId` if that differs from its index; null if none. */
   readonly slowest: {
     readonly index: number;
     readonly taskId?: number;
@@ -174,7 +174,7 @@ function timesOf(
   calls: readonly CallState[],
   known: KnownRun,
 ): Pick<RunDescription, "totalSeconds" | "slowest"> {
-  const times = calls.map(({ result }) => result?.entry?.ms ?? 0);
+  const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms ?? 0);
   const longest = times.reduce((a, b) => Math.max(a, b), 0);
   const index = times.indexOf(longest);
   const seconds = (ms: number) => Math.round(ms * 1e3) / 1e6;

@@ -33,6 +33,9 @@ function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
 interface Condition {
   readonly text: string;
   readonly holds: (row: number) => boolean;
+  /** How many values were taken from the failed calls themselves. */
+  readonly fitted: number;
+  readonly isOneValue?: boolean;
 }
 
 export function describeCauses(table: PageTable, causes: readonly number[][]): FailureGroup[] {
@@ -63,28 +66,28 @@ function commonConditions(
     .map((one) => ({ ...one, count: ended.filter(one.holds).length }))
     .sort((a, b) => a.count - b.count);
   let matching = ended;
-  return found.filter(({ holds, fitted }) => {
+  return found.filter(({ holds, fitted, isOneValue }) => {
     const narrowed = matching.filter(holds);
     // Any few calls have some range in common.
     const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
     const isExact = narrowed.length === rows.length && fitted < rows.length;
-    const isTold = narrowed.length < matching.length && (isExact || chance < reportLimits.chance);
+    const isTold = narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
     if (isTold) matching = narrowed;
     return isTold;
   });
 }
 
-/** `fitted`: how many values were taken from the failed calls themselves. */
 function conditionOf(
   { name, values }: PageColumn,
   rows: readonly number[],
   ended: readonly number[],
-): (Condition & { readonly fitted: number }) | undefined {
+): Condition | undefined {
   const own = new Set(rows.map((row) => values[row]));
   const listed = {
     text: `${name} = ${[...own].slice(0, reportLimits.commonValues).join(" or ")}`,
     holds: (row: number) => own.has(values[row]),
     fitted: own.size,
+    isOneValue: own.size === 1,
   };
   if (own.size === 1) return listed;
   const numberAt = (row: number) => numberIn(values[row]) ?? Number.NaN;

@@ -1,0 +1,85 @@
+// The best rows and the report of a run, from a real folder.
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdir } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { grid, ParallelMap, readResults, tidy, writeReport } from "@acme/client";
+import type { ResultsPage } from "@acme/protocol/dashboard";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { resultsCommand } from "./results-report.js";
+import { alignedRows } from "./results-rows.js";
+import { widthOf } from "./terminal-text.js";
+
+const folder = mkdtempSync(join(tmpdir(), "acme-rows-"));
+afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+beforeAll(async () => {
+  function train({ size, path }: { size: string; path: string }) {
+    if (size === "9" && path.endsWith("2"))
+      throw new RangeError("diverged, see http://h/?token=abc");
+    return { loss: size === "-1" ? Number.NaN : Number(size) / 3, curve: [1, Number(size)] };
+  }
+  const path = ["/a/very/long/path/to/数据/sub-10", "/a/very/long/path/to/数据/sub-2"];
+  const options = { local: true, nWorkers: 1, progress: false, logfile: false, onError: "continue" } as const;
+  await new ParallelMap(train, grid({ size: ["10", "9", "-1"], path })).compute({
+    ...options,
+    outputDir: folder,
+  });
+});
+
+test("rows sort by number, then NaN, with failed calls last in both directions", async () => {
+  const results = await readResults(folder);
+  const calls = async (sort: string, head?: number) =>
+    (await results.rows({ sort, head })).map(({ call }) => call);
+  expect(await calls("loss")).toEqual([2, 0, 1, 4, 5, 3]);
+  expect(await calls("-loss")).toEqual([0, 1, 2, 4, 5, 3]);
+  expect(await calls("size")).toEqual([4, 5, 2, 0, 1, 3]);
+  expect(await calls("path", 2)).toEqual([1, 5]);
+  let csv = "";
+  for await (const text of results.text("csv", { sort: "loss", head: 1 })) csv += text;
+  expect(csv).toMatch(/^call,size,path,loss,.*\n2,"9",.*,3,done.*\n$/);
+  await expect(calls("lost")).rejects.toThrow(/no column "lost".*call, size, path, loss/);
+});
+
+test("the aligned table fits the terminal, and keeps the sorted column and the ends of paths", async () => {
+  const results = await readResults(folder);
+  const rows = await results.rows({ sort: "-loss" });
+  const { lines, hidden } = alignedRows(results, rows, { sort: "-loss", width: 44 });
+  expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(44);
+  expect(lines[0]).toMatch(/^call +size +path +loss +status$/);
+  expect(lines[1]).toMatch(/^ {3}0 {4}10 .*….*sub-10 +3\.33333 {2}done$/);
+  expect(hidden).toEqual(["seconds", "error"]);
+});
+
+test("the summary shows a grid by its axes, the time and the slowest call", async () => {
+  let text = "";
+  await resultsCommand(folder, {}, (more) => {
+    text += more;
+  });
+  expect(text).toMatch(/a grid of size × path \(3 × 2\)\n +size: 10, 9, -1\n/);
+  expect(text).toMatch(/\ntime .* s in all calls.*\nslowest +call \d \(size: /);
+  expect(text).toMatch(/ log \S+ 3, or .* debug \S+ 3\n/);
+});
+
+test("a report is the same after tidy, has no token or linked file, and replaces only a report", async () => {
+  const pageIn = (path: string): ResultsPage =>
+    JSON.parse(/id="results">(.*?)<\/script>/s.exec(readFileSync(path, "utf8"))![1]!);
+  const other = join(folder, "notes.html");
+  writeFileSync(other, "private");
+  await mkdir(join(folder, ".acme/logs"), { recursive: true });
+  symlinkSync(other, join(folder, ".acme/logs/train_0.log"));
+  const before = pageIn(await writeReport(folder));
+  expect(before).toMatchObject({ state: "failed", counts: { done: 5, failed: 1, missing: 0 } });
+  expect(before.columns[3]?.values).toEqual([10 / 3, 10 / 3, 3, null, "NaN", "NaN"]);
+  expect(before.previews.find(({ call }) => call === 2)).toMatchObject({
+    name: "curve",
+    values: [1, 9],
+  });
+  expect(JSON.stringify(before)).not.toMatch(/token=abc|"private/);
+  rmSync(join(folder, ".acme/logs/train_0.log"));
+  await tidy(folder);
+  const { columns, previews, failures } = before;
+  expect(pageIn(await writeReport(folder))).toMatchObject({ columns, previews, failures });
+  await expect(writeReport(folder, { file: other })).rejects.toThrow(/is not a report/);
+  expect(readFileSync(other, "utf8")).toBe("private");
+});
