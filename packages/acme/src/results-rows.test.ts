@@ -20,7 +20,13 @@ beforeAll(async () => {
     return { loss: size === "-1" ? Number.NaN : Number(size) / 3, curve: [1, Number(size)] };
   }
   const path = ["/a/very/long/path/to/数据/sub-10", "/a/very/long/path/to/数据/sub-2"];
-  const options = { local: true, nWorkers: 1, progress: false, logfile: false, onError: "continue" } as const;
+  const options = {
+    local: true,
+    nWorkers: 1,
+    progress: false,
+    logfile: false,
+    onError: "continue",
+  } as const;
   await new ParallelMap(train, grid({ size: ["10", "9", "-1"], path })).compute({
     ...options,
     outputDir: folder,

@@ -71,7 +71,8 @@ function commonConditions(
     // Any few calls have some range in common.
     const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
     const isExact = narrowed.length === rows.length && fitted < rows.length;
-    const isTold = narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
+    const isTold =
+      narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
     if (isTold) matching = narrowed;
     return isTold;
   });
