@@ -3,7 +3,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
-import { describeRun, readResults } from "@acme/client";
+import { describeRun, readResults, writeReport } from "@acme/client";
 import { expect, test } from "vitest";
 import { numbersIn } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
@@ -40,6 +40,7 @@ test.each(Object.keys(recorded))("the folder %s", async (name) => {
   const kept = isWhole ? 3 : 2;
   expect(await describeRun(out)).toMatchObject({ calls: 3, done: kept, lost: 0 });
   expect(await valuesIn(out)).toEqual([10, 20, 30].slice(0, kept));
+  expect(readFileSync(await writeReport(out), "utf8")).toContain(`"counts":{"done":${kept},`);
   expect(await project.plan("resume", "out")).toMatchObject({ kept, outdated: [], warnings: [] });
   expect(description()).toBe(before);
 

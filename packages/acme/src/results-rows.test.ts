@@ -67,25 +67,36 @@ test("the summary shows a grid by its axes, the time and the slowest call", asyn
   expect(text).toMatch(/ log \S+ 3, or .* debug \S+ 3\n/);
 });
 
-test("a report is the same after tidy, has no token or linked file, and replaces only a report", async () => {
-  const pageIn = (path: string): ResultsPage =>
-    JSON.parse(/id="results">(.*?)<\/script>/s.exec(readFileSync(path, "utf8"))![1]!);
+const pageIn = (path: string): ResultsPage =>
+  JSON.parse(/id="results">(.*?)<\/script>/s.exec(readFileSync(path, "utf8"))![1]!);
+
+test("a report has the same values after tidy", async () => {
+  const outputDir = join(folder, "tidied");
+  const map = new ParallelMap((x: number) => [Float32Array.of(x, 2), x / 2], [1, 3]);
+  await map.compute({ debug: true, progress: false, logfile: false, outputDir });
+  await tidy(map);
+  const { columns, previews } = pageIn(await writeReport(map));
+  expect(columns[2]).toEqual({ name: "result_1", role: "result", values: [0.5, 1.5] });
+  expect(previews.map(({ values }) => values)).toEqual([
+    [1, 2],
+    [3, 2],
+  ]);
+});
+
+test("a report has no token or linked file, and replaces only a report", async () => {
   const other = join(folder, "notes.html");
   writeFileSync(other, "private");
   await mkdir(join(folder, ".acme/logs"), { recursive: true });
   symlinkSync(other, join(folder, ".acme/logs/train_0.log"));
-  const before = pageIn(await writeReport(folder));
-  expect(before).toMatchObject({ state: "failed", counts: { done: 5, failed: 1, missing: 0 } });
-  expect(before.columns[3]?.values).toEqual([10 / 3, 10 / 3, 3, null, "NaN", "NaN"]);
-  expect(before.previews.find(({ call }) => call === 2)).toMatchObject({
+  const page = pageIn(await writeReport(folder));
+  expect(page).toMatchObject({ state: "failed", counts: { done: 5, failed: 1, missing: 0 } });
+  expect(page.columns[3]?.values).toEqual([10 / 3, 10 / 3, 3, null, "NaN", "NaN"]);
+  expect(page.previews.find(({ call }) => call === 2)).toMatchObject({
     name: "curve",
     values: [1, 9],
   });
-  expect(JSON.stringify(before)).not.toMatch(/token=abc|"private/);
-  rmSync(join(folder, ".acme/logs/train_0.log"));
-  await tidy(folder);
-  const { columns, previews, failures } = before;
-  expect(pageIn(await writeReport(folder))).toMatchObject({ columns, previews, failures });
+  expect(JSON.stringify(page)).not.toMatch(/token=abc|"private/);
+  expect(await writeReport(folder)).toBe(join(folder, "report.html"));
   await expect(writeReport(folder, { file: other })).rejects.toThrow(/is not a report/);
   expect(readFileSync(other, "utf8")).toBe("private");
 });
