@@ -1,7 +1,7 @@
 // What all our processes need of Node and the operating system. Pure helpers are in `@acme/runtime/text`
 // and `@acme/runtime/values`, and the running task is in `@acme/runtime/task`.
 export { type Deferred, deferred } from "./deferred.js";
-export { commandText, wheelInterpreter } from "./installation.js";
+export { commandText, forgetTypedFolder, typedFolder, wheelInterpreter } from "./installation.js";
 export { copyInKernel } from "./kernel-copy.js";
 export { type Logger, type LogRecord, lazyLogger, processLogger, recordLogger } from "./logger.js";
 export { leaveLostFolder } from "./lost-folder.js";

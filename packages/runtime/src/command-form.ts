@@ -1,0 +1,95 @@
+// Finds the shortest way to type one of our commands that starts this installation: by its name, through
+// npx, or by its path. Looks at files, and is told everything about the process.
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, delimiter, dirname, join } from "node:path";
+import { shellQuote } from "./text/format.js";
+import { orElse } from "./values/index.js";
+
+const packageOf = { acme: "acme", "acme-scheduler": "scheduler", "acme-worker": "worker" } as const;
+
+export type CommandName = keyof typeof packageOf;
+
+/** What is known of the process that prints the command. */
+export interface CommandPlace {
+  /** Any file of ours that it has loaded. */
+  readonly ownPath: string;
+  /** The script that Node was started with. */
+  readonly program: string | undefined;
+  readonly node: string;
+  readonly searchPath: string;
+  /** Where the command will be typed; undefined if that is not known. */
+  readonly folder: string | undefined;
+}
+
+/** pip puts the wheel's commands into `bin` of this folder. */
+export const wheelPrefixOf = (ownPath: string): string | undefined =>
+  /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
+
+export function commandFor(name: CommandName, place: CommandPlace): string {
+  const onPath = findOnPath(name, place.searchPath);
+  const prefix = wheelPrefixOf(place.ownPath);
+  const ofWheel = prefix && realPathOf(join(prefix, "bin", name));
+  if (ofWheel) return onPath && realPathOf(onPath) === ofWheel ? name : shellQuote(ofWheel);
+
+  const script = ownScript(name, place);
+  // If this copy cannot tell where its script is, that of any installation is better than none.
+  const isOurs = (command: string) => {
+    const started = scriptOf(command);
+    return script === undefined ? basename(started ?? "") === `${name}.js` : started === script;
+  };
+  if (onPath !== undefined && isOurs(onPath)) return name;
+  const modules = place.folder && projectModules(place.folder);
+  if (modules && existsSync(join(modules, "@acme/acme")) && isOurs(join(modules, ".bin", name))) {
+    // Pasted in another folder, `npx acme` would download an unrelated package.
+    return name === "acme" ? "npx @acme/acme" : `npx --no-install ${name}`;
+  }
+  if (script === undefined) return name;
+  const node = findOnPath("node", place.searchPath);
+  const isSameNode = node !== undefined && realPathOf(node) === realPathOf(place.node);
+  return `${isSameNode ? "node" : shellQuote(place.node)} ${shellQuote(script)}`;
+}
+
+/** npx and package scripts add `node_modules/.bin` to the PATH, but the user's shell does not have it. */
+function findOnPath(name: string, searchPath: string): string | undefined {
+  return searchPath
+    .split(delimiter)
+    .filter((folder) => folder !== "" && !/\/node_modules\/\.bin\/?$/.test(folder))
+    .map((folder) => join(folder, name))
+    .find((path) => orElse(() => statSync(path).isFile(), false));
+}
+
+/** Our packages are in one folder, except with pnpm, which puts a package only beside its dependents. */
+function ownScript(name: CommandName, { ownPath, program }: CommandPlace): string | undefined {
+  const started = program && realPathOf(program);
+  const anchors = [ownPath, ...(started && isOurScript(started) ? [started] : [])];
+  return anchors
+    .map((path) => /^(.*)\/[^/]+\/(?:dist|src|bin)\//.exec(path)?.[1])
+    .map((packages) => packages && realPathOf(join(packages, packageOf[name], "bin", `${name}.js`)))
+    .find(Boolean);
+}
+
+const isOurScript = (path: string): boolean => /\/bin\/acme(?:-\w+)?\.js$/.test(path);
+
+/** A shim of pnpm has a few lines; a program of the same name may be large. */
+const shimBytes = 64 * 1024;
+
+/** The script that a command starts: npm links to it, and pnpm names it in a shell script. */
+function scriptOf(command: string): string | undefined {
+  const file = realPathOf(command);
+  if (file === undefined || isOurScript(file)) return file;
+  const text = orElse(
+    () => (statSync(file).size > shimBytes ? "" : readFileSync(file, "utf8")),
+    "",
+  );
+  const relative = /"\$basedir\/([^"]+\.js)"/.exec(text)?.[1];
+  return relative && realPathOf(join(dirname(command), relative));
+}
+
+/** Like npx, takes the nearest folder with `package.json` or `node_modules` for the project. */
+function projectModules(folder: string): string | undefined {
+  const modules = join(folder, "node_modules");
+  if (existsSync(modules) || existsSync(join(folder, "package.json"))) return modules;
+  return dirname(folder) === folder ? undefined : projectModules(dirname(folder));
+}
+
+const realPathOf = (path: string) => orElse(() => realpathSync(path), undefined);
