@@ -1,10 +1,12 @@
 // The dashboard's shell and overview in a real browser: its numbers are those of the program that does the
 // work, and whatever people write stays text.
+
 import { Client } from "@acme/acme";
 import { expect, it } from "vitest";
 import { startMs } from "../commands/processes.js";
 import { TestBrowser, textOf } from "./browser.js";
 import { NamedCluster } from "./named-cluster.js";
+import { WatchedMap } from "./watched-map.js";
 
 const count = (text = "") => Number(text.replaceAll(",", ""));
 const markup = "<img src=x onerror=alert(1)>";
@@ -66,4 +68,22 @@ it("shows what people write as text", async (context) => {
   expect(await page.locator("img, b[onmouseover]").count()).toBe(0);
   expect(dialogs).toBe(0);
   expect(browser.complaints).toEqual([]);
+});
+
+it("ends with the final counts and the results, also in a background tab", async (context) => {
+  await using browser = await TestBrowser.start(context);
+  await using map = new WatchedMap("--local", "--workers", "1");
+  const page = await browser.open(await map.link());
+  await page.locator(".headline").waitFor();
+  // A browser may hold back the timers of a hidden tab for a minute.
+  await page.evaluate("window.setTimeout = () => 0");
+  map.goOn();
+  expect((await map.running).exitCode).toBe(1);
+  const out = map.folder.file("out");
+  const text = await textOf(page, ".map-end");
+  expect(text).toMatch(/^fit: finished with failures at .* 5 of 6 calls done, 1 failed Results: /);
+  expect(text).toContain(`${out}/fit.h5`);
+  expect(text).toContain(`acme.js results ${out} --report`);
+  expect(await textOf(page, ".contact")).toMatch(/^The cluster shut down at \d\d:\d\d:\d\d$/);
+  expect(await textOf(page)).not.toMatch(noNumber);
 });

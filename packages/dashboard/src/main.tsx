@@ -38,7 +38,7 @@ const { view } = document.documentElement.dataset;
 if (view !== undefined && location.hash === "") history.replaceState(null, "", linkTo(view));
 
 const recording = document.getElementById("recording")?.textContent;
-const inquirer = new Inquirer(recording ? recorded(JSON.parse(recording)) : scheduler);
+const inquirer = new Inquirer(recording ? recorded(JSON.parse(recording)) : scheduler());
 render(
   <InquirerContext.Provider value={inquirer}>
     <Shell views={views} />

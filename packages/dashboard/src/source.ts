@@ -1,6 +1,7 @@
 // Where the page has its numbers from: a scheduler that is asked over HTTP, or the recording that a report
 // carries in itself. Views ask in the same way for both, and do not know which it is.
 import type {
+  Ending,
   Failures,
   GraphView,
   History,
@@ -14,6 +15,7 @@ import type {
   Workers,
 } from "@acme/protocol/dashboard";
 import { taskInGraph } from "./details/recorded-task.js";
+import { awaitEnding } from "./shell/ending.js";
 
 /** What can be asked, by path. */
 export interface Answers {
@@ -32,26 +34,56 @@ export interface Answers {
 export interface Source {
   /** A report: nothing changes any more, and what it lacks cannot be asked for. */
   readonly isRecorded: boolean;
+  /** Aborted when the scheduler has shut down in good order: its answers are final from then on. */
+  readonly ended?: AbortSignal;
   /** @throws Error that says in words why there is no answer */
   ask<P extends keyof Answers>(path: P, query?: Record<string, string>): Promise<Answers[P]>;
 }
 
 const patienceMs = 10_000;
 
+export function scheduler(): Source {
+  const ended = new AbortController();
+  let final: Details | undefined;
+  void awaitEnding(tokenInAddress()).then((ending) => {
+    final = finalAnswers(ending);
+    ended.abort();
+  });
+  return {
+    isRecorded: false,
+    ended: ended.signal,
+    async ask(path, query = {}) {
+      if (final === undefined) return request(path, query);
+      const answer = final[path];
+      if (answer === undefined)
+        throw new Error("This is not available: the cluster has shut down.");
+      return answer;
+    },
+  };
+}
+
+const finalAnswers = ({ status, failures, history, events, timeline }: Ending): Details => ({
+  "status.json": status,
+  "failures.json": failures,
+  "history.json": history,
+  "events.json": events,
+  "timeline.json": timeline ?? undefined,
+});
+
 /** Paths are relative, so that the page works behind a proxy too. */
-export const scheduler: Source = {
-  isRecorded: false,
-  async ask(path, query = {}) {
-    const signal = AbortSignal.timeout(patienceMs);
-    const request = { signal, headers: tokenInAddress() };
-    const answer = await fetch(`${path}?${new URLSearchParams(query)}`, request).catch(() => {
-      // What browsers say here differs, and helps nobody.
-      throw new Error(signal.aborted ? "the request timed out" : "it cannot be reached");
-    });
-    if (answer.ok) return answer.json();
-    throw new Error((await answer.text()).trim() || `it answers with status ${answer.status}`);
-  },
-};
+async function request<P extends keyof Answers>(
+  path: P,
+  query: Record<string, string>,
+): Promise<Answers[P]> {
+  const signal = AbortSignal.timeout(patienceMs);
+  const options = { signal, headers: tokenInAddress() };
+  const answer = await fetch(`${path}?${new URLSearchParams(query)}`, options).catch(() => {
+    // What browsers say here differs, and helps nobody.
+    throw new Error(signal.aborted ? "the request timed out" : "it cannot be reached");
+  });
+  if (answer.ok) return answer.json();
+  throw new Error((await answer.text()).trim() || `it answers with status ${answer.status}`);
+}
 
 /** Where the page is framed by another site there are no cookies, and its address keeps the token. */
 function tokenInAddress(): Record<string, string> {

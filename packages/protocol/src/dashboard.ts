@@ -149,6 +149,8 @@ export interface MapStatus {
   /** Where the results are; null: only in the program. */
   readonly folder: string | null;
   readonly container: string | null;
+  /** The command line that makes a report of the results. Earlier releases tell none. */
+  readonly reportCommand?: string | null;
   /** The first of those that failed for good. */
   readonly failures: readonly FailedCall[];
   /** How often each {@link errorKind} came, in all calls. */
@@ -434,6 +436,12 @@ export interface Recording {
   readonly graph: GraphView;
   readonly profile: Profile;
   readonly events: readonly Notice[];
+}
+
+/** `/end.json`: answered once, when the scheduler shuts down and no other is expected in its place. */
+export interface Ending extends Pick<Recording, "status" | "failures" | "history" | "events"> {
+  /** Null if it is long: sending it would delay the exit, and the page has nearly all of it. */
+  readonly timeline: Timeline | null;
 }
 
 const escapes: Readonly<Record<string, string>> = {

@@ -1,6 +1,7 @@
 // What programs tell of their work: maps with their failed calls and results, and jobs of batch systems.
 import type { JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import { clock, count, duration, number } from "../shell/formats.js";
+import { endWords, unfinishedCalls } from "../shell/map-end.js";
 import { LeftOut, Meter } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 
@@ -21,8 +22,7 @@ export function Maps({ of: maps, atMs }: { of: readonly MapStatus[]; atMs: numbe
 const words = { running: "running", done: "done", failed: "failed", cancelled: "cancelled" };
 
 function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
-  const { name, state, calls, done, failed, startedMs, endedMs, folder, container } = map;
-  const all = calls ?? done + failed;
+  const { name, state, startedMs, endedMs } = map;
   const took = duration((endedMs ?? atMs) - startedMs);
   return (
     <div class="map">
@@ -32,8 +32,50 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
           {words[state]} {endedMs === null ? `since ${clock(startedMs)}` : `in ${took}`}
         </span>
       </p>
+      <Counts of={map} hasEnded={state !== "running"} />
+      <Results of={map} />
+    </div>
+  );
+}
+
+/** What somebody who comes back to the page wants to know first. */
+export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
+  const endedMs = map.endedMs ?? atMs;
+  return (
+    <section class="panel map map-end">
+      <p>
+        <b>
+          {map.name}: {endWords(map)}
+        </b>{" "}
+        <span class="soft">
+          at {clock(endedMs)}, after {duration(endedMs - map.startedMs)}
+        </span>
+      </p>
+      <Counts of={map} hasEnded />
+      {/* Only the folder knows those, and it is read after the cluster has gone. */}
+      {unfinishedCalls(map) > 0 && map.folder !== null ? (
+        <p class="soft">
+          Calls that ended while it was stopping may not be counted. Their results are kept.
+        </p>
+      ) : null}
+      <Results of={map} />
+      {map.reportCommand ? (
+        <p>
+          For a report with plots: <code>{map.reportCommand}</code>
+        </p>
+      ) : null}
+    </section>
+  );
+}
+
+function Counts({ of: map, hasEnded }: { of: MapStatus; hasEnded: boolean }) {
+  const { name, calls, done, failed } = map;
+  const all = calls ?? done + failed;
+  const unfinished = hasEnded ? unfinishedCalls(map) : 0;
+  return (
+    <>
       <Meter
-        label={`${number(done)} of ${number(all)} calls done`}
+        label={`${number(done)} of ${count(all, "call")} done`}
         parts={[
           [done / all, "done"],
           [failed / all, "failed"],
@@ -50,20 +92,25 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
             </a>
           </>
         )}
+        {unfinished === 0 ? null : `, ${number(unfinished)} not finished`}
       </p>
-      {folder === null && container === null ? (
-        <p class="soft">Results are returned in memory.</p>
-      ) : (
-        <p>
-          Results: <code>{container ?? folder}</code>
-          {container === null || folder === null ? null : (
-            <span class="soft">
-              , each call in <code>{folder}</code>
-            </span>
-          )}
-        </p>
+    </>
+  );
+}
+
+function Results({ of: { folder, container } }: { of: MapStatus }) {
+  if (folder === null && container === null) {
+    return <p class="soft">Results are returned in memory.</p>;
+  }
+  return (
+    <p>
+      Results: <code>{container ?? folder}</code>
+      {container === null || folder === null ? null : (
+        <span class="soft">
+          , run folder: <code>{folder}</code>
+        </span>
       )}
-    </div>
+    </p>
   );
 }
 

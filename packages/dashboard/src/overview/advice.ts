@@ -25,9 +25,12 @@ export interface Known {
   readonly workers: readonly WorkerStatus[];
   readonly failures: Failures | undefined;
   readonly history: History | undefined;
+  /** The cluster has shut down, so advice on its workers comes too late. */
+  readonly isFinal?: boolean;
 }
 
 export function advise(known: Known): readonly Advice[] {
+  if (known.isFinal) return [...failures(known)];
   return [
     ...noWorkers(known),
     ...failures(known),

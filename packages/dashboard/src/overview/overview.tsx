@@ -1,10 +1,11 @@
 // The first view: what runs, where time goes, what failed, and what to do.
 import type { Status } from "@acme/protocol/dashboard";
 import { useAnswer, useInquirer, useRepeated } from "../shell/asking.js";
+import { endedMap } from "../shell/map-end.js";
 import { Answer, Panel } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { useTimeline } from "../stream/feed.js";
-import { Jobs, Maps } from "./activities.js";
+import { Jobs, MapEnd, Maps } from "./activities.js";
 import { advise } from "./advice.js";
 import { FunctionsTable } from "./functions.js";
 import { Headline } from "./headline.js";
@@ -14,31 +15,50 @@ import { Stream } from "./stream.js";
 import { Workers } from "./workers.js";
 
 export function Overview() {
-  return <Answer of={useAnswer("status.json")}>{(status) => <Seen status={status} />}</Answer>;
+  const asked = useAnswer("status.json");
+  const { isFinal = false } = asked;
+  return <Answer of={asked}>{(status) => <Seen {...{ status, isFinal }} />}</Answer>;
 }
 
-function Seen({ status }: { status: Status }) {
+interface SeenProps {
+  readonly status: Status;
+  /** The cluster has shut down: what only tells of its present is left out. */
+  readonly isFinal: boolean;
+}
+
+function Seen({ status, isFinal }: SeenProps) {
   const { isRecorded } = useInquirer().source;
   const { answer: bars } = useTimeline();
   const workers = useWorkers(status);
-  const { atMs, maps, jobs } = status;
+  const { atMs, maps } = status;
+  const jobs = isFinal ? [] : status.jobs;
+  const ended = endedMap(status, isFinal);
   return (
     <>
-      <Headline status={status} recorded={isRecorded ? (bars ?? null) : null} />
-      <Advices {...{ status, workers }} />
+      {ended && <MapEnd of={ended} atMs={atMs} />}
+      {ended && isFinal ? null : (
+        <Headline status={status} recorded={isRecorded || isFinal ? (bars ?? null) : null} />
+      )}
+      <Advices {...{ status, workers, isFinal }} />
       <Stream status={status} workers={workers} />
-      <Longest of={status.longest ?? []} />
+      <Longest of={isFinal ? [] : (status.longest ?? [])} />
       <div class="columns">
-        <Panel title="Functions" aside={<a href={linkTo("tasks")}>all</a>}>
+        <Panel
+          title="Functions"
+          class={isFinal ? "whole" : ""}
+          aside={<a href={linkTo("tasks")}>all</a>}
+        >
           <FunctionsTable status={status} bars={bars} isBrief />
         </Panel>
-        <Panel title="Workers" aside={<a href={linkTo("workers")}>all</a>}>
-          <Workers workers={workers} atMs={atMs} bars={bars} />
-        </Panel>
+        {isFinal ? null : (
+          <Panel title="Workers" aside={<a href={linkTo("workers")}>all</a>}>
+            <Workers workers={workers} atMs={atMs} bars={bars} />
+          </Panel>
+        )}
         <Panel title="Over time" class="whole">
           <OverTime status={status} />
         </Panel>
-        {maps.length === 0 ? null : (
+        {maps.every((map) => map === ended) ? null : (
           <Panel title="Maps">
             <Maps of={maps} atMs={atMs} />
           </Panel>
@@ -64,10 +84,10 @@ export function useWorkers({ workers, workerCount }: Status): Status["workers"] 
   return isCut ? (answer ?? workers) : workers;
 }
 
-function Advices({ status, workers }: { status: Status; workers: Status["workers"] }) {
+function Advices({ status, workers, isFinal }: SeenProps & { workers: Status["workers"] }) {
   const { answer: failures } = useAnswer("failures.json", {}, 5000);
   const { answer: history } = useAnswer("history.json", {}, 5000);
-  const all = advise({ status, workers, failures, history });
+  const all = advise({ status, workers, failures, history, isFinal });
   if (all.length === 0) return null;
   return (
     <ul class="panel advice">

@@ -12,6 +12,8 @@ export interface Asked<T> {
   readonly trouble?: string;
   /** Since when there is none, by the clock of this browser. */
   readonly troubleSinceMs?: number;
+  /** The scheduler has shut down in good order, so a lack of answers is no fault. */
+  readonly isFinal?: boolean;
 }
 
 type Listener = (asked: Asked<never>) => void;
@@ -79,8 +81,9 @@ function repeat<T>(
   let asked: Asked<T> = {};
   let timer: ReturnType<typeof setTimeout> | undefined;
   let isOver = false;
-  const turn = async () => {
+  const turn = async (): Promise<void> => {
     timer = undefined;
+    const isFinal = source.ended?.aborted === true;
     let nextMs = troublePauseMs;
     try {
       const answer = await ask(source);
@@ -91,21 +94,26 @@ function repeat<T>(
       asked = { ...before, trouble: (error as Error).message, troubleSinceMs };
     }
     if (isOver) return;
-    tell(asked);
+    // The scheduler has ended during the request, whose outcome is out of date.
+    if (!isFinal && source.ended?.aborted) return turn();
+    tell({ ...asked, isFinal });
     // What is recorded does not change.
-    if (source.isRecorded) return;
+    if (source.isRecorded || isFinal) return;
     timer = setTimeout(turn, nextMs * (document.hidden ? hiddenFactor : 1));
   };
-  const seen = () => {
-    if (document.hidden || timer === undefined) return;
+  const askNow = () => {
+    if (timer === undefined) return;
     clearTimeout(timer);
     void turn();
   };
+  const seen = () => document.hidden || askNow();
+  source.ended?.addEventListener("abort", askNow);
   document.addEventListener("visibilitychange", seen);
   void turn();
   return () => {
     isOver = true;
     clearTimeout(timer);
+    source.ended?.removeEventListener("abort", askNow);
     document.removeEventListener("visibilitychange", seen);
   };
 }

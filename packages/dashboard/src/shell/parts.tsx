@@ -31,9 +31,9 @@ export function Panel(props: {
 
 /** What was asked for, or why it is not there yet. */
 export function Answer<T>(props: { of: Asked<T>; children: (answer: T) => ComponentChildren }) {
-  const { answer, trouble } = props.of;
+  const { answer, trouble, isFinal } = props.of;
   if (answer !== undefined) return <>{props.children(answer)}</>;
-  if (trouble !== undefined) return <p class="failed">{trouble}</p>;
+  if (trouble !== undefined) return <p class={isFinal ? "soft" : "failed"}>{trouble}</p>;
   return <p class="soft">Loading…</p>;
 }
 

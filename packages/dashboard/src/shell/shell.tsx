@@ -5,6 +5,7 @@ import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type Asked, useAnswer, useFunctionColours, useInquirer } from "./asking.js";
 import { clock, count, duration, percent } from "./formats.js";
+import { endedMap, endWords } from "./map-end.js";
 import { linkTo, type Place, placeOf, type View } from "./views.js";
 
 /** The task stream tells of functions too, where a view shows it. */
@@ -21,7 +22,7 @@ export function Shell({ views }: { views: readonly View[] }) {
     help: () => setHelpOpen((isOpen) => !isOpen),
     close: () => (isHelpOpen ? setHelpOpen(false) : close()),
   });
-  useTitle(asked.answer);
+  useTitle(asked);
   const begun = asked.answer?.functions.filter(({ durationMs }) => durationMs !== null);
   useFunctionColours(
     begun?.map(({ name }) => name),
@@ -142,10 +143,12 @@ function useKeys({ views, help, close }: Keys): void {
 }
 
 /** What can be seen when the page is one of many tabs. */
-function useTitle(status: Status | undefined): void {
+function useTitle({ answer: status, isFinal = false }: Asked<Status>): void {
   const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : totalsOf(status);
   const ended = done + failed;
-  const title = open > 0 ? `${percent(ended, ended + open)} – acme` : "acme";
+  const map = status && endedMap(status, isFinal);
+  const progress = open > 0 && !isFinal ? `${percent(ended, ended + open)} – ` : "";
+  const title = `${map ? `${endWords(map)} – ` : progress}acme`;
   useEffect(() => {
     document.title = title;
   }, [title]);
@@ -153,7 +156,14 @@ function useTitle(status: Status | undefined): void {
 
 function Contact({ asked }: { asked: Asked<Status> }) {
   const { isRecorded } = useInquirer().source;
-  const { answer, trouble, troubleSinceMs } = asked;
+  const { answer, trouble, troubleSinceMs, isFinal } = asked;
+  if (isFinal) {
+    return (
+      <p class="contact soft" role="status">
+        The cluster shut down at {clock(answer?.atMs)}
+      </p>
+    );
+  }
   if (trouble !== undefined) {
     return (
       <p class="contact failed" role="status">

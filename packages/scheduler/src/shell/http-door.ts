@@ -8,7 +8,8 @@ export interface HttpServer {
   /** Address that it listens on, in digits. */
   readonly host: string;
   readonly port: number;
-  close(): Promise<void>;
+  /** @param isFinal - no scheduler will take the place of this one, which open pages are told */
+  close(isFinal?: boolean): Promise<void>;
 }
 
 /** The HTTP address cannot be listened on. */
@@ -28,7 +29,7 @@ export interface Answering {
   listen(where: Server): Promise<void>;
   /** One who had connected before. */
   welcome(socket: Socket): void;
-  close(): Promise<void>;
+  close(isFinal?: boolean): Promise<void>;
 }
 
 export interface DoorOptions {
@@ -76,9 +77,9 @@ function listenAt(place: HttpAddress, options: DoorOptions): Promise<HttpServer>
       },
     );
   });
-  const close = async () => {
+  const close = async (isFinal?: boolean) => {
     const made = await answering?.catch(() => undefined);
-    if (made !== undefined) await made.close();
+    if (made !== undefined) await made.close(isFinal);
     else await new Promise((resolve) => door.close(resolve));
   };
   return new Promise((resolve, reject) => {

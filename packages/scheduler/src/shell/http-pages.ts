@@ -1,5 +1,6 @@
 // What the scheduler shows over HTTP, by path: the dashboard, its numbers, and metrics.
 // Who may see it is http.ts's to say. Numbers are read through the core's view.
+import type { Ending, Status } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import { daskPages } from "./dask-pages.js";
 import {
@@ -15,7 +16,7 @@ import { dashboardFile, writtenTimeline } from "./report.js";
 import type { ShellContext } from "./shell-context.js";
 
 export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
-  const { state, counters } = shell;
+  const { state } = shell;
   const style = file("dashboard.css", "text/css");
   const script = file("dashboard.js", "text/javascript");
   return new Map<string, Page>([
@@ -25,10 +26,7 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
     // As they were called before.
     ["/status.css", style],
     ["/status.js", script],
-    [
-      "/status.json",
-      json(() => ({ ...view.status(state), atMs: nowMs(), loop: loopOf(counters) })),
-    ],
+    ["/status.json", json(() => statusOf(shell))],
     ["/workers.json", json(() => view.allWorkers(state))],
     [
       "/timeline.json",
@@ -54,10 +52,23 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
   ]);
 }
 
-const loopOf = ({ busyMs, longestStepMs }: ShellContext["counters"]) => ({
-  busyMs,
-  longestStepMs,
-});
+function statusOf({ state, counters: { busyMs, longestStepMs } }: ShellContext): Status {
+  return { ...view.status(state), atMs: nowMs(), loop: { busyMs, longestStepMs } };
+}
+
+/** What an open page goes on showing when the scheduler is gone. */
+export function endingOf(shell: ShellContext): Ending {
+  const { state } = shell;
+  const most = shellLimits.endTimelineParts;
+  const timeline = view.timelineOf(state, { most });
+  return {
+    status: statusOf(shell),
+    failures: view.failures(state, true),
+    history: view.historyOf(state, undefined),
+    events: [...view.notices(state)].reverse(),
+    timeline: timeline.parts.length < most ? writtenTimeline(timeline) : null,
+  };
+}
 
 function file(name: string, type: string): Page {
   const body = Buffer.from(dashboardFile(name));

@@ -59,28 +59,29 @@ it("answers /health, and metrics in Prometheus' form", async () => {
   });
 });
 
-it.each(["/", "/status", "/status.json", "/status.css", "/metrics", "/nowhere", "//health"])(
-  "shows %s to nobody without the token, and says what to do",
-  async (path) => {
-    await withScheduler("127.0.0.1:0", async (url) => {
-      const cookie = `acme-00000000=${token}`;
-      const attempts = [
-        {},
-        { authorization: "Bearer wrong" },
-        { authorization: token },
-        { cookie },
-      ];
-      for (const headers of attempts) {
-        const answer = await fetch(url + path, { headers });
-        const text = await answer.text();
-        expect([answer.status, answer.headers.get("www-authenticate")]).toEqual([401, "Bearer"]);
-        expect(text).toContain("npx @acme/acme status");
-        expect(text + JSON.stringify([...answer.headers])).not.toContain(token);
-      }
-      expect((await fetch(`${url}${path}?token=${token}x`)).status).toBe(401);
-    });
-  },
-);
+it.each([
+  "/",
+  "/status",
+  "/status.json",
+  "/end.json",
+  "/status.css",
+  "/metrics",
+  "/nowhere",
+  "//health",
+])("shows %s to nobody without the token, and says what to do", async (path) => {
+  await withScheduler("127.0.0.1:0", async (url) => {
+    const cookie = `acme-00000000=${token}`;
+    const attempts = [{}, { authorization: "Bearer wrong" }, { authorization: token }, { cookie }];
+    for (const headers of attempts) {
+      const answer = await fetch(url + path, { headers });
+      const text = await answer.text();
+      expect([answer.status, answer.headers.get("www-authenticate")]).toEqual([401, "Bearer"]);
+      expect(text).toContain("npx @acme/acme status");
+      expect(text + JSON.stringify([...answer.headers])).not.toContain(token);
+    }
+    expect((await fetch(`${url}${path}?token=${token}x`)).status).toBe(401);
+  });
+});
 
 it("takes the token once from the address, and a cookie from then on", async () => {
   await withScheduler("127.0.0.1:0", async (url) => {

@@ -9,6 +9,7 @@ import { type Page, QueryError } from "./detail-pages.js";
 import { HttpAccess } from "./http-access.js";
 import { boundConnections } from "./http-connections.js";
 import type { Answering } from "./http-door.js";
+import { EndRequests } from "./http-end.js";
 import { shellLimits } from "./limits.js";
 
 export interface HttpOptions {
@@ -17,13 +18,16 @@ export interface HttpOptions {
   /** Without it only `/health` answers. */
   token: string;
   pages: ReadonlyMap<string, Page>;
+  /** The answer to `/end.json`. */
+  ending: () => object;
 }
 
 /** An HTTP server that has yet to listen. */
-export function answerHttp({ host, token, pages }: HttpOptions): Answering {
+export function answerHttp({ host, token, pages, ending }: HttpOptions): Answering {
   const access = new HttpAccess(token, [hostname(), host]);
+  const endRequests = new EndRequests();
   const server = boundedServer((request, response) => {
-    respond(request, new Answer(response), { access, pages });
+    respond(request, new Answer(response), { access, pages, endRequests });
   });
   return {
     listen: (where) =>
@@ -32,7 +36,10 @@ export function answerHttp({ host, token, pages }: HttpOptions): Answering {
         server.listen(where, resolve);
       }),
     welcome: (socket) => void server.emit("connection", socket.resume()),
-    close: () => close(server),
+    async close(isFinal) {
+      if (isFinal) await endRequests.answer(ending);
+      await close(server);
+    },
   };
 }
 
@@ -58,9 +65,11 @@ function boundedServer(onRequest: (q: IncomingMessage, r: ServerResponse) => voi
 interface Site {
   access: HttpAccess;
   pages: ReadonlyMap<string, Page>;
+  endRequests: EndRequests;
 }
 
-function respond(request: IncomingMessage, answer: Answer, { access, pages }: Site): void {
+function respond(request: IncomingMessage, answer: Answer, site: Site): void {
+  const { access, pages, endRequests } = site;
   const { path, search } = targetOf(request.url ?? "/");
   if (!access.isHost(request.headers.host)) {
     answer.text(421, "Unknown host name: use its IP address or localhost.\n");
@@ -76,7 +85,8 @@ function respond(request: IncomingMessage, answer: Answer, { access, pages }: Si
     } else if (verdict.type === "entered" && isBrowser(request) && !pages.get(path)?.isFramed) {
       const location = `${pages.has(path) ? path : "/status"}${verdict.search}`;
       answer.text(303, "", { location, "set-cookie": verdict.cookie });
-    } else {
+    } else if (path === "/end.json") answer.postpone(endRequests);
+    else {
       const page = pages.get(path);
       if (page === undefined) {
         answer.text(404, `no such page: try ${[...pages.keys()].join(", ")}\n`);
@@ -158,6 +168,13 @@ class Answer {
 
   text(status: number, text: string, headers: Record<string, string> = {}): void {
     this.send(status, text, { "content-type": "text/plain; charset=utf-8", ...headers });
+  }
+
+  postpone(requests: EndRequests): void {
+    const headers = { "content-type": "application/json" };
+    if (requests.isFull) this.text(503, "too many pages wait for the end of the scheduler\n");
+    else if (this.#response.req.method === "HEAD") this.send(200, "", headers);
+    else requests.hold(this.#response.writeHead(200, { ...securityHeaders, ...headers }));
   }
 
   send(

@@ -61,6 +61,12 @@ export const shellLimits = Object.freeze({
    * page, and a hundred pages are open at once.
    */
   httpConnections: 640,
+  /** Requests that wait for the end of the scheduler: one per browser. */
+  endRequests: 64,
+  /** How long a scheduler that shuts down waits for those that do not read their answer. */
+  endAnswerMs: 500,
+  /** A task stream with so many parts is not in that answer. */
+  endTimelineParts: 4,
   /** Between two times that the core is told how busy it was. */
   measureMs: 500,
   /** An answer over HTTP that is longer is compressed for clients that accept gzip. */

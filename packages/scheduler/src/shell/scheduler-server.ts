@@ -325,11 +325,12 @@ class RunningScheduler implements SchedulerServer {
     this.#http = await listenForHttp({
       address,
       answering: async (host) => {
-        const [{ answerHttp }, { httpPages }] = await Promise.all([
+        const [{ answerHttp }, { endingOf, httpPages }] = await Promise.all([
           import("./http.js"),
           import("./http-pages.js"),
         ]);
-        return answerHttp({ host, token: this.httpToken, pages: httpPages(shell) });
+        const ending = () => endingOf(shell);
+        return answerHttp({ host, token: this.httpToken, pages: httpPages(shell), ending });
       },
       onWarning: (message) => this.#logger.warn(message),
     });
@@ -412,7 +413,7 @@ class RunningScheduler implements SchedulerServer {
     const { reason } = end;
     await Promise.all([...this.#connections].map((connection) => connection.close({ reason })));
     await this.#pool.close();
-    await this.#http?.close();
+    await this.#http?.close(whoWaits === "nobody");
     await this.#foreign?.close();
     this.#logger.info({ reason }, "scheduler ended");
     this.#end.resolve({ ...end, locksAreHeld });

@@ -3,11 +3,11 @@
 
 import { relative } from "node:path";
 import type { AcmeError } from "@acme/protocol";
-import type { ContainerFields, LinkReason, RunPaths } from "@acme/runs";
-import { firstOf, nameText } from "@acme/runs";
-import { commandText } from "@acme/runtime";
+import type { LinkReason, RunPaths } from "@acme/runs";
+import { nameText } from "@acme/runs";
+import { commandText, typedFolder } from "@acme/runtime";
 import type { Reader } from "@acme/runtime/text";
-import { shellQuote, spellingFor } from "@acme/runtime/text";
+import { counted, shellQuote, spellingFor } from "@acme/runtime/text";
 import { mapLimits } from "../../limits.js";
 
 /**
@@ -45,6 +45,18 @@ export function howToFollow(folder: string, reader?: Reader, name?: string): str
   ];
 }
 
+/**
+ * The command line that makes the report of a run.
+ *
+ * @param name - as for {@link howToGoOn}
+ * @param options - `anywhere`: it is read in another place than this process's terminal
+ */
+export function reportCommand(folder: string, name?: string, { anywhere = false } = {}): string {
+  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const run = anywhere ? shellQuote(folder) : asTyped(folder);
+  return `${commandText("acme", { anywhere })} results ${run}${which} --report`;
+}
+
 const linkReasons: Readonly<Record<LinkReason, string>> = {
   asked: "as you asked",
   "disk-full": "since the disk or your quota has no room for a second copy",
@@ -58,49 +70,42 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
     `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
-    `copy the results in with ${commandText("acme")} results ${paths.folder} --consolidate${lacksView ? view : ""}`
+    `copy the results in with ${commandText("acme")} results ${asTyped(paths.folder)} --consolidate${lacksView ? view : ""}`
   );
 }
 
-/** What has become of results that are objects. @param name - as for {@link howToGoOn} */
-export function fieldsText(folder: string, { stored }: ContainerFields, name?: string): string {
-  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const names = firstOf(stored, ", ", mapLimits.fallbacksTold);
-  const command = `${commandText("acme")} results ${asTyped(folder)}${which} --table`;
-  return `its "results" group has ${names}; as a table: ${command}`;
+/** How to look at the stored results of a run. @param name - as for {@link howToGoOn} */
+export function howToSee(folder: string, reader?: Reader, name?: string): string {
+  if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
+  const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+  return `to see the results: .report() or .table() of the map, or of open_run(${JSON.stringify(folder)}${which})`;
 }
 
 /** That a function came out of the records of its run, whatever has become of its file since. */
 export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Reader): string {
   const name = fn.name || "the function";
-  if (reader === "python") return `${name} is used as it was stored with the run`;
+  const stored = `running the version of ${name} that is stored with the run`;
+  if (reader === "python") return stored;
   const change =
     reader === "shell"
       ? `--update, or to keep all results --function FILE#${name} --accept-new-code`
       : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
-  return `${name} is used as it was stored with the run; if you have changed it since: ${change}`;
+  return `${stored}; for an edited one: ${change}`;
 }
 
 /** That results are used again although it is not certain that they belong to these inputs. */
 export function uncomparedText(results: number, reader?: Reader): string {
   const place = spellingFor(reader)("outputDir");
   return (
-    `${results} results of an earlier run are used again; inputs that are read only once are compared ` +
+    `using ${counted(results, "result")} of an earlier run again; inputs that are read only once are compared ` +
     `as far as they were recorded, and their files not at all: if those have changed, give another ${place}`
   );
 }
 
-let typedIn = "";
-try {
-  // Before `acme resume` changes to the directory where its run was started.
-  typedIn = process.cwd();
-} catch {
-  // The working directory has been deleted, which is no reason for an import to fail.
-}
-
 /** From the folder where it is typed, as long as that is shorter to read. */
 function asTyped(folder: string): string {
-  const near = relative(typedIn, folder) || ".";
+  const from = typedFolder();
+  const near = from === undefined ? folder : relative(from, folder) || ".";
   return shellQuote(near.startsWith("..") ? folder : near);
 }
 
@@ -118,5 +123,24 @@ export function adviseReader<T>(error: T, reader: Reader): T {
 }
 
 /** @param count - of all calls; Infinity if that is not known */
-export const existingText = (results: number, count: number): string =>
-  `${results}${Number.isFinite(count) ? ` of ${count}` : ""} results already exist from an earlier run`;
+export function existingText(results: number, count: number): string {
+  const some = Number.isFinite(count)
+    ? `${results} of ${counted(count, "result")}`
+    : counted(results, "result");
+  return `${some} already ${results === 1 ? "exists" : "exist"} from an earlier run`;
+}
+
+export const allExistText = (results: number): string =>
+  results === 1 ? "the result already exists" : `all ${results} results already exist`;
+
+/**
+ * Which arguments vary, from the description that is stored with the inputs. Fields of an argument that has no name
+ * go by their own names. Empty if there is only one argument and it has none.
+ */
+export function inputsText(description: string): string {
+  if (/^argument 1:[^·]*$/.test(description)) return "";
+  const notes = description.split(" · ").map((note) => {
+    return note.replace(/^argument \d+\.(?:\{(.*)\}(?=: same for all calls$))?/, "$1");
+  });
+  return notes.join(" · ");
+}

@@ -9,6 +9,7 @@ import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { RunCalls } from "../dispatch/run-calls.js";
 import type { MapFailure } from "../errors/map-errors.js";
+import { reportCommand } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import type { RunningReport } from "../report/run-report.js";
 
@@ -21,6 +22,7 @@ interface ToldRun {
   readonly folder:
     | {
         readonly paths: RunPaths;
+        readonly nameInFolder: string | undefined;
         readonly container: { readonly path: string | undefined; readonly isPacked: boolean };
       }
     | undefined;
@@ -30,7 +32,8 @@ export class MapReporter {
   readonly #id = randomUUID();
   readonly #session: Pick<Session, "call">;
   readonly #run: ToldRun;
-  readonly #startedMs = Date.now();
+  readonly #startedMs: number;
+  readonly #reportCommand: string | null;
   readonly #timer: NodeJS.Timeout;
   /** Failures that the scheduler has not confirmed; each is told once. */
   readonly #untold: FailedCall[] = [];
@@ -41,6 +44,10 @@ export class MapReporter {
     this.#session = session;
     this.#run = run;
     const { report, folder } = run;
+    this.#startedMs = Date.now() - report.elapsedMs;
+    this.#reportCommand = folder
+      ? reportCommand(folder.paths.folder, folder.nameInFolder, { anywhere: true })
+      : null;
     report.onFailure = (failure) => {
       if (report.failed > mapLimits.failuresWritten) return;
       this.#untold.push(
@@ -69,7 +76,8 @@ export class MapReporter {
       const longest = await this.#longestCalls();
       do {
         const failures = this.#untold.slice(0, mapLimits.failuresInNews);
-        const msg = { ...mapStatus(this.#id, this.#startedMs, this.#run), failures, longest };
+        const status = mapStatus(this.#id, this.#startedMs, this.#run);
+        const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
         await this.#ask({ op: "log_event", topic: "acme-map", msg });
         this.#untold.splice(0, failures.length);
       } while (this.#untold.length >= (this.#isOver ? 1 : mapLimits.failuresInNews));

@@ -134,6 +134,7 @@ function mapIn(said: Said): Omit<MapStatus, "failures"> | null {
     endedMs: numberIn(said, "endedMs"),
     folder: textIn(said, "folder"),
     container: textIn(said, "container"),
+    reportCommand: textIn(said, "reportCommand", coreLimits.failureTraceback),
     kinds: listIn(said, "kinds", coreLimits.activityFailures).flatMap(kindIn),
   };
 }

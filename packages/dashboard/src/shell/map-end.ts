@@ -1,0 +1,24 @@
+// Which map the page presents as ended, and in which words. Pure.
+import { type MapStatus, type Status, totalsOf } from "@acme/protocol/dashboard";
+
+/**
+ * The latest map, once the cluster has nothing else to do.
+ *
+ * @param isFinal - the cluster has shut down, which also ends a map that has not told of its end
+ */
+export function endedMap(status: Status, isFinal: boolean): MapStatus | undefined {
+  const [latest] = status.maps;
+  const isIdle = latest?.state !== "running" && totalsOf(status).open === 0;
+  return isFinal || isIdle ? latest : undefined;
+}
+
+/** Calls that neither have a result nor failed; 0 if their number is not known. */
+export const unfinishedCalls = ({ calls, done, failed }: MapStatus): number =>
+  Math.max(0, (calls ?? 0) - done - failed);
+
+export function endWords(map: MapStatus): string {
+  if (map.state === "done") return "finished";
+  const isThrough = map.state === "failed" && map.failed > 0 && unfinishedCalls(map) === 0;
+  if (isThrough) return "finished with failures";
+  return map.state === "failed" ? "stopped by an error" : "interrupted";
+}
