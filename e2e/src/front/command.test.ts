@@ -43,7 +43,7 @@ it("gives the token to no stranger on the port of a scheduler that is gone", asy
   stranger.close();
   expect([status.exitCode, asked]).toEqual([1, 0]);
   expect(status.stderr).toMatch(
-    /The scheduler of cluster gone does not answer .* npx acme-scheduler --name gone/,
+    /The scheduler of cluster gone does not answer .*acme-scheduler\S* --name gone/,
   );
   const env = await cluster.acme("env", "gone");
   expect([env.exitCode, env.stdout]).toEqual([0, expect.stringMatching(/^export DASK_SCHEDULER/)]);

@@ -49,7 +49,7 @@ it("brings a cluster behind a login node here, and takes it away again", async (
   expect(stdout).toBe("42");
   const status = await acme("status", "near");
   expect(status.stdout).toContain(`/status?token=${there.token}`);
-  expect(status.stderr).toContain("1 workers with 1 threads");
+  expect(status.stderr).toContain("1 worker with 1 thread,");
   expect(processesWith(there.token)).toEqual([]);
   expect((await acme("connect", "login", "far", "--as", "near")).stderr).toContain("--as OTHER");
   tunnel.kill("SIGINT");

@@ -23,8 +23,8 @@ it("refuses without a token, and tells the token to nobody", async () => {
   expect(processesWith(token)).toEqual([]);
   cluster.scheduler.kill("SIGTERM");
   const { all } = await cluster.scheduler;
-  expect(all).toContain(
-    `Status page at: http://127.0.0.1:${httpPort}/status (npx @acme/acme status`,
+  expect(all).toMatch(
+    new RegExp(`Status page at: http://127.0.0.1:${httpPort}/status \\(.*acme.js status`),
   );
   expect(all).toMatch(new RegExp(`ssh -L ${httpPort}:127\\.0\\.0\\.1:${httpPort} \\S+@\\S+`));
   expect(all).not.toContain(token);

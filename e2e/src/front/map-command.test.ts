@@ -60,9 +60,11 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   const map = await acme("map", "./analysis.ts#picky", "-i", "0:4", "-w", "2", "-o", "out");
   expect([map.exitCode, map.stdout]).toEqual([1, join(cwd, "out", "picky.h5")]);
   expect(map.stderr).toContain("RangeError: no twos");
+  expect(map.stderr).toMatch(/to see the results: .*acme\.js results out --report/);
+  expect((await acme("status", "out")).stderr).toMatch(/out is a run folder, .* results out$/);
   const results = await acme("results", "out", "--paths");
-  expect(results.stderr).toContain(
-    "  call 2 (x: 2): RangeError: no twos\nto resume: npx @acme/acme resume ",
+  expect(results.stderr).toMatch(
+    / {2}call 2 \(x: 2\): RangeError: no twos\nto resume: .*acme\.js resume /,
   );
   expect(results.stdout.split("\n")).toHaveLength(3);
   writeFileSync(join(cwd, "analysis.ts"), analysis.replace("x === 2", "x === 1000"));
@@ -75,6 +77,7 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   const resumed = await acme("resume", "out", "-w", "1", ...fixed);
   expect(resumed.exitCode, resumed.stderr).toBe(0);
   expect(resumed.stdout.split("\n")).toHaveLength(4);
+  expect(resumed.stderr).toMatch(/results are in .*\n.*to see the results: /);
 });
 
 test("of two functions in a folder advice names the one, in words of the command", async () => {
@@ -82,13 +85,14 @@ test("of two functions in a folder advice names the one, in words of the command
   const where = ["-w", "1", "-o", "two"];
   await acme("map", "./analysis.ts#power", "-i", "0:2", "--share", "by=3", ...where);
   const map = await acme("map", "./analysis.ts#picky", "-i", "0:4", ...where);
-  expect(map.stderr).toContain("to resume: npx @acme/acme resume two --name picky");
+  expect(map.stderr).toMatch(/to resume: .*acme\.js resume two --name picky/);
   expect((await acme("results", "two")).stderr).toContain(" or --name power");
   const results = await acme("results", "two", "--name", "picky");
-  expect(results.stderr).toMatch(/to resume: npx @acme\/acme resume .*two --name picky/);
+  expect(results.stderr).toMatch(/to resume: .*acme\.js resume .*two --name picky/);
   writeFileSync(join(cwd, "analysis.ts"), analysis.replace("x === 2", "x === 1000"));
   const changed = ["--name", "picky", "--function", "analysis.ts#picky"];
   const { stderr } = await acme("resume", "two", ...changed, "-w", "1");
+  expect(stderr).toContain(`${join(cwd, "two")} holds 3 results of another version`);
   expect(stderr).toContain("Give --accept-new-code to keep them");
 });
 

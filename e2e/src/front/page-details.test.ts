@@ -141,7 +141,7 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   await show(page, "events");
   await page.getByPlaceholder("Search this log").fill("WORKER");
   expect(await page.locator(".log > li").allInnerTexts()).toEqual([
-    expect.stringMatching(/^\d\d:\d\d:\d\d\s+worker \S+ \(.*\) with 1 threads$/),
+    expect.stringMatching(/^\d\d:\d\d:\d\d\s+worker \S+ \(.*\) with 1 thread$/),
   ]);
   expect(await textOf(page)).not.toMatch(noNumber);
   expect(browser.complaints).toEqual([]);

@@ -161,9 +161,9 @@ test("15: the log says where results are, whatever they are", async () => {
   const options = { ...quiet(), logfile, outputDir, output: "serialized" } as const;
   await new ParallelMap((x: number) => x, [1]).compute(options);
   const log = readFileSync(logfile, "utf8");
-  expect(log).toContain("INFO     1 calls of anonymous on the given client");
-  expect(log).toContain("ANNOUNCE 1 of 1 calls of anonymous are done");
-  expect(log).toMatch(new RegExp(`results are in ${outputDir}\n$`));
+  expect(log).toContain("INFO     1 call of anonymous on the given client");
+  expect(log).toContain("ANNOUNCE 1 of 1 call of anonymous is done");
+  expect(log).toMatch(new RegExp(`results are in ${outputDir}\n.*to see the results: .*\n$`));
 });
 
 test("16: the last that is told of a fast map is that all of it is done", async () => {

@@ -278,7 +278,7 @@ test.each([
   const options = { client: site.client, output: "memory", verbose } as const;
   const text = await printed(() => new ParallelMap(chatty, [7]).compute(options));
   expect({
-    names: text.includes("acme: 1 calls of chatty on the given client"),
+    names: text.includes("acme: 1 call of chatty on the given client"),
     bar: text.includes("1/1 ["),
     calls: text.includes("[chatty 0] working on 7\n"),
   }).toEqual(shown);

@@ -169,7 +169,7 @@ test("a program is told the number of its call", async () => {
 
 test("too few inputs are refused before anything runs", () => {
   expect(() => new ParallelMap(command("cp", ["{0}", "{1}"]), ["a"])).toThrow(
-    "cp has placeholders for 2 inputs, but 1 were given",
+    "cp has placeholders for 2 inputs, but 1 was given",
   );
 });
 

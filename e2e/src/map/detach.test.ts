@@ -44,7 +44,7 @@ it("goes on after a logout and a crash, and refuses a second run meanwhile", asy
     secondsLeft: expect.any(Number),
     dashboard: { link: expect.stringContaining("token=") },
   });
-  expect((await acme.run("resume", "out")).stderr).toMatch(/acme cancel/);
+  expect((await acme.run("resume", "out")).stderr).toMatch(/acme\S* cancel/);
   process.kill(coordinator(), "SIGKILL");
   await expect.poll(() => acme.lines("began").length, soon).toBe(5);
   release();

@@ -95,7 +95,7 @@ test("calls that end while they are cancelled are counted, and the container has
   running.kill("SIGINT");
   const [{ all }] = await Promise.all([running, ready]);
   const results = readdirSync(join(outputDir, "map_payload"));
-  expect(all).toContain(`${results.length} of 20 calls of map are done`);
+  expect(all).toMatch(new RegExp(`acme: ${results.length} of 20 calls of map (is|are) done`));
   expect(completedIn(join(outputDir, "map.h5"))).toEqual(
     Array.from({ length: 20 }, (_, i) => results.includes(`map_${i}.h5`)),
   );

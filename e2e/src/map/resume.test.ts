@@ -23,7 +23,7 @@ test("a resumed run computes what failed, from the folder alone", async () => {
   const rules = { outputDir, resultShape: [null, 2], advice: "shell" } as const;
   const failure = await pmap.compute({ ...here(), ...rules }).catch((error: unknown) => error);
   expect(failure).toMatchObject({ code: "MAP_FAILED", failedIndexes: [1, 5, 9] });
-  expect(String(failure)).toContain(`to resume: npx @acme/acme resume ${outputDir}`);
+  expect(String(failure)).toContain(`acme.js resume ${outputDir}\nto see the results: `);
   const told = JSON.parse(readFileSync(join(outputDir, ".acme/errors/picky_5.json"), "utf8"));
   expect(told).toMatchObject({ index: 5, name: "RangeError", message: "no 5 yet" });
   writeFileSync(flag, "");
@@ -31,7 +31,7 @@ test("a resumed run computes what failed, from the folder alone", async () => {
   const logfile = join(folder, "resumed.log");
   const paths = await ParallelMap.resume(outputDir, { ...here(), logfile });
   expect(paths).toHaveLength(12);
-  expect(readFileSync(logfile, "utf8")).toContain("picky is used as it was stored with the run");
+  expect(readFileSync(logfile, "utf8")).toContain("the version of picky that is stored");
   const again = readFileSync(`${flag}.calls`, "utf8").trim().split("\n").map(Number);
   expect(again.sort((a, b) => a - b)).toEqual([1, 5, 9]);
   const open = await ParallelMap.open(outputDir);
@@ -56,7 +56,7 @@ test("inputs from a generator are compared as they are read", async () => {
   const [first = "", second = ""] = logs.map((path) => readFileSync(path, "utf8"));
   expect(first).not.toContain("WARNING");
   expect(
-    second.match(/WARNING +3 results of an earlier run are used again; .* another outputDir/g),
+    second.match(/WARNING +using 3 results of an earlier run again; .* another outputDir/g),
   ).toHaveLength(1);
 });
 

@@ -82,13 +82,16 @@ test("a run that is gone on with says what is there, and its bar begins there", 
   expect(there).toBeGreaterThan(0);
   expect(there).toBeLessThan(6);
   const { text, screen } = await mapIn(folder, 'outputDir: "out"');
-  expect(text).toContain(`acme: ${there} of 6 results already exist from an earlier run`);
+  expect(text).toMatch(
+    new RegExp(`acme: ${there} of 6 results already exists? from an earlier run`),
+  );
   expect(text).not.toContain("0/6");
   expect(screen.find((line) => line.includes("|#"))).toMatch(/^ 100%\|#+\| 6\/6 \[/);
   const again = await mapIn(folder, 'outputDir: "out"');
   expect(again.screen.filter((line) => line.startsWith("acme:"))).toEqual([
     "acme: all 6 results already exist",
     `acme: results are in ${join(folder, "out", "f.h5")}`,
+    expect.stringMatching(/^acme: to see the results: .* results out --report /),
   ]);
 });
 

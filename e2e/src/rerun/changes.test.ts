@@ -45,7 +45,9 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
   const { stdout, stderr } = await project.run(
     ...mapOf("c.dat,b.dat,a.dat", "--update", "--paths"),
   );
-  expect(stderr).toMatch(/1 kept, 1 new, 1 outdated \(b\.dat changed\)\n.*watched: arguments/);
+  expect(stderr).toMatch(
+    /1 kept, 1 new, 1 outdated \(b\.dat changed\)\n.*checked for changes: arguments/,
+  );
   expect(stdout.split("\n")).toEqual(
     [2, 1, 0].map((id) => project.path(`out/sh_payload/sh_${id}.h5`)),
   );
@@ -131,7 +133,9 @@ test("a large file is compared by its content, on a worker", async () => {
   const words = ["map", "--command", "head -c 1 {0}", "--input", "big.dat", "-o", "out"];
   await project.succeeds(...words);
   utimesSync(project.path("big.dat"), 1, 1);
-  expect(await project.succeeds(...words)).toMatch(/comparing the content .*all 1 results/s);
+  expect(await project.succeeds(...words)).toMatch(
+    /comparing the content .*the result already exists/s,
+  );
   project.write({ "big.dat": "y" });
   truncateSync(project.path("big.dat"), 65 * 2 ** 20);
   expect(await project.fails(...words)).toContain("big.dat changed: call 0");
@@ -183,7 +187,7 @@ test("a function's run follows its project when that is copied or renamed", asyn
   project.cwd = join(project.root, "copy");
   cpSync(original, project.cwd, { recursive: true });
   project.write({ "b.dat": "5", "../study/b.dat": "9" });
-  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results already exist");
+  expect(await project.succeeds("resume", "out")).toContain("1 of 2 results already exists");
   expect(await resultsOf(project, "read")).toEqual([2, 10]);
   project.cwd = project.root;
   renameSync(original, project.path("renamed"));
@@ -193,7 +197,7 @@ test("a function's run follows its project when that is copied or renamed", asyn
   project.write({ "settings.json": '{"factor": 3}' });
   expect(await project.fails("resume", "out")).toContain("settings.json changed");
   project.write({ "load.mjs": load.replace("factor *", "-factor *") });
-  await project.succeeds("resume", "out", "--update");
+  expect(await project.succeeds("resume", "out", "--update")).not.toContain("stored with the run");
   expect(await resultsOf(project, "read")).toEqual([-3, -27]);
   const again = ["map", "./load.mjs#read", "-i", `a.dat,${project.path("b.dat")}`, "-o", "out"];
   expect(await project.succeeds(...again)).toContain("all 2 results already exist");

@@ -49,7 +49,7 @@ test("no room for the container of a packed run", async (context) => {
   writeFileSync(join(cwd, "f.mjs"), source);
   const out = join(disk.path, "out");
   const map = await acme.run("map", "f.mjs#f", "-i", `0:${calls}`, "-o", out, "--local", "--pack");
-  expect(map.stderr).toMatch(/is full.*acme resume \S+$/);
+  expect(map.stderr).toMatch(/is full.*acme\S* resume \S+$/);
   expect(map.stderr).not.toContain("results are in");
   expect((await acme.run("results", out)).stderr).toContain("the container is missing");
   const tidied = await acme.run("results", out, "--tidy");

@@ -124,7 +124,7 @@ describe("dates", () => {
   });
 
   it.each([
-    ["expired", -3 * hourMs, hourMs, /expired at .*npx acme-scheduler --name/],
+    ["expired", -3 * hourMs, hourMs, /expired at .*acme-scheduler\S* --name/],
     ["early", 3 * hourMs, hourMs, /are valid from .*Correct its clock/],
   ])("certificates that are %s are refused, and made anew by the scheduler", async (...given) => {
     const [name, aheadMs, forMs, said] = given;

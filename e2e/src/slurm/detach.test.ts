@@ -64,7 +64,7 @@ async function expectFinished(calls: number): Promise<void> {
   const { exitCode, stderr } = await acme.run("results", "out", "--wait");
   expect(exitCode, stderr + acme.lines("out/.acme/coordinator.log").join("\n")).toBe(0);
   expect(await values()).toEqual(squares(calls));
-  expect(acme.lines("then")[0]).toMatch(`done, ${calls} of ${calls} calls done`);
+  expect(acme.lines("then")[0]).toMatch(new RegExp(`done, ${calls} of ${calls} calls? done`));
   await expect.poll(() => queued(farm), long).toEqual([]);
 }
 
@@ -232,7 +232,7 @@ it("ends as cancelled, with its command, when its folder is renamed", async () =
   expect([waited.exitCode, waited.stderr]).toEqual([130, expect.stringMatching(/was moved/)]);
   await expect.poll(() => acme.lines("then")[0], long).toMatch(/moved: cancelled, 2 of 3/);
   await expect.poll(() => queued(farm), long).toEqual([]);
-  expect(acme.lines("then").filter((line) => /calls done/.test(line))).toHaveLength(1);
+  expect(acme.lines("then").filter((line) => /calls? done/.test(line))).toHaveLength(1);
   expect(existsSync(join(acme.cwd, "out"))).toBe(false);
 });
 
@@ -330,7 +330,7 @@ it("has a background process with --coordinator here, and when no call is left",
   await expectFinished(4);
   expect(coordinator().job).toBeUndefined();
   const again = await acme.run(...map(4, 0));
-  expect(again.stderr).toMatch(/submitted 0 calls of sh; the coordinator runs as a background/);
+  expect(again.stderr).toMatch(/submitted 0 calls of sh; a background process on /);
   await expectFinished(4);
 });
 

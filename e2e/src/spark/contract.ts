@@ -154,7 +154,7 @@ export async function tellsOfMissingNode({ options }: SparkPlace): Promise<void>
   const cluster = await SparkCluster.start({ ...options, nodePath, nWorkers: 1 });
   const waiting = cluster.waitForWorkers(1, { timeoutMs: sparkMs });
   await expect(waiting).rejects.toThrow(
-    /on \S+ there is no node at \/opt\/no-such-place\/node.*nodePath.*acme spark pack.*archive/,
+    /on \S+ there is no node at \/opt\/no-such-place\/node.*nodePath.*acme\S* spark pack.*archive/,
   );
   await cluster.close();
 }

@@ -3,6 +3,7 @@
 
 import { defaultClusterName, listClusters } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 import { NoSchedulerError } from "./errors.js";
 import { answers, elsewhere, openRunningCluster, type RunningCluster } from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
@@ -55,7 +56,7 @@ export async function unnamedCluster(command: string): Promise<string> {
   throw new NoSchedulerError(
     defaultClusterName,
     `The cluster ${defaultClusterName} is not running. Name one that is (${running.join(", ")}), ` +
-      `as in acme ${command} ${first}`,
+      `as in ${commandText("acme")} ${command} ${first}`,
   );
 }
 

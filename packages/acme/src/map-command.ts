@@ -22,6 +22,7 @@ import {
   type WithPerCall,
   workingFolderOf,
 } from "@acme/client";
+import { commandText } from "@acme/runtime";
 import { definedOnly } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
@@ -149,7 +150,7 @@ async function functionOf(
   if (target === undefined && line === undefined) {
     throw new MapUsageError(
       "give a function, as ./analysis.ts#compute or analysis.py#compute, or a program with " +
-        "--command; see acme map --help",
+        `--command; see ${commandText("acme")} map --help`,
     );
   }
   if (target !== undefined) {
@@ -237,7 +238,9 @@ async function compute(
     throw new MapUsageError("--then, --coordinator and --coordinator-option need --detach");
   }
   if (flags.json && !flags.dryRun) {
-    throw new MapUsageError("--json needs --dry-run; for a run itself, use acme results --json");
+    throw new MapUsageError(
+      `--json needs --dry-run; for a run itself, use ${commandText("acme")} results FOLDER --json`,
+    );
   }
   const client = await connected(flags);
   let failed = 0;

@@ -82,9 +82,9 @@ it("tells a status in words", () => {
     functions: [{ name: "f", made: 10, open: 3, failed: 2, states: { erred: 2, processing: 2 } }],
   };
   expect(statusText(numbers)).toBe(
-    "2 workers with 4 threads, 4 busy, 3 MiB of 1,024 MiB of memory used, 1 clients\n" +
+    "2 workers with 4 threads, 4 busy, 3 MiB of 1,024 MiB of memory used, 1 client\n" +
       "f: 5 of 10 done, 2 running, 2 failed\n",
   );
   const idle = { ...numbers, functions: [], memory: { usedBytes: 0, limitBytes: null } };
-  expect(statusText(idle)).toMatch(/, 0 MiB of memory used, 1 clients\nno tasks\n$/);
+  expect(statusText(idle)).toMatch(/, 0 MiB of memory used, 1 client\nno tasks\n$/);
 });

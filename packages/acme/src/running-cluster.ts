@@ -1,15 +1,20 @@
 // A cluster of this user with its scheduler: where it is, and whether it answers.
 // Says nothing to people; lists, links and tunnels are made elsewhere.
 
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
+import { join } from "node:path";
 import { connect, isLoopback, parseAddress } from "@acme/comm";
 import {
   type ClusterDirectory,
   type Contact,
   findClusterByAddress,
+  listClusters,
   openClusterDirectory,
 } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
+import { shellQuote } from "@acme/runtime/text";
 import { NoSchedulerError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 
@@ -23,6 +28,7 @@ export interface RunningCluster {
  * @throws NoSchedulerError, and what is wrong with the directory
  */
 export function openRunningCluster(nameOrAddress: string): RunningCluster {
+  refuseRunFolder(nameOrAddress);
   const directory = openClusterDirectory(nameOf(nameOrAddress));
   const { name } = directory;
   const contact = directory.contact();
@@ -30,11 +36,22 @@ export function openRunningCluster(nameOrAddress: string): RunningCluster {
   return { directory, contact };
 }
 
+/** A cluster of the same name has precedence. */
+function refuseRunFolder(given: string): void {
+  if (!existsSync(join(given, ".acme", "run.json")) || listClusters().includes(given)) return;
+  throw new UsageError(
+    `${given} is a run folder, but this command takes a cluster. For the state of the run: ` +
+      `${commandText("acme")} results ${shellQuote(given)}`,
+  );
+}
+
 function nameOf(nameOrAddress: string): string {
   if (!/^(\w+:\/\/)?[^/]+:\d+$/.test(nameOrAddress)) return nameOrAddress;
   const found = findClusterByAddress(nameOrAddress);
   if (found !== undefined) return found.folder;
-  throw new UsageError(`No cluster of yours is at ${nameOrAddress}; acme list shows all of them`);
+  throw new UsageError(
+    `No cluster of yours is at ${nameOrAddress}; ${commandText("acme")} list shows all of them`,
+  );
 }
 
 export const isEncrypted = (address: string): boolean => /^(tls|wss):/.test(address);

@@ -1,6 +1,8 @@
 // The status of one cluster in a few lines.
 // Must not know where the numbers come from.
+
 import type { FunctionStatus, Status } from "@acme/protocol/dashboard";
+import { counted } from "@acme/runtime/text";
 import { commandLimits } from "./limits.js";
 import { visible } from "./terminal-text.js";
 
@@ -19,13 +21,13 @@ export function statusText(numbers: StatusNumbers): string {
   const limit = memory.limitBytes ? ` of ${mebibytes(memory.limitBytes)}` : "";
   const running = Math.min(tasks.processing ?? 0, threads);
   const lines = [
-    `${numbers.workerCount} workers with ${threads} threads, ${running} busy, ` +
-      `${mebibytes(memory.usedBytes)}${limit} of memory used, ${numbers.clients} clients`,
+    `${counted(numbers.workerCount, "worker")} with ${counted(threads, "thread")}, ${running} busy, ` +
+      `${mebibytes(memory.usedBytes)}${limit} of memory used, ${counted(numbers.clients, "client")}`,
     ...functions.slice(0, commandLimits.functionsShown).map(functionText),
   ];
   const more = functions.length - commandLimits.functionsShown;
   if (functions.length === 0) lines.push("no tasks");
-  if (more > 0) lines.push(`and ${more} more functions`);
+  if (more > 0) lines.push(`and ${counted(more, "more function")}`);
   return lines.map((line) => `${line}\n`).join("");
 }
 

@@ -1,7 +1,9 @@
 // A cluster behind a login node, made to look like one of this machine: one ssh connection, a
 // forwarded port for the scheduler and one for HTTP, and a copy of the directory.
+
 import { isLoopback, parseAddress } from "@acme/comm";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
+import { commandText } from "@acme/runtime";
 import { TunnelError } from "./errors.js";
 import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
 import type { RemoteCluster } from "./remote-cluster.js";
@@ -55,7 +57,7 @@ async function forwardAll(
     const user = target.includes("@") ? `${target.split("@", 1)[0]}@` : "";
     throw new TunnelError(
       `The scheduler of ${name} is only reachable on ${contact.host}, not from ${host}: start ` +
-        `it with --host, or acme connect ${user}${contact.host} ${name}`,
+        `it with --host, or ${commandText("acme")} connect ${user}${contact.host} ${name}`,
     );
   }
   const here = await session.forward(schedulerHost, port);

@@ -141,7 +141,7 @@ describe("calls", () => {
       /different lengths \(1, 2\): .*; new ParallelMap\(f, grid\(\.\.\.lists\)\) /,
     );
     expect(() => client.map(double, [1] as unknown as [number[]])).toThrow(/one list per argument/);
-    expect(() => client.map(double, [[1]], { key: ["a", "b"] })).toThrow(/2 keys for 1 calls/);
+    expect(() => client.map(double, [[1]], { key: ["a", "b"] })).toThrow(/2 keys for 1 call/);
     expect(client.map(double, [[]])).toEqual([]);
   });
 

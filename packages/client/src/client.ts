@@ -127,7 +127,7 @@ export class Client {
 
   /**
    * URL of the dashboard, including its access token. Null if there is no dashboard, or if the cluster belongs to
-   * another user and was reached by address. `npx @acme/acme status` shows how to open it over SSH.
+   * another user and was reached by address. `acme status` shows how to open it over SSH.
    */
   get dashboardLink(): string | null {
     return this.#session.dashboard?.link ?? null;

@@ -10,6 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
 import type { LogRecord } from "@acme/runtime";
+import { counted } from "@acme/runtime/text";
 import type { HostedScheduler } from "@acme/scheduler/host";
 import type { NannyServer, NannyServerOptions, WorkerServerOptions } from "@acme/worker/nanny";
 import { type Cluster, warnInTask } from "./cluster.js";
@@ -359,7 +360,7 @@ export class LocalCluster implements Cluster {
 
 displayAs(LocalCluster, ({ schedulerAddress, nWorkers, dashboardLink: link }) => ({
   name: "LocalCluster",
-  summary: `${schedulerAddress}, ${nWorkers} workers`,
+  summary: `${schedulerAddress}, ${counted(nWorkers, "worker")}`,
   link,
 }));
 

@@ -139,7 +139,7 @@ it.each(["", ".hidden", "a b", "-x", "x".repeat(65), "ä"])("refuses the name %j
 });
 
 it.each([
-  ["expired", -3 * hourMs, -1 * hourMs, /expired at .*npx acme-scheduler --name one/],
+  ["expired", -3 * hourMs, -1 * hourMs, /expired at .*acme-scheduler\S* --name one/],
   ["not yet valid", 2 * hourMs, 3 * hourMs, /are valid from .*Correct its clock/],
 ])("says that certificates are %s, and the remedy", (_, fromMs, untilMs, said) => {
   useOwnHome();

@@ -1,5 +1,7 @@
 // What the start line says is what a user types into a browser and a terminal.
+
 import { hostname, userInfo } from "node:os";
+import { commandText } from "@acme/runtime";
 import { expect, it } from "vitest";
 import { httpLines } from "./cli-flags.js";
 
@@ -8,7 +10,7 @@ const login = `${userInfo().username}@${hostname()}`;
 it("tells where the page is, whence the token, and how to tunnel", () => {
   expect(httpLines({ host: "127.0.0.1", port: 8787 }, "analysis")).toEqual([
     "Status page at: http://127.0.0.1:8787/status " +
-      "(npx @acme/acme status analysis prints the link with the token)",
+      `(${commandText("acme")} status analysis prints the link with the token)`,
     `To see it from another machine: ssh -L 8787:127.0.0.1:8787 ${login}`,
   ]);
 });

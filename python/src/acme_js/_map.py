@@ -136,7 +136,7 @@ class ParallelMap:
         self.cleanup()
 
     def __repr__(self) -> str:
-        return f"<ParallelMap of {self._name}: {self.n_inputs} calls>"
+        return f"<ParallelMap of {self._name}: {self.n_inputs} call{'s' * (self.n_inputs != 1)}>"
 
     def _with(
         self, options: dict[str, Any], whose: str, more: frozenset[str] = frozenset()

@@ -169,7 +169,8 @@ class Results:
             yield from values
 
     def __repr__(self) -> str:
-        return f"<{len(self)} results in {self._run.folder}; list() reads all>"
+        results = "result" if len(self) == 1 else "results"
+        return f"<{len(self)} {results} in {self._run.folder}; list() reads all>"
 
     def _values(self, start: int, end: int) -> list[Any]:
         from acme_js._values import Values

@@ -3,6 +3,7 @@
 
 import { hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import { hashFrames } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import type { PackedTemplate, PackedValue } from "./task-batch.js";
@@ -51,7 +52,9 @@ export function mapKeys(
   if (typeof key === "string") return uniqueKeys(key, count);
   if (key !== undefined) {
     if (key.length === count) return key.map(taskKey);
-    throw new ArgumentError(`map() got ${key.length} keys for ${count} calls`);
+    throw new ArgumentError(
+      `map() got ${counted(key.length, "key")} for ${counted(count, "call")}`,
+    );
   }
   return pure ? null : uniqueKeys(functionName(fn), count);
 }

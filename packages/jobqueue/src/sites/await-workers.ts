@@ -3,6 +3,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Question } from "@acme/client";
+import { counted } from "@acme/runtime/text";
 import type { JobReport } from "../core/index.js";
 import { WorkersNotStartedError } from "../errors.js";
 import type { StatusLine } from "./status-line.js";
@@ -85,7 +86,7 @@ async function whenLate(
   }
   if (ask === null) {
     line.say(
-      `only ${ready} of ${wanted} workers so far: continuing, the others join as they start`,
+      `only ${ready} of ${counted(wanted, "worker")} so far: continuing, the others join as they start`,
     );
     return "continue";
   }
@@ -93,7 +94,7 @@ async function whenLate(
   const text =
     ready === 0
       ? `No worker yet. ${keep} or [a]bort?`
-      : `${ready} of ${wanted} workers. ${keep}, [a]bort, or [c]ontinue with ${ready}?`;
+      : `${ready} of ${counted(wanted, "worker")}. ${keep}, [a]bort, or [c]ontinue with ${ready}?`;
   const none = waitsOn ? ["k", "a"] : ["a", "k"];
   const answers = ready === 0 ? none : ["c", "k", "a"];
   const answer = await ask({ text, answers, waitMs: answerMs });

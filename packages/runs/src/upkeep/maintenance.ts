@@ -5,6 +5,7 @@ import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { endContainer, fieldsIn, holdResults, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
@@ -169,7 +170,7 @@ async function checked(state: RunState): Promise<CallState[]> {
   }
   const lost = await onlyInContainer(state, calls);
   if (lost.length === 0) return calls;
-  throw new ArgumentError(`the files of ${lost.length} results are gone: ${advice}`);
+  throw new ArgumentError(`the files of ${counted(lost.length, "result")} are gone: ${advice}`);
 }
 
 /** The names of the files whose content has changed since they were written. */
@@ -215,7 +216,7 @@ async function putInside(state: RunState): Promise<void> {
   const missing = calls.filter(({ result }) => result === undefined).length;
   if (missing > 0) {
     throw new ArgumentError(
-      `${missing} of ${calls.length} calls have no result yet: resume the run first, then tidy it`,
+      `${missing} of ${counted(calls.length, "call")} ${missing === 1 ? "has" : "have"} no result yet: resume the run first, then tidy it`,
     );
   }
   // An earlier session may have put all there, when the files were already being taken away.

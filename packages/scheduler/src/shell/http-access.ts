@@ -13,7 +13,7 @@ type Verdict =
   | { type: "refused"; text: string };
 
 const remedy =
-  "Run `acme status NAME` (with npm: `npx @acme/acme status NAME`) where the cluster was started: " +
+  "Run `acme status NAME` (in an npm project: `npx @acme/acme status NAME`) where the cluster was started: " +
   "it prints the link with the token.\nPrograms send the token as `Authorization: Bearer TOKEN`.\n";
 
 export class HttpAccess {

@@ -1,9 +1,11 @@
 // The process that owns a detached run for a while: it resumes the run, and either ends it or leaves it to the
 // next one. It runs beside the worker of a job, or on the submitting machine.
+
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isAcmeError } from "@acme/protocol";
 import { type Ownership, recordLimits } from "@acme/runs";
+import { forgetTypedFolder } from "@acme/runtime";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
 import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
@@ -65,6 +67,7 @@ class RunCoordinator {
   async coordinate(): Promise<void> {
     const run = this.#run;
     const { job } = this.#place;
+    forgetTypedFolder();
     this.#watch();
     const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
     if (this.#isLeaving) await new Promise(() => {});

@@ -23,8 +23,8 @@ import {
   type MapPlan,
   storageRules,
 } from "../options/compute-options.js";
-import { existingText, howToFollow, storedFunctionText } from "../report/advice.js";
-import { isRestored } from "../rerun/stored-code.js";
+import { existingText, howToFollow, inputsText, storedFunctionText } from "../report/advice.js";
+import { runsAsStored } from "../rerun/stored-code.js";
 import { RunFolder } from "../session/run-folder.js";
 import { removePrivateFiles } from "../status/end-run.js";
 import {
@@ -108,7 +108,7 @@ function placeText({ request: { inJob, host }, jobs }: Submitted): string {
     second === undefined ? `job ${first?.name}` : `${jobs.length} jobs (${first?.name}, …)`;
   const queued = first === undefined ? "" : ` as ${names}`;
   if (!inJob)
-    return `${queued}; the coordinator runs as a background process on ${host}, which survives logout`;
+    return `${queued}; a background process on ${host} coordinates the run, also after you log out`;
   return `${queued}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
 }
 
@@ -122,8 +122,8 @@ function startLines({ fn, inputs, options, note }: MapPlan, folder: RunFolder): 
   return [
     ...folder.takeWarnings().map((text) => `WARNING: ${text}`),
     ...folder.planLines,
-    ...(isRestored(fn) ? [storedFunctionText(fn, options.advice)] : []),
-    ...[note, inputs.description].filter((text): text is string => Boolean(text)),
+    ...(runsAsStored(fn) ? [storedFunctionText(fn, options.advice)] : []),
+    ...[note, inputsText(inputs.description)].filter((text): text is string => Boolean(text)),
     ...(folder.found === 0 ? [] : [existingText(folder.found, inputs.count)]),
     ...notes.map((text) => `WARNING: ${text}`),
   ];

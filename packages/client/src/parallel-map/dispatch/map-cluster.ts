@@ -135,7 +135,7 @@ export async function startOwn(
       if (setupTimeout !== undefined && isAwaited) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
-      return { client, origin: `a new cluster, ${title}`, isOwn: true };
+      return { client, origin: title, isOwn: true };
     } catch (error) {
       await client.close();
       throw error;

@@ -1,7 +1,9 @@
 // Recognizes that the folder of a run has no room, which no retry and no other call can get around.
 // Does not know how a run is stopped.
+
 import { sep } from "node:path";
 import { AcmeError } from "@acme/protocol";
+import { commandText } from "@acme/runtime";
 import { shellQuote } from "@acme/runtime/text";
 
 /** Thrown when a run stops because the disk of its folder, or a quota of bytes or files, is exhausted. */
@@ -17,10 +19,11 @@ export class DiskFullError extends AcmeError {
       systemCode === "EDQUOT"
         ? `your quota of bytes or files in ${folder} is exhausted`
         : `the disk of ${folder} is full, or has no room for more files`;
+    const command = `${commandText("acme")} resume ${shellQuote(folder)}`;
     super(
       (spell) =>
         `the run has stopped because ${what} (${systemCode}). Finished results are kept: make room, and ` +
-        `resume the run with ${spell("ParallelMap.resume()", `acme resume ${shellQuote(folder)}`)}`,
+        `resume the run with ${spell("ParallelMap.resume()", command)}`,
       { cause },
     );
     this.folder = folder;

@@ -4,7 +4,7 @@
 import { AcmeError } from "@acme/protocol";
 import { systemCodeOf } from "@acme/runs/write";
 import { commandText } from "@acme/runtime";
-import { type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
+import { counted, type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
 
 /** A failed call of a map. */
 export interface MapFailure {
@@ -121,8 +121,11 @@ export class CodeChangedError extends AcmeError {
     { name, done, changes }: { name: string; done: number; changes: readonly string[] },
     whatToDo: string,
   ) {
-    const known = changes.length > 0 ? changes.join("; ") : "its text, captures or imports differ";
-    super(`${path} holds ${done} results of another version of ${name} (${known}). ${whatToDo}`);
+    const known =
+      changes.length > 0 ? changes.join("; ") : "the function or something it uses changed";
+    super(
+      `${path} holds ${counted(done, "result")} of another version of ${name} (${known}). ${whatToDo}`,
+    );
     this.path = path;
   }
 }

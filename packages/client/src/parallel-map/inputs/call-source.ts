@@ -1,7 +1,9 @@
 // Reads the own values of a map's calls while it runs: from lists, generators and streams, as many as
 // are asked for. Knows nothing of what becomes of the calls.
+
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import type { Snapshot } from "@acme/serialize";
 import { mapLimits } from "../../limits.js";
 import type { CallSize } from "../core/state.js";
@@ -137,7 +139,7 @@ export class CallSource {
       return undefined;
     }
     throw new ArgumentError(
-      `${short.join(", ")} ended after ${this.#given} calls, but more were expected: make all ` +
+      `${short.join(", ")} ended after ${counted(this.#given, "call")}, but more were expected: make all ` +
         "inputs equally long, or wrap values meant for every call in shared()",
     );
   }

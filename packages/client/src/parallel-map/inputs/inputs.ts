@@ -78,7 +78,9 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
   const reader = new InputReader(fn, args, () => false);
   const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
   if (wrong.length === 0) return reader.inputs(count);
-  throw new ArgumentError(`${count} calls were asked for, but the length is ${listed(wrong)}`);
+  throw new ArgumentError(
+    `${counted(count, "call")} ${count === 1 ? "was" : "were"} asked for, but the length is ${listed(wrong)}`,
+  );
 }
 
 /**
@@ -245,7 +247,7 @@ function refuseSurplus(
   const isOptions = isPlainObject(last) && !hasMarkers(last);
   const hint = isOptions ? "; options of the map go to compute({ … })" : "";
   throw new ArgumentError(
-    `${fn.name || "the function"} takes ${count} (${names}), but ${args.length} were given${hint}`,
+    `${fn.name || "the function"} takes ${count} (${names}), but ${args.length} ${args.length === 1 ? "was" : "were"} given${hint}`,
   );
 }
 
@@ -254,7 +256,7 @@ function refuseTooFew(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
   throw new ArgumentError(
-    `${fn.name} has placeholders for ${needed} inputs, but ${given} were given`,
+    `${fn.name} has placeholders for ${counted(needed, "input")}, but ${given} ${given === 1 ? "was" : "were"} given`,
   );
 }
 

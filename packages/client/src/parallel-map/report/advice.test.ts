@@ -2,20 +2,29 @@
 
 import { join } from "node:path";
 import { updateText } from "@acme/runs";
+import { commandText } from "@acme/runtime";
 import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { CommandTimeoutError } from "../../command/command-errors.js";
 import { python } from "../../python/python-function.js";
-import { adviseReader, howToGoOn, storedFunctionText } from "./advice.js";
+import {
+  adviseReader,
+  existingText,
+  howToGoOn,
+  howToSee,
+  inputsText,
+  storedFunctionText,
+} from "./advice.js";
 
 const f = () => 1;
 
 test("whoever typed a command is told a command", () => {
-  const goOn = (folder: string) => howToGoOn(folder, "shell").replace("to resume: ", "");
-  expect(goOn(join(process.cwd(), "out"))).toBe("npx @acme/acme resume out");
-  expect(goOn(process.cwd())).toBe("npx @acme/acme resume .");
-  expect(goOn("/data/of all")).toBe("npx @acme/acme resume '/data/of all'");
-  expect(howToGoOn("/data/out", "shell", "fit")).toMatch(/acme resume \/data\/out --name fit$/);
+  const goOn = (folder: string) =>
+    howToGoOn(folder, "shell").replace(`to resume: ${commandText("acme")} `, "");
+  expect(goOn(join(process.cwd(), "out"))).toBe("resume out");
+  expect(goOn(process.cwd())).toBe("resume .");
+  expect(goOn("/data/of all")).toBe("resume '/data/of all'");
+  expect(howToGoOn("/data/out", "shell", "fit")).toMatch(/ resume \/data\/out --name fit$/);
   expect(updateText("shell", true)).toMatch(/--accept-new-code .* --output-dir /);
   expect(storedFunctionText(f, "shell")).toContain("--function FILE#f --accept-new-code");
 });
@@ -39,4 +48,30 @@ test("an error from a worker names flags for the command, and leaves the user's 
   expect(adviseReader(arrived(), "program").message).toContain("raise timeLimitMs,");
   expect(adviseReader(arrived(), "shell").stack).not.toContain("raise timeLimitMs");
   expect(Object.keys(arrived())).not.toContain("shellMessage");
+});
+
+test("the results are shown by a command, and in Python by a method", () => {
+  expect(howToSee("/data/out", "program", "fit")).toContain(
+    "results /data/out --name fit --report",
+  );
+  expect(howToSee("/data/out", "python")).toMatch(/\.report\(\) .* open_run\("\/data\/out"\)$/);
+});
+
+test.each([
+  [
+    "argument 1.lr: one per call (3) · argument 1.{depth, seed}: same for all calls",
+    "lr: one per call (3) · depth, seed: same for all calls",
+  ],
+  ["argument 1: one per call (3)", ""],
+  [
+    "x: one per call (3) · argument 2: same for all calls",
+    "x: one per call (3) · argument 2: same for all calls",
+  ],
+])("inputs are called what the user calls them: %s", (description, text) => {
+  expect(inputsText(description)).toBe(text);
+});
+
+test("one result is singular", () => {
+  expect(existingText(1, 3)).toMatch(/^1 of 3 results already exists /);
+  expect(existingText(1, Infinity)).toMatch(/^1 result already exists /);
 });

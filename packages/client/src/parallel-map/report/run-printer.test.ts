@@ -1,5 +1,7 @@
 // What a run prints of itself when it begins, and when it is left.
+
 import { hostname } from "node:os";
+import { commandText } from "@acme/runtime";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { repeatInputs } from "../inputs/inputs.js";
 import { RunPrinter } from "./run-printer.js";
@@ -30,7 +32,7 @@ test("files that others may read get the way to the dashboard without its token"
     printer.begin(calls, { where: "a cluster", cluster, notes: [], known: 0 });
     printer.end();
   });
-  const how = "npx @acme/acme status tls://127.0.0.1:1 prints the link with the token";
+  const how = `${commandText("acme")} status tls://127.0.0.1:1 prints the link with the token`;
   expect(text).toContain(`acme: dashboard: http://127.0.0.1:4711/status (${how})\n`);
 });
 

@@ -2,14 +2,16 @@
 // the program's own output stays its own.
 
 import { join } from "node:path";
+import { inspect } from "node:util";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type RunPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { counted, type Reader } from "@acme/runtime/text";
+import { InterruptedError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { existingText, fieldsText } from "./advice.js";
+import { existingText, howToSee, inputsText } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import type { LogFile, LogLevel } from "./log-file.js";
 import { ProgressBar } from "./progress-bar.js";
@@ -115,18 +117,18 @@ export class RunPrinter {
 
   /** The run has ended with an error, which whoever began it gets. */
   thrown(error: unknown): void {
-    this.log?.line(
-      "ERROR",
-      error instanceof Error ? (error.stack ?? error.message) : String(error),
-    );
+    // The reason of a signal can be any value, and the stack of a Ctrl-C tells nothing.
+    if (!(error instanceof Error)) this.log?.line("ERROR", `stopped: ${inspect(error)}`);
+    else if (error instanceof InterruptedError) this.log?.line("ERROR", error.message);
+    else this.log?.line("ERROR", error.stack ?? error.message);
   }
 
   begin({ count, description }: Inputs, { where, cluster, notes, known }: RunStart): void {
-    const calls = Number.isFinite(count) ? `${count} calls` : "calls";
+    const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
     this.say(`${calls} of ${this.#name} on ${where}`);
     if (cluster !== undefined) this.#sayDashboard(cluster);
-    // Calls without arguments have none.
-    if (description !== "") this.say(description);
+    const inputs = inputsText(description);
+    if (inputs !== "") this.say(inputs);
     if (known > 0) this.say(existingText(known, count));
     for (const note of notes) this.say(note, "WARNING");
     if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
@@ -160,21 +162,28 @@ export class RunPrinter {
     this.say(failureText(run), "WARNING");
   }
 
-  results({ container, paths, nameInFolder }: FinishedFolder, reader?: Reader): void {
+  results(finished: FinishedFolder, reader?: Reader): void {
+    const { container, paths, nameInFolder } = finished;
+    const { done } = this.#report;
+    this.log?.line("ANNOUNCE", this.#doneText(done));
+    this.say(`results are in ${container.path ?? paths.folder}`);
+    this.#sayWhatIsApart(finished, reader);
+    if (done > 0) this.say(howToSee(paths.folder, reader, nameInFolder));
+  }
+
+  /** Which results are not in the container, or not in the form that may have been meant. */
+  #sayWhatIsApart({ container, paths }: FinishedFolder, reader?: Reader): void {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
-    const { done, total } = this.#report;
-    this.log?.line("ANNOUNCE", `${done} of ${total} calls of ${this.#name} are done`);
-    this.say(`results are in ${container.path ?? folder}`);
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
+    const lacksFields = others.length > 0 && fields?.leftOut.length !== 0;
     if (reader === "python") {
       const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
-      if (fallbacks.length > 0) this.say(`${text}; .results has them in full`);
+      if (lacksFields || pickles.length > 0) this.say(`${text}; .results has them in full`);
       return;
     }
-    if (fields?.stored.length) this.say(fieldsText(folder, fields, nameInFolder));
-    if (others.length > 0 && fields?.leftOut.length !== 0) {
+    if (lacksFields) {
       const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
       const how = isPacked
         ? "readResults reads all from the packs beside it"
@@ -183,8 +192,12 @@ export class RunPrinter {
     }
     if (rows !== undefined) this.say(rowsText(rows, reader));
     if (pickles.length === 0) return;
+    const pickled =
+      pickles.length === 1
+        ? "1 result is a Python-only object, stored as a pickle"
+        : `${pickles.length} results are Python-only objects, stored as pickles`;
     if (isPacked) {
-      const text = `${pickles.length} results are Python-only objects, stored as pickles in the packs in ${payload}`;
+      const text = `${pickled} in the packs in ${payload}`;
       this.say(
         `${text}: read them in Python with acme_js.open_run(${JSON.stringify(folder)}).results`,
         "WARNING",
@@ -193,7 +206,7 @@ export class RunPrinter {
     }
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.say(
-      `${pickles.length} results are Python-only objects, stored as pickles in ${payload}: ` +
+      `${pickled} in ${payload}: ` +
         `${firstOf(pickles, ", ", mapLimits.fallbacksTold)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
@@ -208,11 +221,17 @@ export class RunPrinter {
 
   /** @param counts - what there is of the run, with what ended while it was cancelled */
   leaving({ done, failed }: Pick<MapReport, "done" | "failed">, howToGoOn: string): void {
-    const { total } = this.#report;
-    const of = Number.isFinite(total) ? ` of ${total}` : "";
     const failures = failed === 0 ? "" : `, ${failed} failed`;
-    tell(`${done}${of} calls of ${this.#name} are done${failures}`);
+    tell(this.#doneText(done) + failures);
     if (howToGoOn !== "") tell(howToGoOn);
+  }
+
+  #doneText(done: number): string {
+    const { total } = this.#report;
+    const calls = Number.isFinite(total)
+      ? `${done} of ${counted(total, "call")}`
+      : counted(done, "call");
+    return `${calls} of ${this.#name} ${done === 1 ? "is" : "are"} done`;
   }
 }
 

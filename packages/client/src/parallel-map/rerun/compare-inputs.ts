@@ -51,14 +51,15 @@ export async function compareInputs(
       isRevised: false,
     };
   }
-  const counts = `${run.count ?? "any number of"} calls then, ${inputs.count} now`;
+  const then = run.count === null ? "any number of calls" : counted(run.count, "call");
+  const counts = `${then} then, ${inputs.count} now`;
   const isOtherCount = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
   const before = run.inputs.stored ? await restoreInputs(known) : undefined;
   const earlierKeys = before === undefined ? calls.keys : await callKeys(before);
   if (earlierKeys === undefined || inputs.isLazy) {
     const why = "calls cannot be matched where inputs are not stored or come from a generator";
     throw new InputsChangedError(
-      paths.records,
+      paths.folder,
       `${isOtherCount ? counts : "their checksum differs"}; ${why}`,
     );
   }

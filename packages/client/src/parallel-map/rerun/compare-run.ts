@@ -158,7 +158,7 @@ function refusalOf(
   if (others.length > 0) {
     const what = firstOf([...changes, ...others], "; ");
     return new InputsChangedError(
-      paths.records,
+      paths.folder,
       what,
       calls.firstChanged,
       updateText(advice, false),
@@ -166,5 +166,5 @@ function refusalOf(
   }
   if (changes.length === 0) return undefined;
   const version = { name: run.name, done, changes };
-  return new CodeChangedError(paths.records, version, updateText(advice, true));
+  return new CodeChangedError(paths.folder, version, updateText(advice, true));
 }

@@ -54,7 +54,8 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
     },
     lines: [
       planText(compared.plan),
-      `watched: ${watched.join(", ")}; not watched: ${notWatched.join(", ")} (${needs} adds files)`,
+      `checked for changes: ${watched.join(", ")}`,
+      `not checked: ${notWatched.join(", ")} (declare more files with ${needs})`,
     ],
   };
 }

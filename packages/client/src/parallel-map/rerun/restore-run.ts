@@ -60,7 +60,7 @@ async function storedFunction(
   const { run, paths } = known;
   const fn = await restoreFunction(known, how).catch((error: unknown) => {
     if (error instanceof FunctionShipError) throw error;
-    throw new NoRunError(paths.records, "its function cannot be read", error);
+    throw new NoRunError(paths.folder, "its function cannot be read", error);
   });
   // A bound function that was given another name arrives without it.
   if (fileNameOf(fn) !== run.name) Object.defineProperty(fn, "name", { value: run.function });

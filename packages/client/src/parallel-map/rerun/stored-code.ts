@@ -48,6 +48,12 @@ const restored = new WeakMap<object, Code>();
 /** Whether a function came out of the records of a run. */
 export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
 
+/** Restored with the present text of their modules. */
+const reloaded = new WeakSet<object>();
+
+/** Whether calls run the stored version of a function, and not what its files say now. */
+export const runsAsStored = (fn: AnyFunction): boolean => isRestored(fn) && !reloaded.has(fn);
+
 /**
  * @param snapshot - knows what it had captured when the run was asked for
  * @throws FunctionShipError if it cannot leave the process
@@ -142,7 +148,7 @@ export async function codeDifferences(
 ): Promise<readonly string[]> {
   const { sha256, stored = sha256 } = known.run.code.at(-1) ?? {};
   if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
-  const unknown = ["its text, captures or imports differ"];
+  const unknown = ["the function or something it uses changed"];
   try {
     if ((await readCode(known, undefined)).hash === code.hash) return [];
     const before = await readCode(known, move);
@@ -202,6 +208,7 @@ export async function restoreFunction(
   const stored = await decodeValue(code.frames);
   if (typeof stored === "function") {
     restored.set(stored, code);
+    if (reload) reloaded.add(stored);
     return stored as AnyFunction;
   }
   const { target, keywords } = stored as PythonFacts;

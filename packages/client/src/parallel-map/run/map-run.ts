@@ -30,7 +30,9 @@ import {
 } from "../options/compute-options.js";
 import {
   adviseReader,
+  allExistText,
   howToGoOn,
+  howToSee,
   linksText,
   storedFunctionText,
   uncomparedText,
@@ -43,7 +45,7 @@ import { type MapReport, RunningReport } from "../report/run-report.js";
 import { inWordsOfMap } from "../report/value-path.js";
 import { refuseMissingNeeds } from "../rerun/call-files.js";
 import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
-import { isRestored } from "../rerun/stored-code.js";
+import { runsAsStored } from "../rerun/stored-code.js";
 import { planOnly } from "../session/plan-run.js";
 import { RunFolder } from "../session/run-folder.js";
 import { hashHere, hashOnWorkers } from "../session/session-files.js";
@@ -271,7 +273,7 @@ export class MapRun<R, O extends Output = "files">
       const known = this.#folder?.found ?? 0;
       if (known === inputs.count || inputs.count === 0) return await this.#handOut(calls, known);
       if (withoutPython !== undefined) throw withoutPython.error;
-      if (isRestored(fn) && !this.#plan.coordinator)
+      if (runsAsStored(fn) && !this.#plan.coordinator)
         this.#printer.say(storedFunctionText(fn, options.advice));
       if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
@@ -359,7 +361,7 @@ export class MapRun<R, O extends Output = "files">
     }
     await this.#folder?.accept();
     this.#report.begin();
-    this.#printer.say(`all ${known} results already exist`);
+    this.#printer.say(allExistText(known));
     let unfinished: Unfinished;
     try {
       calls.handOut();
@@ -452,7 +454,7 @@ export class MapRun<R, O extends Output = "files">
         name: this.#name,
         resultsContainer: this.resultsContainer,
         failuresFile: this.#folder?.paths.failures,
-        howToGoOn: this.#howToGoOn(),
+        howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);
@@ -472,10 +474,12 @@ export class MapRun<R, O extends Output = "files">
       standardError.write(`acme: ${text}\n`);
   }
 
-  #howToGoOn(): string {
+  /** @param withReport - nothing is printed later that would lead to the report */
+  #howToGoOn(withReport = false): string {
     if (this.#folder === undefined) return "";
     const { paths, nameInFolder } = this.#folder;
-    return howToGoOn(paths.folder, this.#plan.options.advice, nameInFolder);
+    const run = [paths.folder, this.#plan.options.advice, nameInFolder] as const;
+    return howToGoOn(...run) + (withReport ? `\n${howToSee(...run)}` : "");
   }
 
   /** Calls may end while they are cancelled, so that only their folder knows them all. */

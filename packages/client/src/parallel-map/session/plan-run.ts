@@ -182,7 +182,7 @@ function otherStorage(
     isSame
       ? `the seed was ${seed}, not ${options.seed}`
       : `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
-  throw new InputsChangedError(paths.records, why);
+  throw new InputsChangedError(paths.folder, why);
 }
 
 const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>

@@ -357,7 +357,7 @@ export class RunFolder {
    */
   take(index: number, args: () => readonly unknown[]): void {
     if (this.done.has(index) && this.#taken?.differs(index, args())) {
-      throw new InputsChangedError(this.paths.records, `call ${index} has other arguments`, index);
+      throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
     }
     // A result of an earlier start stays with the arguments that made it.
     if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());

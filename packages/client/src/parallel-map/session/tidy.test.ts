@@ -89,7 +89,7 @@ test("one that is there is tidied when it is whole, and not before", async (cont
   await first.compute(0, 1, 2);
   await expect(tidy(outputDir)).rejects.toMatchObject({ code: "RUN_IN_USE" });
   await first.end();
-  await expect(tidy(outputDir)).rejects.toThrow("1 of 4 calls have no result yet");
+  await expect(tidy(outputDir)).rejects.toThrow("1 of 4 calls has no result yet");
   expect(payload(outputDir)).toHaveLength(3);
   const second = await begin(outputDir);
   await second.compute(3);

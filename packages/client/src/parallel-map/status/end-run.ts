@@ -139,7 +139,7 @@ async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolea
     ACME_DONE: `${done}`,
     ACME_FAILED: `${failed}`,
   };
-  const head = `${run.folder}: ${state}, ${done} of ${calls} calls done, ${failed} failed`;
+  const head = `${run.folder}: ${state}, ${done} of ${calls} ${calls === 1 ? "call" : "calls"} done, ${failed} failed`;
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
   const log = await open(
     hasFolder ? logOf(run) : devNull,

@@ -1,5 +1,6 @@
 // Hands Python the results of runs, one request after the other. It keeps what it has read of the last run
 // for as long as that is unchanged, and refuses what would execute another user's code.
+
 import { ArgumentError } from "@acme/protocol";
 import {
   findRun,
@@ -9,6 +10,7 @@ import {
   statOf,
   type WhichRun,
 } from "@acme/runs";
+import { counted } from "@acme/runtime/text";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { otherAuthorOf, otherOwnerOf } from "./run-author.js";
 
@@ -46,7 +48,7 @@ export class PythonReader {
     const { values, author } = await this.#open(which);
     if (!Number.isInteger(position) || position < 0 || position >= values.count) {
       throw new ArgumentError(
-        `the run has ${values.count} calls, and none at position ${position}`,
+        `the run has ${counted(values.count, "call")}, and none at position ${position}`,
       );
     }
     const { executes, recipe, pickle } = await values.at(position).catch(async (error: unknown) => {

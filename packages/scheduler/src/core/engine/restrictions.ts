@@ -129,7 +129,7 @@ function tellOf(
 const ways: Readonly<Record<string, readonly [name: string, how: string]>> = {
   js: [
     "JavaScript",
-    "start one with `acme-worker` (with npm: `npx acme-worker`) and the scheduler's address, " +
+    "start one with `acme-worker` and the scheduler's address, " +
       "or give a LocalCluster nWorkers: 1",
   ],
   py: [

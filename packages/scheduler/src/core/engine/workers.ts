@@ -9,6 +9,7 @@ import {
   type WorkerAddress,
   type WorkerToScheduler,
 } from "@acme/protocol";
+import { counted } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
@@ -58,7 +59,7 @@ export function registerWorker(turn: Turn, event: Registered): void {
   log(turn, {
     level: "info",
     event: "worker-registered",
-    text: `worker ${worker.address} (${worker.name}) with ${worker.nthreads} threads`,
+    text: `worker ${worker.address} (${worker.name}) with ${counted(worker.nthreads, "thread")}`,
     worker: worker.address,
   });
   announceWorker(turn, worker, "add-worker");
