@@ -43,6 +43,7 @@ const map = {
   endedMs: null,
   folder: "/data/<b>",
   container: null,
+  reportCommand: "acme results out --report",
   failures: [failure],
   kinds: [{ kind: "n", count: 1 }],
 };
