@@ -39,7 +39,7 @@ it("keeps results, failures and logs of programs when its coordinator changes", 
   rmSync(join(acme.cwd, "holds.3"));
   expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual([0, 1, null, 9]);
-  expect((await acme.run("results", "out", "--log", "2")).stdout).toBe("began 2");
+  expect((await acme.run("log", "out", "2")).stdout).toMatch(/^began 2\nCommandFailedError: /);
   const files = ["sh_payload", ".acme/logs"].flatMap((folder) =>
     readdirSync(join(acme.cwd, "out", folder)),
   );

@@ -120,7 +120,7 @@ test("failures stand below the bar, each with its arguments, its stack and its l
     /acme: 1 of 6 calls of f failed \(the other 5 are done; container: .*f\.h5\)/,
   );
   expect(text).toMatch(/call 3, f\(3\) on .*:\n {2}RangeError: no threes\n {6}at f /);
-  expect(text).toMatch(/last output:\n {4}working on 3\n\nto resume/);
+  expect(text).toMatch(/last output:\n {4}working on 3\n\nto debug: .* 3\nto resume/);
 });
 
 test("in a narrow terminal no line of the bar breaks", async () => {

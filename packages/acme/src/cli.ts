@@ -2,6 +2,7 @@
 // read. The only file of this package that may use signals and process exit.
 
 import { createRequire } from "node:module";
+import { isatty } from "node:tty";
 import { cancelRun, listRuns } from "@acme/client";
 import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
@@ -10,6 +11,7 @@ import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { isAcmeError } from "@acme/protocol";
 import { commandText, isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
+import { debugCommand, logCommand } from "./call-commands.js";
 import { cleanJobs } from "./clean-jobs.js";
 import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
 import { DashboardReader } from "./dashboard-reader.js";
@@ -45,6 +47,16 @@ function stoppedBySignals(): AbortController {
   return stop;
 }
 
+/** Ctrl-C reaches a process that shares the terminal by itself, and a debugger in it goes on afterwards. */
+function handOverTerminal(): AbortSignal {
+  const stop = new AbortController();
+  process.on("SIGINT", () => isatty(0) || stop.abort());
+  for (const signal of ["SIGTERM", "SIGHUP"] as const) {
+    if (signal !== "SIGHUP" || !isUnderNohup()) process.on(signal, () => stop.abort());
+  }
+  return stop.signal;
+}
+
 const actions: Actions = {
   async map(target, flags) {
     heedNohup();
@@ -68,6 +80,15 @@ const actions: Actions = {
     const { detached, done, calls } = await cancelRun(folder, { name });
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
     tell(`acme: the run ${state} and has no jobs; ${done} of ${calls} calls are done\n`);
+  },
+
+  log: logCommand,
+
+  async debug(folder, call, flags) {
+    heedNohup();
+    const exitCode = await debugCommand(folder, call, flags, handOverTerminal);
+    // The function may have left timers or sockets open.
+    process.stdout.write("", () => process.exit(exitCode));
   },
 
   async runs({ json, all }) {

@@ -16,6 +16,8 @@ async function called(...words: string[]): Promise<unknown[]> {
     resume: note("resume"),
     results: note("results"),
     cancel: note("cancel"),
+    log: note("log"),
+    debug: note("debug"),
     runs: note("runs"),
     serve: note("serve"),
     env: note("env"),
@@ -41,6 +43,14 @@ it("knows its commands", async () => {
   expect(await called("env")).toEqual(["env", "default"]);
   expect(await called("list", "--json")).toEqual(["list", { json: true }]);
   expect(await called("runs", "--all")).toEqual(["runs", { all: true }]);
+  expect(await called("log", "out", "17", "-f")).toEqual(["log", "out", 17, { follow: true }]);
+  expect(await called("debug", "--inspect", "a", "0")).toEqual([
+    "debug",
+    "a",
+    0,
+    { inspect: true },
+  ]);
+  await expect(called("debug", "out", "1.5")).rejects.toThrow(/the column call/);
   expect(await called("status", "a")).toEqual(["status", "a", {}]);
   expect(await called("jobs", "--json")).toEqual(["jobs", { json: true }]);
   expect(await called("jobs", "clean")).toEqual(["cleanJobs", undefined, {}]);

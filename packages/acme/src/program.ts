@@ -4,6 +4,7 @@
 import { defaultClusterName } from "@acme/credentials";
 import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-commands";
 import { Command } from "commander";
+import { addCallCommands, type CallActions } from "./call-options.js";
 import { addMapCommands, type MapActions } from "./map-options.js";
 
 const watchedCluster =
@@ -11,7 +12,7 @@ const watchedCluster =
   `(default: "${defaultClusterName}", else the only running one)`;
 
 /** What each command does. */
-export interface Actions extends MapActions, SparkActions {
+export interface Actions extends MapActions, CallActions, SparkActions {
   runs(options: { json?: boolean; all?: boolean }): Promise<void>;
   serve(options: { fd?: number }): Promise<void>;
   env(name: string): Promise<void>;
@@ -34,6 +35,7 @@ export function program(actions: Actions, version: string): Command {
     .version(version, "--version")
     .exitOverride();
   addMapCommands(acme, actions);
+  addCallCommands(acme, actions);
   acme
     .command("runs")
     .description("list your recent runs, newest first, with folder, state and progress")

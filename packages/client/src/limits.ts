@@ -281,6 +281,12 @@ export const tableLimits = Object.freeze({
   rowChars: 60,
 });
 
+/** `acme log --follow` looks at its run this often, in at most this share of the time. */
+export const followLimits = Object.freeze({ lookMs: 250, lookShare: 0.2 });
+
+/** What `acme debug` shows of a returned value: characters in all, and entries of each list. */
+export const debugLimits = Object.freeze({ valueChars: 1_000, valueEntries: 10 });
+
 /** Bounds of detached runs. */
 export const detachLimits = Object.freeze({
   /** Coordinator crashes in a row, without a call that ended, after which a run is given up. */

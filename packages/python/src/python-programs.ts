@@ -15,6 +15,7 @@ export type PythonTextName =
   | "calls"
   | "check"
   | "check_call"
+  | "debugger"
   | "draws"
   | "ending"
   | "fields"

@@ -32,24 +32,33 @@ OWN_FILES = (
 
 
 def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others: Any) -> None:
-    modules, pools, draws, endings, places, openers, observe, pickled = others
+    modules, pools, draws, endings, places, openers, observe, pickled, debugger = others
     holder = held.Holder(wire)
     faulthandler.enable()
     flush = _output_flusher()
     pid = os.getpid()
     ending = endings.Ending()
+    request = wire.receive()
+    is_attached = request is not None and json.loads(request[0])["isAttached"]
+    if is_attached:
+        debugger.attach()
+    else:
+        debugger.refuse_breakpoints()
 
     def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
         if "pickled" in facts:
+            function = pickled.Function(source, facts)
             stored = pickled.Results(results, facts.get("rank")).stored
-            return pickled.Function(source, facts), functools.partial(fields.with_fields, stored)
-        return source.Function(None, facts), functools.partial(fields.with_fields, results.stored)
+        else:
+            function, stored = source.Function(None, facts), results.stored
+        if is_attached:
+            return function, debugger.shown
+        return function, functools.partial(fields.with_fields, stored)
 
     shared = {"modules": modules, "places": places, "openers": openers, "observe": observe}
     calls = Calls(function_of, shared, pools, draws, ending)
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
-    request = wire.receive()
     while request is not None:
         sent: list[memoryview] = []
         kept: list[memoryview] = []
@@ -64,7 +73,12 @@ def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others:
         except BaseException as error:
             sent, kept = [], []
             head.update(outcome="failed", buffers=[])
-            body = json.dumps(_described(error, source)).encode()
+            described = _described(error, source)
+            if debugger.has_quit(error):
+                described.update(debugger.quit_facts(is_attached))
+            elif is_attached and not ending.has_begun and os.getpid() == pid:
+                debugger.post_mortem(error, OWN_FILES)
+            body = json.dumps(described).encode()
         flush()
         if os.getpid() != pid:
             # The function has forked, and the copy has come back here.

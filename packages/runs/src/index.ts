@@ -147,6 +147,7 @@ export {
 export {
   codePath,
   discardRunFolder,
+  errorFilePath,
   fileNameOf,
   forEachFile,
   givenFolder,

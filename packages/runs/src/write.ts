@@ -29,5 +29,12 @@ export {
 export { copyOf } from "./files/stacked-arrays.js";
 export { assembleArguments, type CallLayout, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";
-export { appendLog, closeLog, type LogPacks, logPacksOf } from "./packs/packed-logs.js";
+export {
+  appendLog,
+  attemptHeading,
+  closeLog,
+  type LogPacks,
+  logPacksOf,
+  restartHeading,
+} from "./packs/packed-logs.js";
 export { PackedResults } from "./packs/packed-results.js";

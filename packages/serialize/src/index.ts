@@ -35,7 +35,13 @@ export {
   type PackOptions,
   packFunction,
 } from "./functions/pack-function.js";
-export { boundArgument, mapTexts, relocate, withCurrentModules } from "./functions/stored-code.js";
+export {
+  boundArgument,
+  holdsSourceText,
+  mapTexts,
+  relocate,
+  withCurrentModules,
+} from "./functions/stored-code.js";
 export type { EncodeOptions } from "./functions/write-functions.js";
 export { defaultedParameter, type Parameter, parametersOf } from "./inspect/parameters.js";
 export { serializeLimits } from "./limits.js";

@@ -18,8 +18,8 @@ interface ProgramEnd {
   /** Undefined if a signal ended it. */
   readonly exitCode: number | undefined;
   readonly signal: string | undefined;
-  /** The last lines of its standard error; of its standard output if that is all it wrote. */
-  readonly errorTail: string;
+  /** The last lines of its standard error; of its standard output if that is all it wrote. Undefined: not kept. */
+  readonly errorTail: string | undefined;
   /** Its log, if it has one. */
   readonly log: string | undefined;
 }
@@ -53,14 +53,16 @@ export class CommandFailedError extends AcmeError {
         : `was killed by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
     const tail = errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
     const whole = log === undefined ? "" : `\nfull log: ${log}`;
-    super((spell) => `${placeText(place)} ${how(spell)}${tail}${whole}`);
+    super(
+      (spell) => `${placeText(place)} ${how(spell)}${errorTail === undefined ? "" : tail}${whole}`,
+    );
     this.program = place.program;
     this.args = place.args;
     this.host = place.host;
     this.folder = place.folder;
     this.exitCode = exitCode;
     this.signal = signal;
-    this.errorTail = errorTail;
+    this.errorTail = errorTail ?? "";
   }
 }
 

@@ -18,8 +18,8 @@ import type { Template } from "./template.js";
 interface Written {
   /** To its standard output, unless nobody wants that. */
   readonly text: string;
-  /** The last lines of its standard error, or else of its standard output. */
-  readonly errorTail: string;
+  /** The last lines of its standard error, or else of its standard output; undefined: the user has seen them. */
+  readonly errorTail?: string | undefined;
   /** What went wrong with it, as the end of a sentence about the program. */
   readonly fault: Wording | undefined;
 }

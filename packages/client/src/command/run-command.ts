@@ -44,8 +44,7 @@ async function runProgram(
   inputs: readonly unknown[],
   context: ProgramContext,
 ): Promise<unknown> {
-  const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
-  const facts = { taskId, seed, seed31, attempt, outputDir };
+  const facts = factsOf(context);
   const call = fillCall(spec, inputs, facts);
   const { signal } = context;
   signal.throwIfAborted();
@@ -86,6 +85,12 @@ async function runProgram(
   }
 }
 
+/** What placeholders such as `{seed}` stand for. */
+export function factsOf(context: ProgramContext): CallFacts {
+  const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
+  return { taskId, seed, seed31, attempt, outputDir };
+}
+
 /** A function may call several programs. */
 const together = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
   cpuMs: one.cpuMs && one.cpuMs + (other.cpuMs ?? 0),
@@ -107,7 +112,9 @@ function leftBehindText({ program }: ProgramCall, names: readonly string[], grac
 }
 
 /** What is started: the program, or for one of MPI what starts it several times. */
-async function wordsOf(call: ProgramCall): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
+export async function wordsOf(
+  call: ProgramCall,
+): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
   const { ranks } = spec;
   if (ranks === undefined) return { program, args, env: Object.assign(ownEnvironment(), env) };
@@ -124,7 +131,11 @@ function ownEnvironment(): Record<string, string | undefined> {
   return copy;
 }
 
-function fillCall(spec: CommandSpec, inputs: readonly unknown[], facts: CallFacts): ProgramCall {
+export function fillCall(
+  spec: CommandSpec,
+  inputs: readonly unknown[],
+  facts: CallFacts,
+): ProgramCall {
   const fill = (template: Template | null) =>
     template === null ? undefined : fillText(template, inputs, facts);
   const given = fill(spec.cwd);

@@ -44,25 +44,29 @@ export function startPython(spec: PythonSpec): Promise<void> {
 
 /** @throws PythonException, PythonCrashError, PythonValueError; the reason of the call's signal */
 export function callPython(spec: PythonSpec, ...inputs: unknown[]): Promise<PythonReport> {
+  return withProcess(spec, async (process, context) => {
+    const result = await process.call(pythonCall(spec, inputs, context));
+    return [...(result as PythonResult), ""];
+  });
+}
+
+/** What the process is sent for one call. */
+export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
   const last = inputs.at(-1);
   const own = last instanceof KeywordArguments ? last.entries : undefined;
   const given = own === undefined ? inputs : inputs.slice(0, -1);
   // The others only label what the last one refers to.
   const args = "pickled" in spec.served ? given.slice(-1) : given;
-  return withProcess(spec, async (process, context) => {
-    const { taskId, seed, seed31, attempt, outputDir = "" } = context;
-    const environment = {
-      ACME_TASK_ID: `${taskId}`,
-      ACME_SEED: `${seed}`,
-      ACME_SEED31: `${seed31}`,
-      ACME_ATTEMPT: `${attempt}`,
-      ACME_OUTPUT_DIR: outputDir,
-    };
-    const keywords = { ...spec.keywords, ...own };
-    const holdsArrays = context.holdArrays !== undefined;
-    const result = await process.call({ args, keywords, environment, holdsArrays });
-    return [...(result as PythonResult), ""];
-  });
+  const { taskId, seed, seed31, attempt, outputDir = "" } = context;
+  const environment = {
+    ACME_TASK_ID: `${taskId}`,
+    ACME_SEED: `${seed}`,
+    ACME_SEED31: `${seed31}`,
+    ACME_ATTEMPT: `${attempt}`,
+    ACME_OUTPUT_DIR: outputDir,
+  };
+  const keywords = { ...spec.keywords, ...own };
+  return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
 }
 
 type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;

@@ -69,8 +69,10 @@ interface CallProcessOptions {
   readonly executable: string;
   readonly cwd: string;
   readonly env: NodeJS.ProcessEnv;
-  /** What it writes to its standard output and error. */
-  readonly onOutput: (bytes: Buffer) => void;
+  /** What it writes to its standard output and error, unless it is attached. */
+  readonly onOutput?: ((bytes: Buffer) => void) | undefined;
+  /** It has our terminal, opens pdb after an exception, and gives the `repr` of each value. */
+  readonly isAttached?: boolean | undefined;
 }
 
 interface Call {
@@ -85,9 +87,10 @@ interface Call {
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const parsed = (bytes: Uint8Array | undefined) => JSON.parse(new TextDecoder().decode(bytes));
 
-/** The process leads a group of its own, and keeps this one alive only during a request. */
+/** The process leads a group of its own unless it is attached, and keeps this one alive only during a request. */
 export class CallProcess {
   readonly #executable: string;
+  readonly #isAttached: boolean;
   readonly #child: PythonChild;
   readonly #answers: Uint8Array[] = [];
   #wake = (): void => {};
@@ -110,19 +113,22 @@ export class CallProcess {
   /** The arguments of the call before, which Python still has. */
   #sent: readonly unknown[] = [];
 
-  constructor({ executable, cwd, env, onOutput }: CallProcessOptions) {
+  constructor({ executable, cwd, env, onOutput, isAttached = false }: CallProcessOptions) {
     this.#executable = executable;
+    this.#isAttached = isAttached;
+    const onSaid = (bytes: Buffer) => {
+      this.#printedBytes += bytes.byteLength;
+      onOutput?.(bytes);
+    };
     this.#child = new PythonChild({
       executable,
       env,
       group: { cwd },
-      onSaid: (bytes) => {
-        this.#printedBytes += bytes.byteLength;
-        onOutput(bytes);
-      },
+      isAttached,
+      onSaid: isAttached ? undefined : onSaid,
       programs: [
         ...(["serve", "held", "source", "results", "fields", "modules", "pools", "draws"] as const),
-        ...(["ending", "places", "openers", "observe", "pickled"] as const),
+        ...(["ending", "places", "openers", "observe", "pickled", "debugger"] as const),
       ],
       onAnswer: (answer) => {
         this.#answers.push(answer);
@@ -147,7 +153,7 @@ export class CallProcess {
 
   /** Imports the function. @throws PythonException, PythonCrashError */
   async load(served: ServedFunction): Promise<void> {
-    await this.#ask([json({ ...served, by_name: keywordRule() })]);
+    await this.#ask([json({ ...served, by_name: keywordRule(), isAttached: this.#isAttached })]);
   }
 
   /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
@@ -179,8 +185,15 @@ export class CallProcess {
     this.#child.end();
   }
 
-  kill(): void {
-    this.#child.kill();
+  /** The same, and waits for its end. */
+  async exit(): Promise<void> {
+    this.close();
+    this.#child.keepAlive(true);
+    while (this.#end === undefined) await this.#woken();
+  }
+
+  kill(signal?: NodeJS.Signals): void {
+    this.#child.kill(signal);
   }
 
   #ask(request: readonly Uint8Array[]): Promise<unknown> {
@@ -235,12 +248,14 @@ export class CallProcess {
     }
   }
 
+  #woken(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#wake = resolve;
+    });
+  }
+
   async #next(): Promise<Uint8Array> {
-    while (this.#answers.length === 0 && this.#end === undefined) {
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-    }
+    while (this.#answers.length === 0 && this.#end === undefined) await this.#woken();
     const answer = this.#answers.shift();
     if (answer !== undefined) return answer;
     await sleep(pythonLimits.lastWordsMs);

@@ -14,8 +14,10 @@ interface ChildOptions {
   /** The program that answers, then others that it uses. */
   readonly programs: readonly PythonTextName[];
   readonly env?: NodeJS.ProcessEnv | undefined;
-  /** It leads a process group of its own, in this folder. */
+  /** It runs a user's function in this folder, and leads a process group of its own unless it is attached. */
   readonly group?: { readonly cwd: string } | undefined;
+  /** It shares our terminal, and gets our standard input and output as descriptors 3 and 4. */
+  readonly isAttached?: boolean | undefined;
   readonly onAnswer: (answer: Uint8Array) => void;
   /** Memory for the answer that begins, if that is not to be new. */
   readonly memoryFor?: (() => Uint8Array | undefined) | undefined;
@@ -35,8 +37,8 @@ export class PythonChild {
     const { executable, programs, env, group, onAnswer, memoryFor, onEnd, onSaid } = options;
     const args = ["-c", pythonText("wire"), ...programs.map(pythonTextPath)];
     const errors = onSaid === undefined ? "inherit" : "pipe";
-    const place = group && { ...group, detached: true };
-    const stdio = ["pipe", "pipe", errors] as const;
+    const place = group && { ...group, detached: !options.isAttached };
+    const stdio = ["pipe", "pipe", errors, ...(options.isAttached ? [0, 1] : [])] as const;
     this.#child = spawn(executable, args, { ...place, stdio: [...stdio], env }) as Child;
     const reader = new AnswerReader(onAnswer, memoryFor);
     this.#child.stdout.on("data", (bytes: Buffer) => {
@@ -84,8 +86,8 @@ export class PythonChild {
     this.#child.stdin.end();
   }
 
-  kill(): void {
-    this.#child.kill("SIGKILL");
+  kill(signal: NodeJS.Signals = "SIGKILL"): void {
+    this.#child.kill(signal);
   }
 }
 

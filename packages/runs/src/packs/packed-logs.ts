@@ -36,8 +36,19 @@ export function appendLog(packs: LogPacks, id: number, data: Uint8Array): void {
 /** Lets other hosts see what this thread has appended. */
 export const closeLog = (packs: LogPacks): void => threadWriter(packs).close();
 
+/** Precedes what a call prints when it is made again with attempt 1, as by a resume or an update. */
+export const restartHeading = "--- started again ---\n";
+
+/** Precedes what a call prints in a retry. */
+export const attemptHeading = (attempt: number): string => `--- attempt ${attempt} ---\n`;
+
 /** Of a record that replaces all earlier ones of its call, which a crash during tidying may leave behind. */
 const wholeLogNotes = JSON.stringify({ whole: true });
+
+function isAttemptHeading(data: Buffer): boolean {
+  const text = data.toString();
+  return text === attemptHeading(Number(/\d+/.exec(text)?.[0]));
+}
 
 export class PackedLogs {
   readonly #folder: string;
@@ -62,13 +73,14 @@ export class PackedLogs {
   }
 
   #join(records: readonly PackRecord[]): Buffer {
-    const pieces = records.map((record) => {
+    const pieces = records.flatMap((record, at) => {
       const data = Buffer.concat(
         Array.from(dataOf(this.#folder, record), (one) => Buffer.from(one)),
       );
-      return crc32(data) === record.crc32
-        ? data
-        : Buffer.from("[this part of the log is damaged]\n");
+      if (crc32(data) !== record.crc32) return Buffer.from("[this part of the log is damaged]\n");
+      // Writers cannot see earlier output, but one attempt prints into one pack.
+      const isRestart = at > 0 && records[at - 1]?.pack !== record.pack && !isAttemptHeading(data);
+      return isRestart ? [Buffer.from(restartHeading), data] : data;
     });
     return Buffer.concat(pieces);
   }

@@ -260,3 +260,7 @@ function preciseStamp(now: Date, micros: number): string {
   const pad = (value: number) => String(value).padStart(3, "0");
   return `${formatStamp(now)}-${pad(now.getMilliseconds())}${pad(micros)}`;
 }
+
+/** The file with the error and stack of a failed call. */
+export const errorFilePath = ({ errors, name }: RunPaths, id: number): string =>
+  join(errors, `${name}_${id}.json`);

@@ -9,6 +9,7 @@ import {
   hashFrames,
   relocate,
   type Snapshot,
+  withCurrentModules,
 } from "@acme/serialize";
 import { NoRunError } from "../errors.js";
 import { readFrames, writeFrames } from "../files/frame-files.js";
@@ -64,6 +65,8 @@ export function refOf(value: object): string | undefined {
 export interface InputsReading {
   /** Functions among them are not made. */
   readonly skipsCode?: boolean;
+  /** Classes and functions among them come from their files as they are now, also from edited ones. */
+  readonly reload?: boolean;
   /** For the paths among them. */
   readonly move?: Move | undefined;
   /** URL of a module that sees the packages of ours which such functions need. */
@@ -73,19 +76,26 @@ export interface InputsReading {
 /** @throws NoRunError if they were too large to be kept, or are damaged */
 export async function readInputs(
   { run, paths }: Pick<KnownRun, "run" | "paths">,
-  { skipsCode, move, from = import.meta.url }: InputsReading = {},
+  { skipsCode, reload, move, from = import.meta.url }: InputsReading = {},
 ): Promise<StoredInputs> {
   const why: Wording = (spell) =>
     `its inputs were too large to be kept: make the map again, with the same ${spell("outputDir")}`;
   if (!run.inputs.stored) throw new NoRunError(paths.run, why);
   let document: InputsDocument;
+  const futures: string[] = [];
+  const resolveRef = (key: string) => futures.push(key);
   try {
     const frames = readFrames(paths.inputs);
     if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
-    const here = relocate(frames, from, move);
-    document = (await decodeValue(here, { skipsCode })) as InputsDocument;
+    const moved = relocate(frames, from, move);
+    const here = reload ? withCurrentModules(moved) : moved;
+    document = (await decodeValue(here, { skipsCode, resolveRef })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
+  }
+  if (futures.length > 0) {
+    const lost = "its inputs contain a future, whose value was not stored";
+    throw new NoRunError(paths.folder, `${lost}: run the map's own program again`);
   }
   const { columns, ...rest } = document;
   return { ...rest, columns: columns.map((values) => ({ values })) };

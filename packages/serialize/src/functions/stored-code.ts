@@ -74,6 +74,21 @@ export function withCurrentModules(frames: Frames): Frames {
   return [packGraph({ ...document, table, functions }), ...frames.slice(1)];
 }
 
+/**
+ * Whether a packed function carries code as text, which no edit of a file changes.
+ *
+ * @throws FunctionShipError with code BAD_DOCUMENT
+ * @example
+ * ```ts
+ * holdsSourceText((await packFunction((x: number) => x + 1)).frames); // true
+ * ```
+ */
+export function holdsSourceText(frames: Frames): boolean {
+  const document = unpackDocument(frames[0]);
+  if (document.plain) return false;
+  return document.functions.some((at) => (document.table[at] as Node)[1] === tag.source);
+}
+
 /** A stored value with its paths moved, and its needs of acme met by the release that the module `from` sees. */
 export function relocate(stored: Frames, from: string, move?: (text: string) => string): Frames {
   const frames = move === undefined ? stored : mapTexts(stored, move);

@@ -1,7 +1,7 @@
 // The call that runs, for the function that is called: each chain of promises sees its own, also
 // when a call that took too long still goes on beside the next one. What it prints becomes its log.
 
-import { closeSync, mkdirSync, openSync, writeSync } from "node:fs";
+import { closeSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { formatWithOptions } from "node:util";
@@ -9,7 +9,7 @@ import { captureOutput } from "@acme/mpi/capture-output";
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
 import type { CallUsage } from "@acme/runs";
-import { appendLog, type LogPacks } from "@acme/runs/write";
+import { appendLog, attemptHeading, type LogPacks, restartHeading } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { isInTask } from "../../in-task.js";
 import { mapLimits } from "../../limits.js";
@@ -191,6 +191,8 @@ class CallLog {
   readonly #packs: LogPacks | undefined;
   readonly #index: number;
   #file: number | undefined;
+  /** Its output is told apart from what the file had before. */
+  #hasBegun: boolean;
   #room: number = mapLimits.logBytes;
 
   constructor({ name, logs, logPacks, isShown }: LogRules, index: number, attempt: number) {
@@ -198,7 +200,8 @@ class CallLog {
     this.#index = index;
     this.#isShown = isShown;
     this.#path = logs === null ? undefined : join(logs, `${name}_${index}.log`);
-    if (attempt > 1) this.#keep(`--- attempt ${attempt} ---\n`);
+    this.#hasBegun = attempt > 1;
+    if (attempt > 1) this.#keep(attemptHeading(attempt));
   }
 
   write(data: string | Uint8Array): void {
@@ -225,6 +228,9 @@ class CallLog {
       if (this.#packs !== undefined) appendLog(this.#packs, this.#index, kept);
       else {
         this.#file ??= openLog(this.#path);
+        if (!this.#hasBegun && fstatSync(this.#file).size > 0)
+          writeSync(this.#file, restartHeading);
+        this.#hasBegun = true;
         writeSync(this.#file, kept);
       }
     } catch {

@@ -105,10 +105,24 @@ function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
  * @param sources - the user's modules as the run has stored them; default: as they are now
  */
 export function jobInProcess(
-  { fn, options, cwd = process.cwd() }: Pick<MapPlan, "fn" | "options" | "cwd">,
+  plan: Pick<MapPlan, "fn" | "options" | "cwd">,
   executable: string,
   sources?: readonly Source[],
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
+  const spec = pythonSpecOf(plan, executable, sources);
+  return {
+    fn: callPython.bind(null, spec),
+    prepare: startPython.bind(null, spec),
+    python: "process",
+  };
+}
+
+/** The function of a map as a Python process loads it. */
+export function pythonSpecOf(
+  { fn, options, cwd = process.cwd() }: Pick<MapPlan, "fn" | "options" | "cwd">,
+  executable: string,
+  sources?: readonly Source[],
+): PythonSpec {
   const facts = pythonFacts(fn) as PythonFacts;
   const modules =
     sources ?? pythonCodeFiles(facts.target).modules.flatMap((path) => readSource(path) ?? []);
@@ -119,7 +133,7 @@ export function jobInProcess(
     rank: rankOf(storageRules(options).layout?.slot),
   } as const;
   const { slots, memoryBytes } = taskNeeds(options);
-  const spec: PythonSpec = {
+  return {
     id: randomUUID(),
     executable,
     cwd,
@@ -128,11 +142,6 @@ export function jobInProcess(
     callsPerProcess: options.callsPerProcess,
     slots,
     memoryBytes,
-  };
-  return {
-    fn: callPython.bind(null, spec),
-    prepare: startPython.bind(null, spec),
-    python: "process",
   };
 }
 

@@ -10,6 +10,7 @@ import { python } from "../../python/python-function.js";
 import {
   adviseReader,
   existingText,
+  howToDebug,
   howToGoOn,
   howToSee,
   inputsText,
@@ -74,4 +75,11 @@ test.each([
 test("one result is singular", () => {
   expect(existingText(1, 3)).toMatch(/^1 of 3 results already exists /);
   expect(existingText(1, Infinity)).toMatch(/^1 result already exists /);
+});
+
+test("acme debug is named only where it can make the call", () => {
+  const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
+  expect(howToDebug(17, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
+  expect(howToDebug(17, { ...run, hasStoredInputs: false }, "shell")).toBe("");
+  expect(howToDebug(17, undefined, "python")).toBe("to debug: compute(debug=True)");
 });

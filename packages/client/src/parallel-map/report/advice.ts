@@ -29,6 +29,25 @@ export function howToGoOn(folder: string, reader?: Reader, name?: string): strin
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
 
+/** A run folder, as far as `acme debug` depends on it. */
+interface DebuggedRun {
+  readonly paths: Pick<RunPaths, "folder">;
+  readonly nameInFolder: string | undefined;
+  readonly hasStoredInputs: boolean;
+}
+
+/** To make a failed call again under a debugger; empty if there is no way. */
+export function howToDebug(id: number, run: DebuggedRun | undefined, reader?: Reader): string {
+  const ways = reader === "python" ? ["compute(debug=True)"] : [];
+  if (run?.hasStoredInputs) {
+    const { paths, nameInFolder: name } = run;
+    const folder = reader === "shell" ? asTyped(paths.folder) : shellQuote(paths.folder);
+    const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+    ways.push(`${commandText("acme")} debug ${folder} ${id}${which}`);
+  }
+  return ways.length === 0 ? "" : `to debug: ${ways.join(", or in a terminal ")}`;
+}
+
 /** What can be done with a run that has been detached. @param name - as for {@link howToGoOn} */
 export function howToFollow(folder: string, reader?: Reader, name?: string): string[] {
   if (reader === "python") {

@@ -22,6 +22,8 @@ export interface FailedRun {
   readonly failuresFile?: string | undefined;
   /** What to do to have the rest computed; empty if there is nothing. */
   readonly howToGoOn: string;
+  /** How to make the call with that number again under a debugger; empty if there is no way. */
+  readonly howToDebug?: ((id: number) => string) | undefined;
 }
 
 /** What failed, the first of each kind in full as far as they are few, and how to go on. */
@@ -40,7 +42,10 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const place = run.failuresFile ?? "failures and failedIndexes";
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
   const head = `${failedIndexes.length} of ${count} calls of ${name} failed${kept}`;
-  return [head, ...texts, ...rest, ...(howToGoOn === "" ? [] : [howToGoOn])].join("\n\n");
+  const example = first[0]?.group[0];
+  const debug = example && run.howToDebug?.(example.taskId ?? example.index);
+  const steps = [debug, howToGoOn].filter(Boolean).join("\n");
+  return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
 
 export function mapError(run: FailedRun): MapError {
@@ -85,7 +90,7 @@ function describe(name: string, failure: MapFailure): string {
 }
 
 /** Name, message and stack, without what called the function. */
-export function stackText(error: Error): string {
+export function stackText(error: Error, maxLines: number = mapLimits.stackLines): string {
   const stack = error.stack ?? "";
   const head = `${error.name}: ${error.message}`;
   // Not thrown by the user's code: the stack is ours alone.
@@ -94,11 +99,11 @@ export function stackText(error: Error): string {
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // What called the function is the same for every call, and says nothing to its author.
   const ours = lines.findIndex((line) => ourFrame.test(line));
-  return lines.slice(0, Math.min(ours < 0 ? lines.length : ours, mapLimits.stackLines)).join("\n");
+  return lines.slice(0, Math.min(ours < 0 ? lines.length : ours, maxLines)).join("\n");
 }
 
 const ourFunctions =
-  "runEach|callOnce|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
+  "runEach|callOnce|untimed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
 
 const ourFiles = "client/(?:dist/bundle|(?:src|dist)/parallel-map)/";
 

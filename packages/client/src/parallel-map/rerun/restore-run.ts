@@ -71,11 +71,18 @@ async function storedFunction(
  * @throws NoRunError if there is no run, or it cannot be restored; FunctionShipError if its
  *   function cannot be loaded here
  */
-export async function restoreRun(dir: string, which: WhichMap): Promise<RestoredRun> {
+export async function restoreRun(
+  dir: string,
+  which: WhichMap,
+  reading: InputsReading = {},
+): Promise<RestoredRun> {
   const known = await findRun(dir, which);
   const cwd = workingFolder(known.run.place, known.paths.folder);
   const move = moveBetween(known.run.place?.cwd, cwd);
-  const inputs = { ...(await restoreInputs(known, { move })), requests: storedRequests(known) };
+  const inputs = {
+    ...(await restoreInputs(known, { ...reading, move })),
+    requests: storedRequests(known),
+  };
   const fn = which.fn ?? (await storedFunction(known, { move, reload: which.reload ?? false }));
   const { layout, dtype, kind } = known.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;

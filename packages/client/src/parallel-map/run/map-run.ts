@@ -3,8 +3,7 @@
 // whoever asked for the run takes outcomes as they come.
 
 import { displayAs } from "@acme/cluster";
-import type { HashFiles } from "@acme/runs";
-import { fileNameOf, stackValues } from "@acme/runs";
+import { fileNameOf, type HashFiles, stackValues } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import { commandNotes } from "../../command/command.js";
@@ -31,6 +30,7 @@ import {
 import {
   adviseReader,
   allExistText,
+  howToDebug,
   howToGoOn,
   howToSee,
   linksText,
@@ -455,6 +455,7 @@ export class MapRun<R, O extends Output = "files">
         resultsContainer: this.resultsContainer,
         failuresFile: this.#folder?.paths.failures,
         howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
+        howToDebug: (id: number) => howToDebug(id, this.#folder, this.#plan.options.advice),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);

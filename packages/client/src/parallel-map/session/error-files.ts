@@ -1,10 +1,9 @@
 // The files that keep the error of each failed call, with its stack and arguments.
 // Whether a call is made again is not decided here.
 import { mkdir, unlink } from "node:fs/promises";
-import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import type { FailedEntry, KnownRun, RunPaths } from "@acme/runs";
-import { argumentsRecord, packLimits, recordLimits } from "@acme/runs";
+import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
 import type { MapFailure } from "../errors/map-errors.js";
 import { readJson } from "../status/records.js";
 
@@ -68,6 +67,6 @@ export class ErrorFiles {
   }
 
   #path(index: number): string {
-    return join(this.#paths.errors, `${this.#paths.name}_${index}.json`);
+    return errorFilePath(this.#paths, index);
   }
 }

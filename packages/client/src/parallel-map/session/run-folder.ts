@@ -208,6 +208,10 @@ export class RunFolder {
     return (this.#run.planned?.inputs.frames ?? []).reduce((sum, one) => sum + one.byteLength, 0);
   }
 
+  get hasStoredInputs(): boolean {
+    return this.#run.known.run.inputs.stored;
+  }
+
   /** The plan in words, if an update was asked for. */
   get planLines(): readonly string[] {
     const { map, run } = this.#opened;

@@ -8,6 +8,7 @@ import { encodeValue } from "@acme/serialize";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { debugCall } from "../run/debug-call.js";
 import { describeRun } from "../status/describe-run.js";
 import { cancelRun, waitForRun } from "../status/end-run.js";
 import { keptOf } from "../status/submission.js";
@@ -151,5 +152,7 @@ it("another user sees whose run it is, and cannot end it", async () => {
   expect(await describeRun(out)).toMatchObject({ owner, detached: { state: "unknown" } });
   await expect(cancelRun(out)).rejects.toMatchObject({ code: "OTHER_USERS_RUN", owner });
   await expect(resume()).rejects.toMatchObject({ code: "OTHER_USERS_RUN", owner });
+  const terminal = { tell: () => {}, handOverTerminal: () => AbortSignal.abort() };
+  await expect(debugCall(out, 0, terminal)).rejects.toMatchObject({ code: "OTHER_USERS_RUN" });
   expect(fs.readdirSync(record("."))).toEqual(before);
 });

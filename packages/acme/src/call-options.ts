@@ -1,0 +1,43 @@
+// The command line of `acme log` and `acme debug`, which are about one call of a run.
+// What they do is told from outside.
+import { type Command, InvalidArgumentError } from "commander";
+
+export interface LogFlags {
+  name?: string;
+  follow?: boolean;
+}
+
+export interface DebugFlags {
+  name?: string;
+  inspect?: boolean;
+  python?: string;
+}
+
+export interface CallActions {
+  log(folder: string, call: number, flags: LogFlags): Promise<void>;
+  debug(folder: string, call: number, flags: DebugFlags): Promise<void>;
+}
+
+export function addCallCommands(acme: Command, actions: CallActions): void {
+  callCommand(acme, "log")
+    .description("print what one call of a run has printed, and its error")
+    .option("-f, --follow", "go on printing until the call or the run ends")
+    .action((folder: string, call: number, flags) => actions.log(folder, call, flags));
+  callCommand(acme, "debug")
+    .description("run one call again here, with its inputs and seed, your edits and this terminal")
+    .option("--inspect", "for a JavaScript function: wait for a debugger at Node's inspector")
+    .option("--python <interpreter>", "Python interpreter (default: that of the run)")
+    .action((folder: string, call: number, flags) => actions.debug(folder, call, flags));
+}
+
+const callCommand = (acme: Command, name: string): Command =>
+  acme
+    .command(name)
+    .argument("<folder>", "run folder (the --output-dir of acme map)")
+    .argument("<call>", "number of the call, as in the column call of the table", callNumber)
+    .option("--name <function>", "select a run by function name, if the folder holds several");
+
+function callNumber(text: string): number {
+  if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
+  throw new InvalidArgumentError("Give a number from the column call of acme results --table.");
+}

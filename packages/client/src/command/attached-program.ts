@@ -1,0 +1,90 @@
+// Runs the program of one call with the user's terminal, for `acme debug`, and writes the same call as a
+// line for the shell. The call is filled in and its result is read as on a worker.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { setTimeout as sleep } from "node:timers/promises";
+import { onAbort } from "@acme/runtime";
+import { shellQuote, threadVariables } from "@acme/runtime/text";
+import { programContext } from "../task-context.js";
+import { programLimits } from "./command-errors.js";
+import { watchDeclared } from "./declared-files.js";
+import { ProgramOutput } from "./program-output.js";
+import {
+  type CommandSpec,
+  notStarted,
+  type ProgramCall,
+  readResult,
+  refuseFolder,
+} from "./program-result.js";
+import { factsOf, fillCall, wordsOf } from "./run-command.js";
+import { give, type ProgramEnd, type ProgramStart } from "./start-program.js";
+
+type Words = Pick<ProgramStart, "program" | "args" | "env">;
+
+interface Attachment {
+  /** Ends the program. */
+  readonly stop: AbortSignal;
+  /** Gets the line for the shell before the program starts. */
+  readonly onLine: (line: string) => void;
+}
+
+/** @throws what `runCommand` throws, but for a timeout */
+export async function runAttachedProgram(
+  spec: CommandSpec,
+  inputs: readonly unknown[],
+  { stop, onLine }: Attachment,
+): Promise<unknown> {
+  const facts = factsOf(programContext());
+  // The log file keeps what the run has written.
+  const call = { ...fillCall(spec, inputs, facts), log: undefined };
+  const words = await wordsOf(call);
+  onLine(shellLine(call, words));
+  refuseFolder(call);
+  const checkMade = spec.files && watchDeclared(spec.files, { inputs, facts, folder: call.folder });
+  const output = new ProgramOutput(call, () => {});
+  const end = await runToEnd(call, words, output.listeners.onOutput, stop);
+  const { text, fault } = output;
+  // The next message begins on a line of its own.
+  if (process.stdout.isTTY && /[^\n]$/.test(text.slice(-1))) process.stdout.write("\n");
+  const value = readResult(call, end, { text, fault });
+  checkMade?.();
+  return value;
+}
+
+/** In a subshell, so that pasting it leaves the shell in its folder. */
+function shellLine(
+  { folder, stdin, env: own }: Pick<ProgramCall, "folder" | "stdin" | "env">,
+  { program, args, env }: Words,
+): string {
+  const names = new Set([...threadVariables, ...Object.keys(own)]);
+  const variables = [...names].flatMap((name) => (name in env ? `${name}=${env[name]}` : []));
+  // `env` also keeps the shell from taking a builtin or an alias in place of the program.
+  const line = ["env", ...variables, program, ...args].map(shellQuote).join(" ");
+  const input = stdin === undefined ? "" : `printf %s ${shellQuote(stdin)} | `;
+  return `(cd ${shellQuote(folder)} && ${input}${line})`;
+}
+
+/** Standard output goes through this process where it is the result. */
+async function runToEnd(
+  call: ProgramCall,
+  { program, args, env }: Words,
+  onOutput: ProgramStart["onOutput"],
+  stop: AbortSignal,
+): Promise<ProgramEnd> {
+  const input = call.stdin === undefined ? "inherit" : "pipe";
+  const output = call.spec.output === "none" ? "inherit" : "pipe";
+  const child = spawn(program, args, { cwd: call.folder, env, stdio: [input, output, "inherit"] });
+  if (child.pid === undefined) throw notStarted(call, (await once(child, "error"))[0]);
+  if (child.stdin !== null) give(child.stdin, call.stdin);
+  child.stdout?.on("data", onOutput).pipe(process.stdout, { end: false });
+  const stopListening = onAbort(stop, () => {
+    child.kill("SIGTERM");
+    setTimeout(() => child.kill("SIGKILL"), programLimits.gracePeriodMs).unref();
+  });
+  const closed = once(child, "close");
+  const [exitCode, signal] = await once(child, "exit");
+  stopListening();
+  // A daemon that it has started may keep the stream for ever.
+  await Promise.race([closed, sleep(programLimits.daemonMs, undefined, { ref: false })]);
+  return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
+}

@@ -1,0 +1,190 @@
+// Makes one call of a stored run again in this process, for `acme debug`: by the task that workers run, but
+// with the present code, the user's terminal, and no place for results or logs. Takes over the working
+// directory and the variables of the process.
+import { inspect } from "node:util";
+import { ArgumentError } from "@acme/protocol";
+import { PythonException } from "@acme/python";
+import {
+  argumentsText,
+  findRun,
+  type KnownRun,
+  NoRunError,
+  RunState,
+  type WhichRun,
+  workingFolder,
+} from "@acme/runs";
+import { shortenEnd, threadVariables } from "@acme/runtime/text";
+import { holdsSourceText } from "@acme/serialize";
+import { runAttachedProgram } from "../../command/attached-program.js";
+import { commandSpec } from "../../command/command.js";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import { debugLimits } from "../../limits.js";
+import { callAttachedPython } from "../../python/attached-python.js";
+import { findInterpreter } from "../../python/interpreter.js";
+import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import { taskOfMap } from "../dispatch/map-cluster.js";
+import { pythonSpecOf } from "../dispatch/python-route.js";
+import { OtherUsersRunError } from "../errors/map-errors.js";
+import { argumentsToShow } from "../inputs/inputs.js";
+import { adviseReader } from "../report/advice.js";
+import { stackText } from "../report/failure-text.js";
+import { type RestoredRun, restoreRun } from "../rerun/restore-run.js";
+import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
+import { positionOfCall } from "../status/find-call.js";
+import { otherAuthorOf } from "../status/run-author.js";
+
+/** @internal */
+export interface DebugOptions extends WhichRun {
+  /** Whether a JavaScript function waits for a debugger at Node's inspector. */
+  readonly inspect?: boolean | undefined;
+  /** In place of the run's interpreter. */
+  readonly python?: string | undefined;
+  /** Gets each message for the user. */
+  readonly tell: (text: string) => void;
+  /** Called before another process gets the terminal. @returns a signal that ends that process */
+  readonly handOverTerminal: () => AbortSignal;
+}
+
+/** @internal In words: the returned value, or the error. */
+export interface DebugOutcome {
+  readonly state: "returned" | "failed";
+  readonly text: string;
+}
+
+/**
+ * @internal
+ * @throws NoRunError, OtherUsersRunError, ArgumentError, FunctionShipError if the call cannot be made
+ */
+export async function debugCall(
+  folder: string,
+  id: number,
+  options: DebugOptions,
+): Promise<DebugOutcome> {
+  const known = await findRun(folder, { name: options.name });
+  const position = positionOfCall(known, id);
+  refuseRun(known);
+  const { tell } = options;
+  tell(
+    `WARNING: call ${id} runs again and may overwrite its own output files; no result is stored`,
+  );
+  const run = await restoreHere(known, tell);
+  const row = run.inputs.row(position);
+  const attempt = await lastAttempt(known, position);
+  tell(`call ${id}: ${known.run.function}(${argumentsText(argumentsToShow(run.inputs, row))})`);
+  for (const note of await differences(run)) tell(note);
+  const fn = await attached(run, options).catch((error: unknown) => {
+    throw adviseReader(error, "shell");
+  });
+  const ofTask = {
+    ...run.options,
+    output: "memory",
+    resultShape: undefined,
+    resultDtype: undefined,
+    seed: known.run.seed ?? 0,
+    ranks: commandSpec(run.fn)?.ranks ?? run.options.ranks,
+  } as const;
+  const plan = { fn, inputs: run.inputs, options: ofTask, isHere: true };
+  const { task, shared, limitsOf } = await taskOfMap(plan, undefined);
+  try {
+    const sent = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
+    const [value] = (await task(sent, ...(shared as never[]))).values;
+    return { state: "returned", text: pythonFacts(run.fn) ? String(value) : valueText(value) };
+  } catch (error) {
+    return { state: "failed", text: errorText(adviseReader(error, "shell")) };
+  }
+}
+
+function refuseRun(known: KnownRun): void {
+  const { run, paths } = known;
+  const owner = otherAuthorOf(known);
+  if (owner !== undefined) {
+    const why =
+      "debugging a call would execute their code with your permissions. If you trust them, copy " +
+      "the folder and debug the copy";
+    throw new OtherUsersRunError(paths.folder, owner, why);
+  }
+  if (run.inputs.stored) return;
+  throw new NoRunError(
+    paths.folder,
+    "its inputs were not stored, because they were too large or came from a generator, so a call " +
+      "cannot be made from the folder: run the map's own program with compute({ debug: true })",
+  );
+}
+
+/** The folder and the variables come first, since modules may read them when they are loaded. */
+async function restoreHere({ run, paths }: KnownRun, tell: DebugOptions["tell"]) {
+  const cwd = workingFolder(run.place, paths.folder);
+  if (cwd !== process.cwd()) tell(`working in ${cwd}`);
+  process.chdir(cwd);
+  // As in the process of a worker.
+  for (const name of threadVariables) process.env[name] ??= "1";
+  return restoreRun(paths.folder, { name: paths.name, reload: true }, { reload: true });
+}
+
+/** A call may act on its attempt, and the last one is the one whose error the run shows. */
+async function lastAttempt(known: KnownRun, position: number): Promise<number> {
+  const state = await RunState.load(known, { streams: true });
+  const [call] = await state.callsAt([position]);
+  return (call?.failure ?? call?.entry)?.attempt ?? 1;
+}
+
+/** Where the call is not what the user expects: the present code, in the surroundings of the run. */
+async function differences({ fn, options: { prologue = [], ranks } }: RestoredRun) {
+  const lines = [prologue].flat().join("; ");
+  const stored = `${fn.name || "the function"} runs as it was stored with the run`;
+  const notes = [
+    (await isStoredCode(fn)) && `${stored}; only edits of the modules that it imports count`,
+    lines !== "" && `the run's prologue is not run here; if needed, type it first: ${lines}`,
+    ranks !== undefined && `the call has one rank here, and had ${ranks} in the run`,
+  ];
+  return notes.filter((note) => note !== false);
+}
+
+/** Functions of notebooks and scripts are in no file that could be imported, nor is one whose file is gone. */
+async function isStoredCode(fn: AnyFunction): Promise<boolean> {
+  if (pythonFacts(fn) !== undefined) return pickledOf(fn) !== undefined || isRestored(fn);
+  return commandSpec(fn) === undefined && holdsSourceText((await storedCodeOf(fn)).frames);
+}
+
+/** What makes the call with the terminal. */
+async function attached(run: RestoredRun, options: DebugOptions): Promise<AnyFunction> {
+  const { tell, handOverTerminal } = options;
+  const [facts, program] = [pythonFacts(run.fn), commandSpec(run.fn)];
+  if (options.inspect && (facts ?? program) !== undefined) {
+    const way = facts ? "in Python, use breakpoint()" : "a program's command line is printed";
+    throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${way}`);
+  }
+  if (options.python !== undefined && facts === undefined) {
+    throw new ArgumentError("--python is for runs of a Python function: leave it out");
+  }
+  if (facts !== undefined) {
+    const search = { mayBeElsewhere: false, needsModule: false, isStored: false, cwd: run.cwd };
+    const given = options.python ?? (run.options.python || true);
+    // Without stored texts, modules are imported from their files.
+    const spec = pythonSpecOf(run, await findInterpreter(given, facts, search), []);
+    return (...inputs: unknown[]) => callAttachedPython(spec, inputs, handOverTerminal());
+  }
+  if (program !== undefined) {
+    const onLine = (line: string) => tell(`the command line:\n${line}`);
+    return (...inputs: unknown[]) =>
+      runAttachedProgram(program, inputs, { stop: handOverTerminal(), onLine });
+  }
+  if (!options.inspect) return run.fn;
+  tell("WARNING: while the inspector is open, every user of this machine can run code as you");
+  tell("waiting for a debugger, such as chrome://inspect or VS Code; Ctrl-C gives up");
+  const { pauseInInspector } = await import("./pause-in-inspector.js");
+  pauseInInspector(run.fn);
+  return run.fn;
+}
+
+function valueText(value: unknown): string {
+  const { valueChars, valueEntries } = debugLimits;
+  return shortenEnd(inspect(value, { maxArrayLength: valueEntries }), valueChars);
+}
+
+function errorText(error: unknown): string {
+  if (!(error instanceof Error)) return valueText(error);
+  if (!(error instanceof PythonException)) return stackText(error, Number.POSITIVE_INFINITY);
+  // Python has printed the traceback.
+  return (error.stack ?? "").replace(error.traceback, "").trimEnd();
+}

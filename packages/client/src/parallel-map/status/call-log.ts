@@ -1,0 +1,125 @@
+// What one call of a run has printed and how it ended, once or for as long as it runs: `acme log`.
+// Changes nothing, and executes nothing of the run.
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  type CallState,
+  errorFilePath,
+  type FailedEntry,
+  findRun,
+  isOwned,
+  type KnownRun,
+  logReader,
+  RunState,
+  type WhichRun,
+} from "@acme/runs";
+import { orElse } from "@acme/runtime/values";
+import { detachLimits, followLimits } from "../../limits.js";
+import { type FailureRecord, stackText } from "../report/failure-text.js";
+import { positionOfCall } from "./find-call.js";
+import { type Request, read, readJson, requestPath } from "./records.js";
+import { hasEnded, statusOf } from "./status.js";
+import { submissionIn } from "./submission.js";
+
+/** @internal */
+export interface CallLogOptions extends WhichRun {
+  /** Whether to go on until the call or its run has ended. */
+  readonly follow?: boolean | undefined;
+  /** Gets what the call has printed, piece by piece. */
+  readonly onOutput: (text: string) => void;
+  /** Told once, if a call is followed that has printed nothing yet. */
+  readonly onWaiting: () => void;
+}
+
+/** @internal How a call is when its log has been read. */
+export interface CallOutcome {
+  /** `pending`: its run is under way. `missing`: its run has ended without it. */
+  readonly state: "done" | "failed" | "pending" | "missing";
+  /** Of a call that failed, with its stack or traceback. */
+  readonly error?: string | undefined;
+  /** Of its last attempt, if it has ended. */
+  readonly host?: string | undefined;
+  readonly attempt?: number | undefined;
+}
+
+/** @internal @throws NoRunError; ArgumentError if the run has no such call */
+export async function readCallLog(
+  folder: string,
+  id: number,
+  { name, follow = false, onOutput, onWaiting }: CallLogOptions,
+): Promise<CallOutcome> {
+  let known = await findRun(folder, { name });
+  const isUnderWay = runWatch();
+  let shown = "";
+  for (let looks = 1; ; looks++) {
+    const startMs = performance.now();
+    // In this order, so that nothing is missed of a run or call that ends in between.
+    const mayGoOn = await isUnderWay(known);
+    const state = await RunState.load(known);
+    const [call] = (await state.callsAt([positionOfCall(known, id)])) as [CallState];
+    const hasCallEnded = call.result !== undefined || hasFailedForGood(state, id);
+    const isLast = !follow || !mayGoOn || hasCallEnded;
+    const whole = await logReader(known)(id);
+    // The rest of a character may still be on its way.
+    const text = isLast ? whole : whole.replace(/\ufffd$/, "");
+    // Tidying a packed run drops the output of earlier revisions.
+    const added = text.startsWith(shown) ? text.slice(shown.length) : text;
+    if (added !== "") onOutput(added);
+    shown = text;
+    if (isLast) return outcomeOf(known, call, mayGoOn);
+    if (looks === 1 && text === "") onWaiting();
+    const { lookMs, lookShare } = followLimits;
+    await sleep(Math.max(lookMs, (performance.now() - startMs) / lookShare));
+    known = await findRun(known.paths.folder, { name: known.paths.name });
+  }
+}
+
+/** Tells whether calls of a run may still be made. The batch system is asked seldom. */
+function runWatch(): (known: KnownRun) => Promise<boolean> {
+  const startMs = performance.now();
+  let askAtMs = 0;
+  return async ({ paths }) => {
+    const submission = submissionIn(paths);
+    if (submission === undefined) return isOwned(paths.records, { mayWrite: false });
+    if (read(submission, "-end") !== undefined) return false;
+    const nowMs = performance.now();
+    if (nowMs < askAtMs) return true;
+    const { soonMs, queueMs } = detachLimits;
+    askAtMs = nowMs + Math.min(queueMs, Math.max(soonMs, nowMs - startMs));
+    return !hasEnded(await statusOf(submission));
+  };
+}
+
+/** A resume makes a failed call again, but the next coordinator of a detached run does not. */
+function hasFailedForGood({ journal, known }: RunState, id: number): boolean {
+  const setback = journal.setbacks.get(id);
+  if (setback?.state !== "failed") return false;
+  const submission = submissionIn(known.paths);
+  const request = submission && readJson<Request>(requestPath(submission.kept.folder));
+  if (request !== undefined) return setback.session >= request.session;
+  return journal.isOpen && setback.session === journal.sessions;
+}
+
+function outcomeOf(known: KnownRun, { result, failure }: CallState, mayGoOn: boolean): CallOutcome {
+  const { host, attempt } = failure ?? result?.entry ?? {};
+  if (result !== undefined) return { state: "done", host, attempt };
+  if (failure !== undefined)
+    return { state: "failed", error: errorOf(known, failure), host, attempt };
+  return { state: mayGoOn ? "pending" : "missing" };
+}
+
+type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
+
+/**
+ * The journal has no stacks. Only the first failures have a file of their own, and `failures.json` is
+ * written when a session ends. Either may still tell of an earlier failure.
+ */
+function errorOf({ paths }: KnownRun, { i: id, error: text }: FailedEntry): string {
+  const isSame = (error?: StoredError) => `${error?.name}: ${error?.message}` === text;
+  const own = orElse(() => readJson<StoredError>(errorFilePath(paths, id)), undefined);
+  if (isSame(own)) return stackText(own as StoredError, Number.POSITIVE_INFINITY);
+  const listed = orElse(() => {
+    const all = readJson<{ failures: FailureRecord[] }>(paths.failures)?.failures;
+    return all?.find(({ index, taskId = index }) => taskId === id)?.error;
+  }, undefined);
+  return listed && isSame(listed) ? listed.stack : text;
+}
