@@ -56,7 +56,7 @@ test("the JSON of a program is columns, which the next map takes as its input", 
   writeFileSync(join(cwd, "score.sh"), `echo "{\\"score\\": 1$1}"`);
   const first = ["--command", "sh score.sh {subject}", "--reads", "json", "-i", "subject=007,12"];
   const map = await acme("map", ...first, "-w", "1", "-o", "scores", "--container", "linked");
-  expect(map.stderr).toContain("results scores --table");
+  expect(map.stderr).toContain("results scores --report (or --table)");
   const { stdout } = await acme("results", "scores", "--table", "tsv");
   writeFileSync(join(cwd, "scores.tsv"), stdout);
   await acme("map", "./analysis.mjs#again", "-i", "scores.tsv", "-w", "1", "-o", "next");

@@ -140,7 +140,7 @@ it("a named module is resumed from its stored texts", async () => {
   expect((await project.acme(["map", "lab.fit:f", "-i", "4,5", "-o", "out"])).exitCode).toBe(1);
   project.write("lab/fit.py", "def f(x");
   const { stderr } = await project.acme(["resume", "out"], { GO: "1" });
-  expect(stderr).toContain("f is used as it was stored");
+  expect(stderr).toContain("the version of f that is stored");
   const rows = await (await readResults(project.path("out"))).rows();
   expect(rows.map((row) => row.result_0)).toEqual([8, 10]);
 });

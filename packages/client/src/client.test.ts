@@ -91,7 +91,7 @@ describe("calls", () => {
     scheduler.hold.add("x");
     const late = client.submit(double, [4], { key: "x", timeLimitMs: 50 });
     const atMost = { maxPending: 1 };
-    expect(() => client.submit(double, [4], atMost)).toThrow(/1 calls of this client are unfini/);
+    expect(() => client.submit(double, [4], atMost)).toThrow(/1 call of this client is unfini/);
     expect(() => client.map(double, [[1, 2]], { maxPending: 2 })).toThrow(/maxPending is 2/);
     await expect(late.result()).rejects.toMatchObject({ code: "CALL_TIMEOUT", timeLimitMs: 50 });
     expect(late.status).toBe("error");

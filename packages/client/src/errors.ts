@@ -139,7 +139,7 @@ export class TooManyPendingError extends AcmeError {
 
   constructor(pending: number, maxPending: number) {
     super(
-      `${pending} calls of this client are unfinished, and maxPending is ${maxPending}: ` +
+      `${pending === 1 ? "1 call of this client is" : `${pending} calls of this client are`} unfinished, and maxPending is ${maxPending}: ` +
         "try again later, or add workers",
     );
     this.pending = pending;

@@ -177,13 +177,13 @@ export class RunPrinter {
     const { folder, payload } = paths;
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
-    const lacksFields = others.length > 0 && fields?.leftOut.length !== 0;
+    const hasAllFields = fields?.leftOut.length === 0;
     if (reader === "python") {
       const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
-      if (lacksFields || pickles.length > 0) this.say(`${text}; .results has them in full`);
+      if (fallbacks.length > 0 && !hasAllFields) this.say(`${text}; .results has them in full`);
       return;
     }
-    if (lacksFields) {
+    if (others.length > 0 && !hasAllFields) {
       const what = fields ? firstOf(fields.leftOut, ", ", mapLimits.fallbacksTold) : "objects";
       const how = isPacked
         ? "readResults reads all from the packs beside it"

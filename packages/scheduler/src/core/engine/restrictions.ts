@@ -115,8 +115,7 @@ function tellOf(
         const text =
           why !== null
             ? `${task.key} waits for a worker, and none will come: ${why}`
-            : `${task.key} waits for a ${name} worker, and none of the ${workers.size} workers ` +
-              `here is one: ${how}`;
+            : `${task.key} waits for a ${name} worker, and no worker here is one: ${how}`;
         log(turn, { level: "info", event: "no-worker", text, client: client.id });
         // Python's clients print what comes as such an event, and ours do.
         toClient(turn, client, { op: "event", topic: "warn", event: [turn.nowMs / 1000, text] });

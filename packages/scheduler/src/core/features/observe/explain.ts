@@ -71,10 +71,7 @@ function isUnserved(state: EngineState, task: Task): boolean {
 function explainQueued(state: EngineState, task: Task): string {
   const valid = validWorkers(state, task.constraint);
   if (isSet(task, flag.alone)) {
-    return (
-      "A worker died while running this task, so it runs alone; waiting for one of " +
-      `${valid.size} workers to become idle.`
-    );
+    return "A worker died while running this task, so it runs alone; waiting for a worker to become idle.";
   }
   const { worker = null, size = 0 } = task.queue ?? {};
   if (worker !== null) {
@@ -84,10 +81,7 @@ function explainQueued(state: EngineState, task: Task): string {
   if (valid.size === 0) return explainNoWorker(state, task);
   const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
   const taken = needs === "" ? "" : ` or have no ${needs} free`;
-  return (
-    `All ${valid.size} workers that may run it are busy${taken}; ${size} task(s) ` +
-    "are in this queue."
-  );
+  return `All workers that may run it are busy${taken}; ${size} task(s) are in this queue.`;
 }
 
 function explainNobody(state: EngineState): string {
@@ -117,7 +111,7 @@ function explainNoWorker(state: EngineState, task: Task): string {
   const named = spec.workers !== undefined && misfit === 0;
   if (named)
     return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
-  return `None of ${state.workers.size} workers fits: it needs ${wanted(task.constraint)}.`;
+  return `No worker fits: it needs ${wanted(task.constraint)}.`;
 }
 
 function explainProcessing(state: EngineState, task: Task): string {
