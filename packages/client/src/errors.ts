@@ -138,10 +138,9 @@ export class TooManyPendingError extends AcmeError {
   readonly maxPending: number;
 
   constructor(pending: number, maxPending: number) {
-    super(
-      `${pending === 1 ? "1 call of this client is" : `${pending} calls of this client are`} unfinished, and maxPending is ${maxPending}: ` +
-        "try again later, or add workers",
-    );
+    const calls =
+      pending === 1 ? "1 call of this client is" : `${pending} calls of this client are`;
+    super(`${calls} unfinished, and maxPending is ${maxPending}: try again later, or add workers`);
     this.pending = pending;
     this.maxPending = maxPending;
   }

@@ -1,4 +1,5 @@
-// Which map the page presents as ended, and in which words. Pure.
+// Which map the page presents as ended, and in which words. The overview and the title of the tab
+// share it. Pure.
 import { type MapStatus, type Status, totalsOf } from "@acme/protocol/dashboard";
 
 /**

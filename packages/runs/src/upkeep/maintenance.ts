@@ -216,7 +216,8 @@ async function putInside(state: RunState): Promise<void> {
   const missing = calls.filter(({ result }) => result === undefined).length;
   if (missing > 0) {
     throw new ArgumentError(
-      `${missing} of ${counted(calls.length, "call")} ${missing === 1 ? "has" : "have"} no result yet: resume the run first, then tidy it`,
+      `${missing} of ${counted(calls.length, "call")} ${missing === 1 ? "has" : "have"} no result yet: ` +
+        "resume the run first, then tidy it",
     );
   }
   // An earlier session may have put all there, when the files were already being taken away.

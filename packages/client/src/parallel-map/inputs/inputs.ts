@@ -79,7 +79,7 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
   const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
   if (wrong.length === 0) return reader.inputs(count);
   throw new ArgumentError(
-    `${counted(count, "call")} ${count === 1 ? "was" : "were"} asked for, but the length is ${listed(wrong)}`,
+    `${counted(count, "call")} ${wasOrWere(count)} asked for, but the length is ${listed(wrong)}`,
   );
 }
 
@@ -247,7 +247,7 @@ function refuseSurplus(
   const isOptions = isPlainObject(last) && !hasMarkers(last);
   const hint = isOptions ? "; options of the map go to compute({ … })" : "";
   throw new ArgumentError(
-    `${fn.name || "the function"} takes ${count} (${names}), but ${args.length} ${args.length === 1 ? "was" : "were"} given${hint}`,
+    `${fn.name || "the function"} takes ${count} (${names}), but ${args.length} ${wasOrWere(args.length)} given${hint}`,
   );
 }
 
@@ -256,9 +256,11 @@ function refuseTooFew(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
   throw new ArgumentError(
-    `${fn.name} has placeholders for ${counted(needed, "input")}, but ${given} ${given === 1 ? "was" : "were"} given`,
+    `${fn.name} has placeholders for ${counted(needed, "input")}, but ${given} ${wasOrWere(given)} given`,
   );
 }
+
+const wasOrWere = (count: number): string => (count === 1 ? "was" : "were");
 
 const listed = (columns: readonly Column[]): string =>
   columns

@@ -97,7 +97,8 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
 export function howToSee(folder: string, reader?: Reader, name?: string): string {
   if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
-  return `to see the results: .report() or .table() of the map, or of open_run(${JSON.stringify(folder)}${which})`;
+  const run = `open_run(${JSON.stringify(folder)}${which})`;
+  return `to see the results: .report() or .table() of the map, or of ${run}`;
 }
 
 /** That a function came out of the records of its run, whatever has become of its file since. */
@@ -116,8 +117,9 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: R
 export function uncomparedText(results: number, reader?: Reader): string {
   const place = spellingFor(reader)("outputDir");
   return (
-    `using ${counted(results, "result")} of an earlier run again; inputs that are read only once are compared ` +
-    `as far as they were recorded, and their files not at all: if those have changed, give another ${place}`
+    `using ${counted(results, "result")} of an earlier run again; inputs that are read only once ` +
+    "are compared as far as they were recorded, and their files not at all: " +
+    `if those have changed, give another ${place}`
   );
 }
 
