@@ -1,6 +1,6 @@
 // The first commands of the README, after the installation that it links to: from the
 // address of this repository to a first result. What is installed is its last commit.
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -37,18 +37,16 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
   const env = { ...npmEnvironment(), HOME: home, ACME_HOME: join(home, ".acme") };
   const run = (script: string) =>
     execa("sh", ["-ec", script], { cwd: project, env, timeout: 800_000 });
-  let result: { stdout: string };
   try {
-    result = await run(commands);
+    await run(commands);
   } catch (error) {
     if (!isNetworkFailure(error)) throw error;
     skipWithReason(context, "no package registry can be reached", error);
     return;
   }
-  const [head = [], ...rows] = result.stdout
-    .split("\n")
-    .slice(-6)
-    .map((line) => line.split(","));
+  expect(readFileSync(join(project, "fits/report.html"), "utf8")).toContain("<title>fit");
+  const table = await run("node_modules/.bin/acme results fits --table");
+  const [head = [], ...rows] = table.stdout.split("\n").map((line) => line.split(","));
   expect(rows.map((row) => row[head.indexOf("loss")])).toEqual(["4", "1", "0", "1", "4"]);
 
   for (const command of ["acme", "acme-scheduler", "acme-worker"]) {
