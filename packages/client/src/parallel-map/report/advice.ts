@@ -89,7 +89,8 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
     `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
-    `copy the results in with ${commandText("acme")} results ${asTyped(paths.folder)} --consolidate${lacksView ? view : ""}`
+    `copy the results in with ${commandText("acme")} results ${asTyped(paths.folder)} --consolidate` +
+    (lacksView ? view : "")
   );
 }
 
