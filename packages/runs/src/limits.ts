@@ -92,6 +92,9 @@ export const resultLimits = Object.freeze({
   cellBytes: 2 ** 14,
   /** Calls whose files are read before other work gets its turn. */
   callsAtOnce: 256,
+  /** Fields of results that a table in memory keeps from its first reading, and characters of each. */
+  fieldsKept: 2_000_000,
+  keptChars: 100,
   /** Columns that a message names. */
   columnsTold: 40,
 });

@@ -2,8 +2,7 @@
 // Changes nothing in the folder.
 import { resultLimits } from "../limits.js";
 import { warningsOf } from "../records/run-description.js";
-import type { KnownRun } from "../records/run-file.js";
-import { RunState } from "../state/run-state.js";
+import type { CallState, RunState } from "../state/run-state.js";
 import { readInputFields } from "./input-columns.js";
 import { TableRows } from "./table-rows.js";
 
@@ -13,10 +12,11 @@ export interface OpenTable {
   readonly warnings: readonly string[];
 }
 
-export async function openTable(known: KnownRun): Promise<OpenTable> {
-  const state = await RunState.load(known, { streams: true });
+/** @param calls - all of the run, if the caller has them in memory */
+export async function openTable(state: RunState, calls?: readonly CallState[]): Promise<OpenTable> {
+  const { known } = state;
   const inputs = await readInputFields(known, state.count);
-  const table = await TableRows.survey(state, inputs ?? (() => []));
+  const table = await TableRows.survey(state, inputs ?? (() => []), calls);
   const warnings = [
     ...warningsOf(known.run),
     ...(inputs ? [] : [withoutInputs]),

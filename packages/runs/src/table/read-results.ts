@@ -8,7 +8,7 @@ import { onlyElement } from "../container/fields.js";
 import { objectFiles } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
-import type { RunState, StoredResult } from "../state/run-state.js";
+import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
 import { readObject } from "./read-serialized.js";
@@ -97,7 +97,7 @@ export async function readResults<Fields extends object>(
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
   const known = await findRun(folderOf(target), which);
-  const { state, table, warnings } = await openTable(known);
+  const { state, table, warnings } = await openTable(await RunState.load(known, { streams: true }));
   const { columns } = table;
   const readLog = logReader(known);
   async function* eachRow(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {

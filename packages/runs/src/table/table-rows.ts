@@ -1,5 +1,5 @@
 // The rows of the table of a run. The results are gone through twice, for the columns and then for the
-// rows, so that no row has to be kept. How rows are written as text is not known here.
+// rows, so that no row has to be kept, unless the caller keeps all anyway. How rows are written as text is not known here.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";
@@ -45,6 +45,13 @@ class Survey {
 const seconds = (ms: number | undefined): number | null =>
   ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
 
+type KeptField = Field | { readonly path: Field["path"]; readonly isLeftOut: true };
+
+const isSmall = (value: unknown): boolean =>
+  typeof value === "string"
+    ? value.length <= resultLimits.keptChars
+    : value === null || scalarOf(value) !== undefined;
+
 type Places = ReadonlyMap<string, number>;
 
 export class TableRows {
@@ -57,19 +64,30 @@ export class TableRows {
   #inputs: Places = new Map();
   #results: Places = new Map();
 
-  private constructor(state: RunState, inputsAt: InputFields) {
+  readonly #calls: readonly CallState[] | undefined;
+  /** By position: the fields that the survey has read, without the values that are not single. */
+  readonly #kept = new Map<number, readonly KeptField[]>();
+  #keptFields = 0;
+
+  private constructor(state: RunState, inputsAt: InputFields, calls?: readonly CallState[]) {
+    this.#calls = calls;
     this.#state = state;
     this.#inputsAt = inputsAt;
   }
 
-  static async survey(state: RunState, inputsAt: InputFields): Promise<TableRows> {
-    const table = new TableRows(state, inputsAt);
+  /** @param calls - all of the run, if the caller has them in memory; most files are then read only once */
+  static async survey(
+    state: RunState,
+    inputsAt: InputFields,
+    calls?: readonly CallState[],
+  ): Promise<TableRows> {
+    const table = new TableRows(state, inputsAt, calls);
     const inputs = new Survey();
     const results = new Survey();
     for await (const batch of table.#batches()) {
       for (const { at, result } of batch) {
         for (const { path } of inputsAt(at as number)) inputs.note(path);
-        if (result !== undefined) table.#noteResult(result, results);
+        if (result !== undefined) table.#noteResult(at as number, result, results);
       }
     }
     const given = [...inputs.seen.values()].map(({ path }) => path);
@@ -87,20 +105,37 @@ export class TableRows {
     return table;
   }
 
-  #noteResult(result: StoredResult, survey: Survey): void {
+  #noteResult(at: number, result: StoredResult, survey: Survey): void {
     const shapes = arrayShapes(result.written);
     for (const [name, output, element] of outputColumns(result.written)) {
       const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
       survey.note([name], isSingle ? "scalar" : "array");
     }
     try {
-      for (const { path, value } of this.#objectFields(result)) {
+      const fields = this.#objectFields(result);
+      if (this.#calls !== undefined) this.#keep(at, fields);
+      for (const { path, value } of fields) {
         const kind = scalarOf(value) === undefined ? "other" : "scalar";
         survey.note(path, value === undefined || value === null ? undefined : kind);
       }
     } catch {
       // Its row will say so.
     }
+  }
+
+  #keep(at: number, fields: readonly Field[]): void {
+    const kept = fields.map((field) =>
+      isSmall(field.value) ? field : { path: field.path, isLeftOut: true as const },
+    );
+    this.#keptFields += kept.length;
+    if (kept.length > 0 && this.#keptFields <= resultLimits.fieldsKept) this.#kept.set(at, kept);
+  }
+
+  /** Undefined if the file has to be read again. */
+  #keptFieldsAt(at: number): Field[] | undefined {
+    const kept = this.#kept.get(at);
+    const isNeeded = (one: KeptField) => "isLeftOut" in one && this.#results.has(keyOf(one.path));
+    return kept?.some(isNeeded) ? undefined : kept?.filter((one) => "value" in one);
   }
 
   #objectFields({ folder, written }: StoredResult): Field[] {
@@ -124,7 +159,8 @@ export class TableRows {
     const { count } = this.#state;
     for (let from = 0; from < count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, count - from);
-      yield this.#state.callsAt(Array.from({ length }, (_, k) => from + k));
+      const positions = Array.from({ length }, (_, k) => from + k);
+      yield this.#calls?.slice(from, from + length) ?? this.#state.callsAt(positions);
       // Files are read in this thread, which may have other work.
       await nextTurn();
     }
@@ -171,10 +207,9 @@ export class TableRows {
       );
     }
     try {
-      put(
-        [...(await this.#arrayFields(call, result.written)), ...this.#objectFields(result)],
-        this.#results,
-      );
+      const ofArrays = await this.#arrayFields(call, result.written);
+      const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result);
+      put([...ofArrays, ...ofObjects], this.#results);
       return ended("done");
     } catch (error) {
       // A file that is not what its line says may have a good copy in the container.

@@ -109,11 +109,18 @@ export async function describeRun(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<RunDescription> {
-  const known = await findRun(folderOf(target), which);
+  const state = await RunState.load(await findRun(folderOf(target), which));
+  return describeCalls(state, await state.calls());
+}
+
+/** The same for a caller that has the state and all its calls already. */
+export async function describeCalls(
+  state: RunState,
+  all: readonly CallState[],
+): Promise<RunDescription> {
+  const { known } = state;
   const { run, paths } = known;
   const { name, count: calls, created, output = "files" } = run;
-  const state = await RunState.load(known);
-  const all = await state.calls();
   const results = all.flatMap(({ result }) => result ?? []);
   const inFiles = results.filter(({ place }) => place !== "container");
   const failures = all.flatMap(({ failure }, index) =>

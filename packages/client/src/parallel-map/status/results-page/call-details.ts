@@ -2,7 +2,15 @@
 // Changes nothing.
 import { join } from "node:path";
 import { type ArrayPreview, type CallOutput, pageJson } from "@acme/protocol/dashboard";
-import { isLink, logReader, numericArrays, type RunState, statOf, taskIdAt } from "@acme/runs";
+import {
+  errorFilePath,
+  isLink,
+  logReader,
+  numericArrays,
+  type RunState,
+  statOf,
+  taskIdAt,
+} from "@acme/runs";
 import { shortenMiddle } from "@acme/runtime/text";
 import { reportLimits } from "../../../limits.js";
 import { readJson } from "../records.js";
@@ -21,7 +29,7 @@ export async function readOutputs(
   let bytes = 0;
   for (const { at, hasFailed } of rows.slice(0, logs)) {
     const id = taskIdAt(known.calls, at);
-    const path = join(known.paths.errors, `${known.paths.name}_${id}.json`);
+    const path = errorFilePath(known.paths, id);
     const error = hasFailed && !isLink(path) ? readJson<{ stack?: unknown }>(path) : undefined;
     const stack =
       typeof error?.stack === "string" ? shortenMiddle(error.stack, logChars) : undefined;

@@ -12,13 +12,14 @@ import {
   holdsSeveral,
   type KnownRun,
   openTable,
+  RunState,
   type RunTarget,
   type WhichRun,
 } from "@acme/runs";
 import { shellQuote } from "@acme/runtime/text";
 import { reportLimits } from "../../../limits.js";
 import { ReportError } from "../../../report.js";
-import { describeRun, type RunDescription } from "../describe-run.js";
+import { describeCalls, type RunDescription } from "../describe-run.js";
 import type { RunEnd } from "../records.js";
 import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
@@ -93,8 +94,10 @@ async function refuseOtherFile(path: string): Promise<void> {
 async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<ResultsPage> {
   const { folder } = known.paths;
   const { name } = known.run;
-  const run = await describeRun(folder, { name });
-  const opened = await openTable(known);
+  const state = await RunState.load(known);
+  const calls = await state.calls();
+  const run = await describeCalls(state, calls);
+  const opened = await openTable(state, calls);
   const table = await readPageTable(opened);
   const causes = rowsByCause(table);
   const kept = fitting(table, rowsByPriority(table, causes));
@@ -103,7 +106,7 @@ async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<Results
   const countOf = (wanted: string) => status.filter((one) => one === wanted).length;
   const counts = { done: countOf("done"), failed: countOf("failed"), missing: countOf("missing") };
   const arrays = await readPreviews(
-    opened.state,
+    state,
     kept.filter((row) => status[row] === "done"),
   );
   const withLogs = kept.map((at) => ({ at, hasFailed: status[at] === "failed" }));
@@ -123,7 +126,7 @@ async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<Results
       ...one,
       values: rows.map((at) => one.values[at] ?? null),
     })),
-    outputs: await readOutputs(opened.state, withLogs),
+    outputs: await readOutputs(state, withLogs),
     previews: arrays.previews,
     failures: describeCauses(table, causes),
     requests: await requestsOf(known, rows),
