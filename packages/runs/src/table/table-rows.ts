@@ -1,5 +1,6 @@
 // The rows of the table of a run. The results are gone through twice, for the columns and then for the
-// rows, so that no row has to be kept, unless the caller keeps all anyway. How rows are written as text is not known here.
+// rows, so that no row has to be kept, unless the caller keeps all anyway.
+// How rows are written as text is not known here.
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";

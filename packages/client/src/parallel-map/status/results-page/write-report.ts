@@ -27,6 +27,8 @@ import { type PageTable, readPageTable } from "./page-table.js";
 import { fitting, rowsByPriority } from "./row-priority.js";
 import { originOf, requestsOf } from "./run-origin.js";
 
+const require = createRequire(import.meta.url);
+
 /** Options of {@link writeReport}. */
 export interface WriteReportOptions extends WhichRun {
   /** The file to write. Default: `report.html` in the run folder. */
@@ -63,7 +65,7 @@ export async function writeReportOf(
 ): Promise<string> {
   await refuseOtherFile(path);
   const page = await pageOf(known, end);
-  const template = createRequire(import.meta.url).resolve("@acme/dashboard/page/results.html");
+  const template = require.resolve("@acme/dashboard/page/results.html");
   // A log or the last words of a coordinator may quote the dashboard's link.
   const data = pageJson(page).replace(/([?&]token=)[\w.~%-]+/g, "$1…");
   const html = filledPage(await readFile(template, "utf8"), `${page.function} – acme`, data);
