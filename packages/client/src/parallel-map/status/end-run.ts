@@ -23,6 +23,7 @@ import {
   releaseDead,
   type WhichRun,
 } from "@acme/runs";
+import { systemCodeOf } from "@acme/runs/write";
 import { standardError } from "@acme/runtime";
 import { give } from "../../command/start-program.js";
 import { detachLimits } from "../../limits.js";
@@ -72,13 +73,19 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
   const run = isInItsFolder(given) ? given : handle?.moved();
   const place = run ?? handle?.place;
   // A full disk or a command that cannot start must not keep the run from ending.
-  if (run === undefined || read(run, "-end") === undefined) {
-    await conclude(given, run, end).catch((error: Error) => warn(given, error));
-  }
+  const isOpen = run === undefined || read(run, "-end") === undefined;
+  const report = isOpen
+    ? await conclude(given, run, end).catch((error: Error) => warn(given, error))
+    : undefined;
   try {
     if (place !== undefined && read(place, "")?.id === given.id) {
       await freeReserve(place);
-      await write(place, "-end", end);
+      await write(place, "-end", end).catch(async (error: unknown) => {
+        if (!report || systemCodeOf(error) !== "disk-full") throw error;
+        // The report has taken the last room. It can be made again, but the end cannot be recorded later.
+        await rm(report, { force: true });
+        await write(place, "-end", end);
+      });
     }
   } finally {
     await removePrivateFiles(given);
@@ -93,27 +100,34 @@ function warn({ folder }: Submission, { message }: Error): void {
 const isInItsFolder = (run: Submission): boolean =>
   ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
 
-/** @param found - the run where its folder is now; undefined if that is gone */
+/**
+ * @param found - the run where its folder is now; undefined if that is gone
+ * @returns the path of the report, if one was written
+ */
 async function conclude(
   given: Submission,
   found: Submission | undefined,
   end: RunEnd,
-): Promise<void> {
+): Promise<string | undefined> {
   const request = readJson<Request>(requestPath(given.kept.folder));
+  let report: string | undefined;
   if (found !== undefined) {
     await releaseDead(found.records, read(found, "-state") ?? {});
     await findRun(found.folder, found)
       .then(refreshContainer)
       .catch(() => {});
     // Before the command, which may mail it.
-    await findRun(found.folder, found)
-      .then((known) => writeReportOf(known, { end }))
-      .catch((error: Error) => warn(given, error));
+    try {
+      report = await writeReportOf(await findRun(found.folder, found), { end });
+    } catch (error) {
+      warn(given, error as Error);
+    }
   }
   // Version 0.2.0 has noted the start of the command in the run folder.
-  if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return;
+  if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return report;
   const isFirst = await writeJson(join(given.kept.folder, "then.json"), true, false);
   if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
+  return report;
 }
 
 /** Removes the stored environment of a run and the credentials of its clusters. */
