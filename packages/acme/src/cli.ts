@@ -79,7 +79,8 @@ const actions: Actions = {
   async cancel(folder, { name }) {
     const { detached, done, calls } = await cancelRun(folder, { name });
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
-    tell(`acme: the run ${state} and has no jobs; ${done} of ${calls} calls are done\n`);
+    const ended = `${done} of ${calls} ${calls === 1 ? "call is" : "calls are"} done`;
+    tell(`acme: the run ${state} and has no jobs; ${ended}\n`);
   },
 
   log: logCommand,

@@ -2,6 +2,7 @@
 // with which arguments, and why.
 import { isAcmeError } from "@acme/protocol";
 import { argumentsText, wholeArgumentsText } from "@acme/runs";
+import { counted } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
@@ -31,7 +32,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const { done, resultsContainer, howToGoOn } = run;
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
-  const kept = done === 0 ? "" : ` (${others}${done} are done${where})`;
+  const kept = done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${where})`;
   // A program that is not there, or a wrong path, fails every call in the same words.
   const alike = groupBy(byIndex(failures), kindOf);
   const first = [...alike].slice(0, mapLimits.failuresTold).map(([kind, group]) => {
@@ -41,7 +42,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const more = failedIndexes.length - first.reduce((sum, { count }) => sum + count, 0);
   const place = run.failuresFile ?? "failures and failedIndexes";
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
-  const head = `${failedIndexes.length} of ${count} calls of ${name} failed${kept}`;
+  const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
   const example = first[0]?.group[0];
   const debug = example && run.howToDebug?.(example.taskId ?? example.index);
   const steps = [debug, howToGoOn].filter(Boolean).join("\n");
@@ -103,7 +104,7 @@ export function stackText(error: Error, maxLines: number = mapLimits.stackLines)
 }
 
 const ourFunctions =
-  "runEach|callOnce|untimed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
+  "runEach|callOnce|(?:un)?timed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
 
 const ourFiles = "client/(?:dist/bundle|(?:src|dist)/parallel-map)/";
 
