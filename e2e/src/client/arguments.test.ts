@@ -166,6 +166,7 @@ const table: Record<string, [call: () => unknown, ...wrong: unknown[][]]> = {
   workingFolderOf: [() => acme.workingFolderOf, [], [5]],
   updateContainer: [() => acme.updateContainer, [], [5]],
   tidy: [() => acme.tidy, [], [5]],
+  writeReport: [() => acme.writeReport, [], [5]],
   readTable: [() => acme.readTable, [], [5]],
   readSerialized: [() => acme.readSerialized, [], [5]],
 };

@@ -70,7 +70,8 @@ function tidiedText(removed: number, { container, notHdf5, name }: RunDescriptio
   const rest =
     notHdf5 === 0
       ? `all results are in ${container}`
-      : `keep ${name}_payload: ${notHdf5} results are complete only there`;
+      : `do not delete ${name}_payload: it has the originals of ${counted(notHdf5, "result")}, ` +
+        `of which the container has only the fields`;
   return `tidied: ${counted(removed, "file")} removed, ${rest}\n`;
 }
 
@@ -88,10 +89,12 @@ function runText(run: RunDescription, name: string | undefined): string {
     ["function", run.function],
     ...ownerRows(run),
     ...detachedRows(run),
+    ...attachedRows(run),
     ["started", timeText(run.created)],
     ["calls", calls === null ? "not known in advance" : String(calls)],
     ...inputRows(run),
     ["done", calls === null ? String(done) : `${done}${percent(done, calls)}`],
+    ...earlierCodeRows(run),
     ["failed", String(failed)],
     ["missing", missing === null ? "?" : String(missing)],
     ...timeRows(run),
@@ -116,6 +119,15 @@ const warningsText = ({ warnings, detached }: RunDescription): string =>
 
 const ownerRows = ({ owner }: RunDescription): [string, string][] =>
   owner === null ? [] : [["owner", owner]];
+
+const earlierCodeRows = ({ ofEarlierCode }: RunDescription): [string, string][] =>
+  ofEarlierCode === 0 ? [] : [["", `${ofEarlierCode} by an earlier version of the code`]];
+
+/** Says why calls are missing. */
+const attachedRows = ({ detached, computedBy, missing }: RunDescription): [string, string][] =>
+  detached !== null || missing === 0
+    ? []
+    : [["state", computedBy === null ? "interrupted" : "running"]];
 
 function detachedRows({ detached }: RunDescription): [string, string][] {
   if (detached === null) return [];
@@ -287,7 +299,7 @@ function lookText(run: RunDescription, name?: string): string {
   const [acme, words, [first]] = [commandText("acme"), runWords(run, name), run.failures];
   const id = first?.taskId ?? first?.index;
   const ofFailure = `to see why call ${id} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
-  const ofResults = `for plots and a table: ${acme} results ${words} --report\n`;
+  const ofResults = `for plots and a table: ${acme} results ${words} --report (or --sort COLUMN --head 5)\n`;
   return (first === undefined ? "" : ofFailure) + (run.done + run.failed === 0 ? "" : ofResults);
 }
 

@@ -83,6 +83,31 @@ test("a report has the same values after tidy", async () => {
   ]);
 });
 
+test("results of an earlier version of the code are a warning", async () => {
+  const options = {
+    debug: true,
+    progress: false,
+    logfile: false,
+    outputDir: join(folder, "mixed"),
+  } as const;
+  await new ParallelMap(
+    function f(x: number) {
+      return x + 1;
+    },
+    [1, 2],
+  ).compute(options);
+  const edited = new ParallelMap(
+    function f(x: number) {
+      return x * 100;
+    },
+    [1, 2],
+  );
+  await edited.compute({ ...options, resume: { acceptNewCode: true, redo: [1] } });
+  expect(pageIn(await writeReport(edited)).warnings.join()).toContain(
+    "earlier version of the code made 1 of the 2",
+  );
+});
+
 test("a report has no token or linked file, and replaces only a report", async () => {
   const other = join(folder, "notes.html");
   writeFileSync(other, "private");

@@ -64,6 +64,8 @@ export interface ArrayPreview {
 export interface FailureGroup {
   /** The error of its first call. */
   readonly error: string;
+  /** All its calls have that very text. */
+  readonly isVerbatim: boolean;
   readonly count: number;
   /** The first of its calls. */
   readonly calls: readonly number[];

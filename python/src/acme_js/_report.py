@@ -17,6 +17,9 @@ class Report:
     def __fspath__(self) -> str:
         return self.path
 
+    def __str__(self) -> str:
+        return self.path
+
     def __repr__(self) -> str:
         return f"<Report in {self.path}>"
 

@@ -1,6 +1,7 @@
 // Previews of the arrays that calls have returned: curves in one chart, and images on one colour scale.
 // The arrays come reduced with the report.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
+import { shortenEnd } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
@@ -8,11 +9,14 @@ import { count } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { Chart } from "./chart.js";
 import { filteredText } from "./plots.js";
-import { colourOf, numberAxis } from "./result-charts.js";
+import { colourLevels, colourOf, numberAxis } from "./result-charts.js";
 import type { Open, Run } from "./run.js";
 
 /** Until the reader asks for all. */
 const imagesShown = 16;
+const legendChars = 50;
+/** The points of a shorter curve are marked, so that one between two gaps is seen. */
+const markedPoints = 30;
 
 interface Props {
   readonly run: Run;
@@ -61,6 +65,7 @@ function Group(props: Props) {
   const facts = [
     isAlike ? `${shape.join(" × ")} values` : "of different shapes",
     shape.filter((size) => size > 1).length > 2 && "its first slice",
+    previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
     props.open && count(previews.length, "call"),
   ];
   return (
@@ -73,11 +78,18 @@ function Group(props: Props) {
   );
 }
 
+/** A few curves are named by their inputs; many get the scale of the only input, or of the calls' numbers. */
+function curveColours(run: Run, previews: readonly ArrayPreview[]): ReturnType<typeof colourOf> {
+  const [only, other] = run.inputs;
+  if (previews.length > colourLevels) return colourOf(only && !other ? only : run.column("call"));
+  const at = (row: number) => shortenEnd(`${run.callAt(row)}: ${run.inputsText(row)}`, legendChars);
+  const domain = previews.map(({ call }) => at(run.rowOf(call) as number));
+  return { scale: { type: "categorical", legend: true, domain }, at };
+}
+
 function Curves({ run, previews, open }: Props) {
   const options = (width: number): Plot.PlotOptions => {
-    const [only, other] = run.inputs;
-    const colour =
-      previews.length > 1 ? colourOf(only && !other ? only : run.column("call")) : null;
+    const colour = previews.length > 1 ? curveColours(run, previews) : null;
     const points = previews.flatMap(({ call, indexes = [], values }) => {
       const row = run.rowOf(call) as number;
       return values.map((y, at) => ({ row, x: indexes[at], y: y ?? NaN, colour: colour?.at(row) }));
@@ -93,6 +105,10 @@ function Curves({ run, previews, open }: Props) {
       ...(colour && { color: colour.scale }),
       marks: [
         Plot.line(points, { x: "x", y: "y", z: "row", stroke, strokeWidth: 1.25 }),
+        previews.every(({ values }) => values.length <= markedPoints) &&
+        previews.length <= colourLevels
+          ? Plot.dot(points, { x: "x", y: "y", fill: stroke, r: 2 })
+          : null,
         open && Plot.tip(points, Plot.pointer({ x: "x", y: "y", title })),
       ],
     };

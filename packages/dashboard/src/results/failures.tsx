@@ -28,6 +28,7 @@ function Cause({ run, group, open }: { run: Run; group: FailureGroup; open: Open
     <article>
       <p class="message failed">
         <b>{number(group.count)} ×</b> {group.error}
+        {group.isVerbatim ? null : <span class="soft"> (or the same with other values)</span>}
       </p>
       {group.count > 1 && run.inputs.length > 0 ? <Common group={group} /> : null}
       <ul>

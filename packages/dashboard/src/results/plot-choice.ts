@@ -50,9 +50,9 @@ export function isLogarithmic(values: readonly number[]): boolean {
 }
 
 /** A sample without a period, which keeps the lowest and the highest value. */
-export function thinned(rows: readonly number[], numbers: Float64Array): readonly number[] {
+export function thinned(rows: readonly number[], column: Column): readonly number[] {
   if (rows.length <= pointsShown) return rows;
-  const extremes = extremesOf(numbers, rows) ?? [];
+  const extremes = extremesOf(column, rows) ?? [];
   const isDrawn = (at: number) => ((at * (Math.sqrt(5) - 1)) / 2) % 1 < pointsShown / rows.length;
   return rows.filter((row, at) => isDrawn(at) || row === extremes[0] || row === extremes[1]);
 }

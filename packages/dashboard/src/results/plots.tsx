@@ -1,7 +1,7 @@
 // A result against the inputs, with its lowest and highest value, and the reader's choice of other columns.
 // Shows the rows that pass the table's filter.
 import { useMemo, useState } from "preact/hooks";
-import { number } from "../shell/formats.js";
+import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
@@ -24,12 +24,17 @@ export function Plots({ run, rows, open }: Props) {
     (): Axes[] => (x ? [second ? [x, second] : [x]] : usualAxes(run)),
     [run, x, second],
   );
-  // Time and memory have a section of their own.
-  if (result === undefined || (results[0]?.role !== "result" && run.page.previews.length > 0))
-    return null;
+  const hasResults = results[0]?.role === "result";
+  // Without numbers among the results, it would only push arrays or failures down.
+  const isWanted = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
+  if (result === undefined || !isWanted) return null;
   const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
   return (
-    <Panel title="Results" class="plots" aside={filteredText(run, rows)}>
+    <Panel
+      title={hasResults ? "Results" : "Time by input"}
+      class="plots"
+      aside={filteredText(run, rows)}
+    >
       <div class="tools">
         <Choice label="Plot" of={results} chosen={result} onChange={setResult} />
         <Choice label="against" of={others} chosen={x} none="the inputs" onChange={setX} />
@@ -50,7 +55,7 @@ export function Plots({ run, rows, open }: Props) {
           />
         ))}
       </div>
-      <p class="soft">{legendText({ run, rows }, axes)}</p>
+      <p class="soft">{legendText({ run, rows }, axes, result)}</p>
     </Panel>
   );
 }
@@ -62,12 +67,22 @@ export const filteredText = (run: Run, rows: readonly number[]): string | undefi
 
 const isHeatMap = ([x, second]: Axes): boolean => second !== undefined && isGrid(x, second);
 
-function legendText({ run, rows }: Omit<Props, "open">, axes: readonly Axes[]): string {
+function legendText(
+  { run, rows }: Omit<Props, "open">,
+  axes: readonly Axes[],
+  result: Column,
+): string {
   const [first] = axes as [Axes];
   const isMap = isHeatMap(first);
   const cells = first[0].levels.length * (first[1]?.levels.length ?? 1);
   const hasMeans = !first[1] && axes.some(([x]) => 2 * x.levels.length <= x.values.length);
+  const statuses = run.column("status").values;
+  const undrawn = rows.filter(
+    (row) => statuses[row] === "done" && !Number.isFinite(result.numbers?.[row]),
+  );
   return [
+    undrawn.length > 0 &&
+      `Not drawn: ${count(undrawn.length, "call")} whose ${result.name} is NaN, infinite or missing.`,
     isMap && cells < run.rows.length && "A cell is the mean of its calls.",
     hasMeans && "Lines and diamonds are means of the calls with the same value.",
     run.page.counts.failed > 0 && "× marks failed calls.",
@@ -94,7 +109,7 @@ function ResultChart({ run, rows, open, result, axes }: Props & { result: Column
 
 /** Which end is the best, only the reader knows. */
 function Extremes({ run, rows, open, result }: Props & { result: Column }) {
-  const extremes = extremesOf(result.numbers as Float64Array, rows) ?? [];
+  const extremes = extremesOf(result, rows) ?? [];
   return (
     <ul class="extremes">
       {extremes.map((row, at) => (

@@ -1,6 +1,6 @@
 // The options of Observable Plot for a result against one input, or over a grid of two.
 // Which of them is drawn is decided elsewhere.
-import { shortenMiddle } from "@acme/runtime/text";
+import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
 import { isLogarithmic, thinned } from "./plot-choice.js";
@@ -19,12 +19,12 @@ export interface Drawing {
 const labelChars = 16;
 const charPx = 6.5;
 /** With more distinct values, a colour is a scale instead of a list. */
-const colourLevels = 10;
+export const colourLevels = 10;
 
 const tickText = (value: unknown): string =>
   typeof value === "number"
     ? cellText(Number(value.toPrecision(4)))
-    : shortenMiddle(String(value), labelChars);
+    : shortenMiddle(inputText(value), labelChars);
 
 const meanOf = (rows: readonly number[], numbers: Float64Array): number =>
   rows.reduce((sum, row) => sum + (numbers[row] as number), 0) / rows.length;
@@ -66,7 +66,7 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
     x.numbers !== null && !x.values.includes(null) && x.numbers.every(Number.isFinite);
   const xAt = (row: number) => (isNumeric ? (x.numbers?.[row] as number) : labelAt(x, row));
   const known = rows.filter((row) => Number.isFinite(numbers[row]));
-  const [drawn, failed] = [thinned(known, numbers), thinned(failedOf(drawing), numbers)];
+  const [drawn, failed] = [thinned(known, result), thinned(failedOf(drawing), result)];
   const colour = second && colourOf(second);
   const points = drawn.map((row) => ({
     row,
@@ -106,7 +106,7 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
         r: isCrowded ? 2 : 3.5,
         fillOpacity: isCrowded ? 0.5 : 0.9,
       }),
-      colour ? null : meansMark(drawing, known, { xAt, isNumeric }),
+      colour ? null : meansMark(drawing, { xAt, isNumeric }),
       Plot.dot(failed, {
         x: xAt,
         frameAnchor: "bottom",
@@ -120,15 +120,19 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
 }
 
 function meansMark(
-  { run, result, x }: Drawing,
-  known: readonly number[],
+  { run, rows: all, result, x }: Drawing,
   { xAt, isNumeric }: { xAt: (row: number) => number | string; isNumeric: boolean },
 ): Plot.Markish {
   const numbers = result.numbers as Float64Array;
   const isRepeated = 2 * x.levels.length <= x.values.length;
   const isSweep = run.inputs.length === 1 && run.inputs[0] === x;
   if (x.levels.length > 500 || !(isRepeated || (isSweep && isNumeric))) return null;
-  const means = [...groupBy(known, xAt)].map(([at, rows]) => ({ x: at, y: meanOf(rows, numbers) }));
+  // Where no call has a value, the mean is NaN and the line has a gap.
+  const isKnown = (row: number) => Number.isFinite(numbers[row]);
+  const means = [...groupBy(all, xAt)].map(([at, rows]) => ({
+    x: at,
+    y: meanOf(rows.filter(isKnown), numbers),
+  }));
   const look = {
     x: "x",
     y: "y",

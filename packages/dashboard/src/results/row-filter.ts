@@ -37,7 +37,10 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
     if (value !== "") tests.push(comparing(run.column(name), sign, value));
     return "";
   });
-  for (const word of rest.toLowerCase().split(/\s+/).filter(Boolean)) {
+  for (const word of rest
+    .toLowerCase()
+    .split(/\s+/)
+    .filter((one) => one !== "" && one !== "and")) {
     const has = (cell: Cell | undefined) =>
       String(cell ?? "")
         .toLowerCase()
@@ -51,7 +54,8 @@ function comparing({ values }: Column, sign: string, value: string): (row: numbe
   const wanted = sortKeyOf(value);
   return (row) => {
     const key = sortKeyOf(values[row]);
-    if (typeof key !== typeof wanted) return sign === "!=";
+    if (key === null || (typeof key === "string") !== (typeof wanted === "string"))
+      return sign === "!=";
     return comparisons[sign]?.(compareKeys(key, wanted)) === true;
   };
 }

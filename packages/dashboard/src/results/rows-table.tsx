@@ -57,13 +57,18 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
         </button>
         <span class="soft" role="status">
           {to === 0
-            ? "No call matches"
+            ? noMatchText(filter)
             : `${number(from + 1)}–${number(to)} of ${count(sorted.length, "call")}`}
         </span>
       </div>
     </Panel>
   );
 }
+
+const noMatchText = ({ text }: Filter): string =>
+  /[<>=]/.test(text)
+    ? "No call matches. A comparison begins with the exact name of a column."
+    : "No call matches";
 
 /** Without the inputs that all calls share, and what is rarely looked at. */
 function usualColumns({ columns }: Run): ReadonlySet<string> {

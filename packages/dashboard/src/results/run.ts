@@ -1,7 +1,7 @@
 // The data of a report as its sections use it: columns with their numbers and distinct values, and calls in
 // words. Knows nothing of how they are shown.
 import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
-import { roundedText } from "@acme/runtime/text";
+import { inputText, roundedText } from "@acme/runtime/text";
 import { compareKeys, numberIn, sortKeyOf } from "@acme/runtime/values";
 
 /** Shows the details of the call in a row. */
@@ -86,19 +86,25 @@ export class Run {
   /** `lr = 0.1, depth = 3` */
   inputsText(row: number): string {
     const named = this.inputs.slice(0, inputsNamed);
-    const texts = named.map(({ name, values }) => `${name} = ${cellText(values[row])}`);
+    const texts = named.map(
+      ({ name, values }) => `${name} = ${cellText(values[row]) || inputText(values[row])}`,
+    );
     return [...texts, ...(named.length < this.inputs.length ? ["…"] : [])].join(", ");
   }
 }
 
 /** The rows with the lowest and the highest value; undefined if none has a number. */
 export function extremesOf(
-  numbers: Float64Array,
+  column: Column,
   rows: readonly number[],
 ): readonly [lowest: number, highest: number] | undefined {
+  const numbers = column.numbers as Float64Array;
   const known = rows.filter((row) => !Number.isNaN(numbers[row]));
   if (known.length === 0) return undefined;
-  const best = (sign: number) =>
-    known.reduce((a, b) => (sign * (numbers[b] as number) < sign * (numbers[a] as number) ? b : a));
+  // Very large integers are equal as doubles.
+  const exact = (row: number) => sortKeyOf(column.values[row]);
+  const compare = (a: number, b: number) =>
+    (numbers[a] as number) - (numbers[b] as number) || compareKeys(exact(a), exact(b));
+  const best = (sign: number) => known.reduce((a, b) => (sign * compare(b, a) < 0 ? b : a));
   return [best(1), best(-1)];
 }

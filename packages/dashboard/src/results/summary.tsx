@@ -15,7 +15,8 @@ export function Summary({ run }: { run: Run }) {
   const { state, counts, totalSeconds, warnings, advice, notes, madeMs, folder } = run.page;
   const { done, failed, missing } = counts;
   const all = done + failed + missing;
-  const [text, tone] = states[state] ?? [state, "failed"];
+  const [usual, tone] = states[state] ?? [state, "failed"];
+  const text = failed > 0 && failed === all ? "every call failed" : usual;
   const made = new Date(madeMs).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
   return (
     <section class="panel summary">

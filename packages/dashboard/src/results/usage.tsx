@@ -72,7 +72,10 @@ function Distribution({ run, open, measure }: { run: Run; open: Open; measure: M
     );
     return { ...chart, x: { ...chart.x, label: "of each call's own request" } };
   };
-  const median = format(valueAt(rows[rows.length >> 1] as number));
+  const [upper, lower] = [(rows.length - 1) >> 1, rows.length >> 1].map((at) =>
+    valueAt(rows[at] as number),
+  );
+  const median = format(((upper as number) + (lower as number)) / 2);
   return (
     <Panel title={title} class={`usage ${column}`} aside={`median ${median}`}>
       <Chart label={`${title} of the calls`} options={options} of={[rows]} />

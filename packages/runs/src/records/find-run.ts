@@ -1,5 +1,6 @@
 // Finds the run in a folder, which may hold those of several functions.
 // Changes nothing, and reads no results.
+import { existsSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
@@ -46,7 +47,13 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Kno
   const wanted = name === undefined ? runs : runs.filter(isWanted);
   const [found] = wanted;
   if (found === undefined) {
-    if (!(await isFolder(folder))) throw new NoRunError(folder, "there is no such folder");
+    if (!(await isFolder(folder))) {
+      const isFile = existsSync(folder);
+      throw new NoRunError(
+        folder,
+        isFile ? "is a file: give the run folder that it is in" : "there is no such folder",
+      );
+    }
     const there = names === "" ? "" : ` of ${name}, only of ${names}`;
     throw new NoRunError(folder, `holds no run${there}: give the folder that has .acme in it`);
   }

@@ -36,7 +36,9 @@ export function selectRows(table: TableRows, selection: RowSelection): AsyncIter
   const name = descends ? sort.slice(1) : sort;
   if (columns.includes(name)) return sortedRows(table, { name, descends }, head);
   const known = firstOf(columns, ", ", resultLimits.columnsTold);
-  throw new ArgumentError(`there is no column "${name}" to sort by; the table has ${known}`);
+  throw new ArgumentError(
+    `there is no column "${name}" to sort by; the table has ${known} (arrays are not columns)`,
+  );
 }
 
 async function* firstRows(table: TableRows, head: number): AsyncGenerator<unknown[][]> {

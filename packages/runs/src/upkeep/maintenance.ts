@@ -217,7 +217,7 @@ async function putInside(state: RunState): Promise<void> {
   if (missing > 0) {
     throw new ArgumentError(
       `${missing} of ${counted(calls.length, "call")} ${missing === 1 ? "has" : "have"} no result yet: ` +
-        "resume the run first, then tidy it",
+        "tidy needs all, so correct or remove the calls that fail, and resume the run",
     );
   }
   // An earlier session may have put all there, when the files were already being taken away.

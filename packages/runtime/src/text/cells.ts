@@ -21,3 +21,6 @@ export function roundedText(value: number): string {
     ? rounded.toExponential()
     : String(rounded);
 }
+
+/** An input in a sentence, where a missing value and an empty text have to be seen. */
+export const inputText = (cell: unknown): string => (cell === "" ? '""' : String(cell));

@@ -1,5 +1,5 @@
 // Pure helpers for text, which cores and the dashboard may import too.
-export { isNumberText, roundedText, withoutFormula } from "./cells.js";
+export { inputText, isNumberText, roundedText, withoutFormula } from "./cells.js";
 export {
   barText,
   counted,

@@ -21,6 +21,8 @@ export type SortKey = number | bigint | string | null;
 export function sortKeyOf(cell: unknown): SortKey {
   if (cell === null || cell === undefined) return null;
   if (typeof cell === "bigint") return cell;
+  // A double would make neighbours equal.
+  if (typeof cell === "string" && /^-?\d{16,}$/.test(cell)) return BigInt(cell);
   const number = numberIn(cell);
   if (number !== undefined) return Number.isNaN(number) ? null : number;
   return typeof cell === "string" ? cell : JSON.stringify(cell);

@@ -19,6 +19,7 @@ import {
   RunState,
   type RunTarget,
   refersToFiles,
+  type StoredResult,
   type WhichRun,
   warningsOf,
 } from "@acme/runs";
@@ -50,6 +51,8 @@ export interface RunDescription {
   readonly failed: number;
   /** Number of calls that are neither done nor failed; null if `calls` is. */
   readonly missing: number | null;
+  /** Number of results that were kept from an earlier version of the code, as with `acceptNewCode`. */
+  readonly ofEarlierCode: number;
   /** Sum of the durations of the calls that have ended, in seconds; of each, its last attempt. */
   readonly totalSeconds: number;
   /** The call that took longest, with its `taskId` if that differs from its index; null if none. */
@@ -151,6 +154,7 @@ export async function describeCalls(
     done: results.length,
     failed: failures.length,
     missing: calls === null ? null : calls - ended,
+    ofEarlierCode: countOfEarlierCode(results, known),
     ...timesOf(all, known),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
     fields: fieldsIn(held) ?? null,
@@ -175,6 +179,12 @@ export async function describeCalls(
     ),
     warnings: warningsOf(run),
   };
+}
+
+function countOfEarlierCode(results: readonly StoredResult[], { run }: KnownRun): number {
+  const earlier = new Set(run.code.map(({ sha256 }) => sha256));
+  earlier.delete(run.code.at(-1)?.sha256 ?? "");
+  return results.filter(({ codeHash }) => earlier.has(codeHash)).length;
 }
 
 function timesOf(

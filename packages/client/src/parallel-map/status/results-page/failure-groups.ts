@@ -1,6 +1,7 @@
 // Groups the failed calls of a run by cause, and finds the inputs that each group has in common.
 // Reads no files.
 import type { Cell, FailureGroup, PageColumn } from "@acme/protocol/dashboard";
+import { inputText } from "@acme/runtime/text";
 import { groupBy, numberIn } from "@acme/runtime/values";
 import { reportLimits } from "../../../limits.js";
 import type { PageTable } from "./page-table.js";
@@ -19,13 +20,14 @@ export function rowsByCause(table: PageTable): number[][] {
 
 /** An error without what differs from call to call. A program says in its last line what went wrong. */
 function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
-  const lines = error.split("\n").filter((line) => /\S/.test(line) && !/^full log: /.test(line));
-  let text = `${lines[0]}\n${lines.at(-1)}`;
+  let text = error;
   for (const value of own) {
     if (typeof value !== "string" || numberIn(value) !== undefined || value === "") continue;
     const pattern = value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
     text = text.replace(new RegExp(`(?<![a-zA-Z0-9])${pattern}(?![a-zA-Z0-9])`, "g"), "#");
   }
+  const lines = text.split("\n").filter((line) => /\S/.test(line) && !/^full log: /.test(line));
+  text = `${lines[0]}\n${lines.at(-1)}`;
   // Exit codes and error numbers tell causes apart.
   return text.replace(/(?<!(?:exit code|Errno) \d*)(?:0x[\da-f]+|-?\d[\d.]*(?:e[-+]?\d+)?)/gi, "#");
 }
@@ -47,6 +49,7 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
     const common = rows.length < 2 ? [] : commonConditions(candidates, rows, ended);
     return {
       error: errors[rows[0] as number] ?? "",
+      isVerbatim: rows.every((row) => errors[row] === errors[rows[0] as number]),
       count: rows.length,
       calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
       common: common.map(({ text }) => text),
@@ -85,7 +88,7 @@ function conditionOf(
 ): Condition | undefined {
   const own = new Set(rows.map((row) => values[row]));
   const listed = {
-    text: `${name} = ${[...own].slice(0, reportLimits.commonValues).join(" or ")}`,
+    text: `${name} = ${[...own].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
     holds: (row: number) => own.has(values[row]),
     fitted: own.size,
     isOneValue: own.size === 1,

@@ -71,6 +71,14 @@ test("programs are told apart by exit code and last line, and chance is no cause
   ]);
 });
 
+test("a missing input is named, and one with a line break splits no cause", () => {
+  const inputs = [null, 0.5].flatMap((reg) => ["a", "b\nc", "d"].map((name) => ({ reg, name })));
+  const table = tableOf(inputs, ({ reg, name }) => reg === null && `ValueError: bad ${name}`);
+  expect(describeCauses(table, rowsByCause(table))).toMatchObject([
+    { count: 3, common: ["reg = null"], isVerbatim: false },
+  ]);
+});
+
 test("a sample keeps failures and extremes, and has every value of a grid's last input", () => {
   const count = reportLimits.rows + 50_000;
   const inputs = Array.from({ length: count }, (_, at) => ({ at, last: at % 3 }));

@@ -121,7 +121,9 @@ async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<Results
     state: end?.state ?? stateOf(run, counts),
     counts,
     totalSeconds: run.totalSeconds,
-    warnings: [...new Set([cause ?? [], opened.warnings, lostText(run)].flat())],
+    warnings: [
+      ...new Set([cause ?? [], opened.warnings, lostText(run), earlierCodeText(run)].flat()),
+    ],
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
     notes: [...sampleNotes(table, kept), ...table.notes, ...otherNotes(causes.length, arrays)],
     columns: table.columns.map((one) => ({
@@ -146,6 +148,13 @@ function stateOf(run: RunDescription, { failed, missing }: ResultsPage["counts"]
 
 const lostText = ({ lost }: RunDescription): string[] =>
   lost === 0 ? [] : [`the container links to result files that are missing (${lost})`];
+
+function earlierCodeText({ ofEarlierCode, done }: RunDescription): string[] {
+  if (ofEarlierCode === 0) return [];
+  return [
+    `an earlier version of the code made ${ofEarlierCode} of the ${done} results; --update computes them again`,
+  ];
+}
 
 function waitingText({ detached }: RunDescription): string | undefined {
   const { text, advice } = detached?.waitingFor ?? {};
