@@ -13,6 +13,8 @@ from typing import Any
 import dask
 from distributed import Security
 
+from acme_js._node import inherited_variables
+
 # Besides the scheduler's own, those that Dask reads while it unfolds a graph.
 _SECTIONS = ("distributed.scheduler", "array", "dataframe", "optimization")
 
@@ -90,7 +92,7 @@ def environment(scheduler_settings: Mapping[str, Any]) -> dict[str, str]:
     return {
         # Makes glibc return freed memory to the system; Dask's nannies set it too.
         "MALLOC_TRIM_THRESHOLD_": str(2**17),
-        **os.environ,
+        **inherited_variables(),
         **{_variable(name): _literal(value) for name, value in settings.items()},
         "PYTHONPATH": os.pathsep.join(os.path.abspath(folder) for folder in sys.path),
     }

@@ -17,7 +17,7 @@ from typing import IO, Any
 
 from acme_js._display import Display
 from acme_js._errors import AcmeError, MapError
-from acme_js._node import acme_command
+from acme_js._node import acme_command, inherited_variables
 
 PROTOCOL = 1
 POLL_SECONDS = 0.1
@@ -44,6 +44,7 @@ class Connection:
                 stdout=self._messages,
                 stderr=self._messages,
                 pass_fds=[write],
+                env=inherited_variables(),
                 # Jupyter interrupts the whole process group, and workers are not to get that.
                 start_new_session=True,
             )

@@ -39,6 +39,16 @@ def acme_command() -> list[str]:
     return [find_node(), find_program("acme", "acme.js")]
 
 
+def inherited_variables() -> dict[str, str]:
+    """The environment of our programs when their output goes to a pipe or a file.
+
+    Jupyter forces colors for what a cell runs. That would put escape codes into the logs of calls,
+    and make Node warn a user who has set ``NO_COLOR``.
+    """
+    forcing = ("FORCE_COLOR", "CLICOLOR_FORCE")
+    return {name: value for name, value in os.environ.items() if name not in forcing}
+
+
 def find_node() -> str:
     """``ACME_NODE``, or else the first recent Node in the active environment or on the PATH."""
     if chosen := os.environ.get("ACME_NODE"):

@@ -137,6 +137,8 @@ class KernelTest(unittest.TestCase):
             **os.environ,
             "IPYTHONDIR": str(self.folder / ".ipython"),
             "OMP_NUM_THREADS": "1",
+            # The kernel adds FORCE_COLOR, and Node warns of the two together.
+            "NO_COLOR": "1",
         }
         if not self.uses_slurm:
             env["PATH"] = self._path_without_slurm()

@@ -53,6 +53,12 @@ class Showing(KernelTest):
             self.client.input(command)
         self.assertIn("('x is', 0)", cell.end().printed)
 
+    def test_calls_are_not_forced_to_print_colors_into_their_logs(self):
+        self.cell("def forced(x): return [name for name in os.environ if 'FORCE' in name]")
+        self.assertIn("FORCE_COLOR", self.value("forced(0)"))
+        self.cell("pmap = ParallelMap(forced, [0, 1], output_dir='out'); pmap.compute();")
+        self.assertFalse({"FORCE_COLOR", "CLICOLOR_FORCE"} & set(self.value("pmap.results[0]")))
+
     def test_a_terminal_gets_one_bar(self):
         ours, theirs = pty.openpty()
         self.addCleanup(os.close, ours)
