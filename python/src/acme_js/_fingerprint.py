@@ -193,7 +193,8 @@ class _Walk:
             return [value.name, value.index, value.attrs, _column(value)]
         if pandas and isinstance(value, pandas.Index):
             return [list(value.names), str(getattr(value, "freq", "")), _column(value)]
-        if kind.__module__.startswith("numba.") and hasattr(value, "py_func"):
+        # The type of Cython's functions, such as NumPy's, has a descriptor as its module.
+        if str(kind.__module__).startswith("numba.") and hasattr(value, "py_func"):
             return [value.py_func, value.targetoptions]
         if place := place_of(value):
             return place
