@@ -267,6 +267,8 @@ function addResults(acme: Command, actions: MapActions): void {
   acme
     .command("results")
     .description("show the progress, results and failures of a run")
+    // --report and --table have optional values, so they would take a folder that follows them.
+    .showHelpAfterError("usage: acme results FOLDER [options], with the folder first")
     .argument("<folder>", folderHelp)
     .option("--name <function>", nameHelp)
     .addOption(

@@ -72,6 +72,16 @@ it("knows its commands", async () => {
   await expect(called("dance")).rejects.toThrow(/unknown command/);
 });
 
+it.each(["--report", "--table"])("shows where the folder goes when it follows %s", async (flag) => {
+  let printed = "";
+  const acme = program({} as Actions, "1.2.3");
+  for (const command of acme.commands) {
+    command.configureOutput({ writeErr: (text) => (printed += text) });
+  }
+  await expect(acme.parseAsync(["results", flag, "out"], { from: "user" })).rejects.toThrow();
+  expect(printed).toContain("with the folder first");
+});
+
 it("lists clusters in columns", () => {
   const text = listText([
     { name: "a", state: "alive", address: "tls://127.0.0.1:8786", note: "process 1" },

@@ -70,8 +70,7 @@ function tidiedText(removed: number, { container, notHdf5, name }: RunDescriptio
   const rest =
     notHdf5 === 0
       ? `all results are in ${container}`
-      : `do not delete ${name}_payload: it has the originals of ${counted(notHdf5, "result")}, ` +
-        `of which the container has only the fields`;
+      : `keep ${name}_payload: it holds ${counted(notHdf5, "result")} that HDF5 cannot store whole`;
   return `tidied: ${counted(removed, "file")} removed, ${rest}\n`;
 }
 
