@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
+import { repository } from "../harness/circumstances.js";
 import { describe, type Golden } from "../map/golden/h5-files.js";
 import type { Findings } from "./findings.js";
 
@@ -27,6 +28,8 @@ export async function golden(findings: Findings): Promise<void> {
       if (was !== is) findings.note(`${name} ended in another way`, { was, is });
     }
     writeFileSync(record, `${JSON.stringify(found)}\n`);
+    // The record is committed, and the linter checks its format.
+    await execa("biome", ["format", "--write", record], { cwd: repository, preferLocal: true });
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
