@@ -59,7 +59,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(performance.now() - startMs).toBeLessThan(20_000);
   });
 
-  it("ranks that wait take no processor time, and end with a program that just ends", async (context) => {
+  it("idle ranks use almost no CPU, and end with a program that just ends", async (context) => {
     using site = new MpiSite(kind, context);
     const running = site.run(kind, 3, [program("waiting.mjs")], { stdin: "pipe" });
     const { places } = await whoComputes(running);
@@ -70,8 +70,8 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     const before = pids.map(cpuSeconds);
     await sleep(3_000);
     const used = pids.map((pid, at) => cpuSeconds(pid) - (before[at] as number));
-    // Of three seconds; the system counts in hundredths.
-    expect(Math.max(...used)).toBeLessThan(0.04);
+    // A rank that polls takes all three seconds. Heartbeats and usage measurements take up to 0.1.
+    expect(Math.max(...used)).toBeLessThan(0.15);
     running.stdin.write("go on\n");
     const { exitCode } = await running;
     expect(exitCode).toBe(0);

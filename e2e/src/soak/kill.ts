@@ -5,7 +5,9 @@ import { killedAmong, killWorkers } from "../resilience/kill-workers.js";
 import type { Findings } from "./findings.js";
 
 const rounds = 5;
-const backWithinMs = 1_000;
+const medianMsMax = 1_000;
+/** On a virtual machine, single restarts vary threefold. */
+const slowestMsMax = 3_000;
 
 export async function kill(findings: Findings): Promise<void> {
   const backMs: number[] = [];
@@ -18,7 +20,8 @@ export async function kill(findings: Findings): Promise<void> {
       findings.check(figures.right === killedAmong.tasks, `round ${round}: ${figures.right} right`);
     });
   }
-  findings.note("back after ms", spreadOf(backMs));
-  const slow = backMs.filter((ms) => ms >= backWithinMs).length;
-  findings.check(slow === 0, `${slow} of ${backMs.length} workers took ${backWithinMs} ms or more`);
+  const spread = spreadOf(backMs);
+  findings.note("back after ms", spread);
+  findings.check(spread.median < medianMsMax, `the median restart took ${spread.median} ms`);
+  findings.check(spread.max < slowestMsMax, `the slowest restart took ${spread.max} ms`);
 }
