@@ -141,7 +141,8 @@ export async function runsUnderSubmit({ options }: SparkPlace): Promise<void> {
   const { places, words: passed } = JSON.parse(
     stdout.split("\n").find((one) => one[0] === "{") ?? "{}",
   );
-  expect(places, stderr).toEqual(Array(3).fill(expect.stringMatching(/^app/)));
+  // Spark passes the program's stderr on to its own stdout.
+  expect(places, `${stdout}\n${stderr}`).toEqual(Array(3).fill(expect.stringMatching(/^app/)));
   expect({ exitCode, passed }).toEqual({ exitCode: 7, passed: ["a", "b c"] });
   // What Java says before Python can ask it to be quiet.
   expect(stderr.split("\n").length).toBeLessThan(20);

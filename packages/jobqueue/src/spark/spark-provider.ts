@@ -17,14 +17,15 @@ export const sparkProvider: ClusterProvider = {
   async start(wish: ProvideOptions) {
     const { workers: nWorkers, needs, memPerWorker, host, isQuiet } = wish;
     const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
-    const { walltime, account, ...ofJob } = jobOptionsFor("spark", wish).options;
+    const { walltime, account, jobScriptPrologue, gpus } = jobOptionsFor("spark", wish).options;
     if ((walltime ?? account ?? wish.jobOptions) !== undefined) {
       line.say("warning: walltime, account and job options have no effect on Spark");
     }
     const size = { nWorkers, cores: needs?.cpus, memory: needs?.memoryBytes ?? memPerWorker };
     const cluster = await SparkCluster.start({
       ...size,
-      ...ofJob,
+      jobScriptPrologue,
+      gpus,
       host,
       interface: wish.interface,
     });
