@@ -32,6 +32,14 @@ test("a run is told with what its calls were given, and tidied on request", asyn
   expect(await told({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
 });
 
+test("tidy says to keep the payload when a result is not whole in the container", async () => {
+  const tags = (count: number) => (count === 1 ? new Set(["a"]) : count);
+  await new ParallelMap(tags, [0, 1, 2]).compute({ ...quiet, outputDir: folder });
+  expect(await told({ tidy: true })).toMatch(
+    /^tidied: 2 files removed, keep tags_payload: it holds 1 result that HDF5 cannot store whole\n/,
+  );
+});
+
 test("fields are told by their names where a function takes them apart", async () => {
   const dose = ({ subject, mg }: { subject: string; mg: number }) => subject.length * mg;
   const given = { subject: each(["s01", "s2"]), mg: 5 };
