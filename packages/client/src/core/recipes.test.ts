@@ -43,7 +43,8 @@ test("a graph is kept for its futures, and for later graphs that need it", () =>
 
 test("a failed future stays failed, and the new scheduler learns of what", () => {
   const core = startConnected("x");
-  const failure = { exception: payloadOf("no"), traceback: null };
+  const texts = { exception_text: "Error: no", traceback_text: "at f" };
+  const failure = { exception: payloadOf("no"), traceback: null, ...texts };
   core.says({ op: "task-erred", key: "x", ...failure });
   expect(sentTo(core, 2)[0]).toMatchObject({ failed: new Map([[0, failure]]) });
   core.says(acknowledge(0), { op: "cancelled-keys", keys: ["x"], reason: "unknown key" });

@@ -31,7 +31,8 @@ export interface FutureEntry {
   desires: number;
   /** The value, when it came inline; then nothing but a cancel takes it away. */
   value: Serialized | null;
-  failure: { exception: RemoteBytes; traceback: RemoteBytes | null } | null;
+  /** As the scheduler reported it; it is handed back after a reconnect. */
+  failure: Omit<Extract<SchedulerToClient, { op: "task-erred" }>, "op" | "key"> | null;
   /** The worker that made a large value. */
   holder: string | null;
   /** Somebody waits for the value. */

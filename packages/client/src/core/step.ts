@@ -387,9 +387,10 @@ function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
 function taskErred(turn: Turn, message: Report<"task-erred">): void {
   const entry = concerned(turn.state, message.key);
   if (entry === undefined || entry.value !== null) return;
-  const { exception, traceback } = message;
+  const { op: _op, key: _key, ...failure } = message;
+  const { exception, traceback } = failure;
   entry.status = "error";
-  entry.failure = { exception, traceback };
+  entry.failure = failure;
   unwanted(turn.state, entry);
   turn.out.settled.push({ key: entry.key, status: "error", exception, traceback });
 }

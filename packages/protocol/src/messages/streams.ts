@@ -159,6 +159,15 @@ const extensionMessages = {
   publish_flush_batched_send: { uid: name },
 };
 
+/** A task's error, as a client receives it and hands it back after a reconnect. */
+const failure = {
+  exception: wireBytes,
+  traceback: nullable(wireBytes),
+  /** Ours: the same as text, since the scheduler cannot open the payloads. */
+  exception_text: optional(text),
+  traceback_text: optional(text),
+};
+
 const clientMessages = {
   "update-graph": {
     /** Ours; `sequence` counts the graph updates of one client, so that a repeat is harmless. */
@@ -167,9 +176,7 @@ const clientMessages = {
     /** Ours: an earlier scheduler had it, so that workers may hold its results, ... */
     again: optional(bool),
     /** ... and some of its tasks, by index, have failed. */
-    failed: optional(
-      mapOf(count, record({ exception: wireBytes, traceback: nullable(wireBytes) })),
-    ),
+    failed: optional(mapOf(count, record(failure))),
     /** dask's: opaque until a Python peer unfolds it. */
     expr_ser: optional(payload),
     keys: list(key),
@@ -240,7 +247,7 @@ const messagesToClient = {
     result: optional(serialized),
   },
   "lost-data": { key },
-  "task-erred": { key, exception: wireBytes, traceback: nullable(wireBytes) },
+  "task-erred": { key, ...failure },
   "task-retried": { key },
   "cancelled-keys": { keys: list(key), reason: optional(text), msg: optional(text) },
   restart: {},

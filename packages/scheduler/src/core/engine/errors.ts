@@ -93,5 +93,8 @@ export function erredMessage(task: Task, { acme }: ClientState) {
     key: task.wire,
     exception: isClosed ? thrownInJs(rare as Rare) : exception,
     traceback: isClosed ? null : (rare?.traceback ?? null),
+    // Our clients hand these back after a reconnect, for the dashboard and for Python clients.
+    ...(acme > 0 && rare?.exceptionText ? { exception_text: rare.exceptionText } : {}),
+    ...(acme > 0 && rare?.tracebackText ? { traceback_text: rare.tracebackText } : {}),
   };
 }

@@ -1,6 +1,6 @@
 // A scheduler that takes the place of another one: what workers hold and clients send again fits together,
 // whoever comes first, and a fresh cluster waits for nobody.
-import { clientId, Serialized, type TaskKey } from "@acme/protocol";
+import { clientId, plainErrorOf, Serialized, type TaskKey } from "@acme/protocol";
 import { beforeEach, expect, test } from "vitest";
 import type { SchedulerEvent } from "../events.js";
 import { newOutbox, newState, type SchedulerState, step, validate } from "../index.js";
@@ -284,6 +284,30 @@ test("what has failed is not run again, and fails what needs it", () => {
     .map(([, , message]) => ("key" in message ? message.key : null));
   expect(new Set(erred)).toEqual(new Set(["a", "b"]));
   expect(ops).not.toContain("2 compute-task");
+});
+
+test("a failure that a client hands back keeps its message, for Python clients too", () => {
+  const texts = { exception_text: "RangeError: too far", traceback_text: "at walk" };
+  const failure = { exception: Serialized.acme([]), traceback: null, ...texts };
+  after(
+    0,
+    worker(2),
+    client(1),
+    says(1, update(["a"], { again: true, failed: new Map([[0, failure]]) })),
+  );
+  after(coreLimits.settleMs);
+  const desire = { op: "client-desires-keys", keys: ["a"] };
+  const python = { ...client(4), acme: 0 };
+  const { said } = after(0, client(3), python, says(3, desire), says(4, desire));
+  const reportTo = (to: number) => said.find(([link, op]) => link === to && op === "task-erred");
+  expect(reportTo(3)?.[2]).toMatchObject(texts);
+  const error = { code: "JS_ERROR", message: "RangeError: too far", stack: "at walk" };
+  expect(reportTo(4)?.[2]).toEqual({
+    op: "task-erred",
+    key: "a",
+    exception: plainErrorOf(error),
+    traceback: null,
+  });
 });
 
 test("workers drop what nobody has asked for in time", () => {

@@ -132,11 +132,14 @@ function hold(turn: Turn, task: Task, { workers, nbytes }: HeldValue): void {
 type Failure = NonNullable<UpdateGraph["failed"]> extends ReadonlyMap<number, infer F> ? F : never;
 
 /** The client knows how this task has failed: it need not fail again. */
-export function noteFailure(task: Task, { exception, traceback }: Failure): void {
+export function noteFailure(task: Task, failure: Failure): void {
+  const { exception, traceback, exception_text, traceback_text } = failure;
   const rare = rareOf(task);
   rare.blame = task;
   rare.exception = exception;
   rare.traceback = traceback;
+  // Clients up to 0.2.0 send no text, but the scheduler's own errors have it in their header.
   const text = exception instanceof Serialized ? exception.header.get("message") : undefined;
-  rare.exceptionText = typeof text === "string" ? text : "";
+  rare.exceptionText = exception_text ?? (typeof text === "string" ? text : "");
+  rare.tracebackText = traceback_text ?? "";
 }
