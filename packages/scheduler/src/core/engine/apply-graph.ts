@@ -50,7 +50,9 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
   }
   client.sequenceDone = sequence;
   acknowledge(turn, client, sequence);
-  const { graph, submitting_task, again = false, failed } = message;
+  const { graph, submitting_task, again = false } = message;
+  // Only tasks that an earlier scheduler had can have failed already.
+  const failed = again ? message.failed : undefined;
   client.isOfTask = submitting_task != null;
   applyPlan(turn, client, graph.keys, () => {
     const plan = planNative(turn.state, graph);
@@ -59,7 +61,7 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
       const failure = failed?.get(index);
       if (failure !== undefined && task.state === "released") noteFailure(task, failure);
     };
-    if (failed === undefined && !again && submitting_task === undefined) return plan;
+    if (!again && submitting_task === undefined) return plan;
     const fill = failed === undefined ? plan.fill : fillFailed;
     return { ...plan, fill, isAgain: again, ...submittedBy(submitting_task) };
   });

@@ -286,6 +286,23 @@ test("what has failed is not run again, and fails what needs it", () => {
   expect(ops).not.toContain("2 compute-task");
 });
 
+test("a failure in a graph that is applied in parts fails the tasks of later parts", () => {
+  state = newState({ id: "Scheduler-2", startedMs, validate: true, keysPerStep: 2 });
+  const failed = new Map([[1, { exception: Serialized.acme([]), traceback: null }]]);
+  const keys = ["a", "b", "c", "d", "e"];
+  const { ops } = after(0, worker(2), client(1), says(1, update(keys, { again: true, failed })));
+  for (const _ of keys) ops.push(...after(coreLimits.settleMs).ops);
+  expect(stateOf("e")).toBe("erred");
+  expect(ops).not.toContain("2 compute-task");
+});
+
+test("a new graph cannot have failed yet: its tasks run", () => {
+  const failed = new Map([[0, { exception: Serialized.acme([]), traceback: null }]]);
+  after(0, worker(2), client(1), says(1, update(["a"], { failed })));
+  expect(stateOf("a")).toBe("processing");
+  expect(state.tasks.get("a" as TaskKey)?.rare?.exception ?? null).toBeNull();
+});
+
 test("a failure that a client hands back keeps its message, for Python clients too", () => {
   const texts = { exception_text: "RangeError: too far", traceback_text: "at walk" };
   const failure = { exception: Serialized.acme([]), traceback: null, ...texts };

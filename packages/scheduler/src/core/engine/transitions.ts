@@ -105,11 +105,6 @@ function toWaiting(turn: Turn, task: Task): void {
     recommend(turn, task, "forgotten");
     return;
   }
-  // A client has handed back its failure. A dependent that asks for it must not run it again.
-  if (task.rare?.blame === task) {
-    recommend(turn, task, "erred");
-    return;
-  }
   for (const dependency of each(task.dependencies)) {
     if (dependency.state !== "erred" || isStale(dependency)) continue;
     rareOf(task).blame = dependency.rare?.blame ?? dependency;
