@@ -55,6 +55,8 @@ it.each([
   expect(report.wrong).toEqual([]);
   expect(report.exitCodes).toEqual({ scheduler: 0, worker: 0 });
   expect(report.spoilt).toBeGreaterThan(report.inputs / 2);
+  expect(report.memoryMB["scheduler heap"]?.end).toBeGreaterThan(5);
+  expect(report.memoryMB["scheduler heap"]?.growth).toBeLessThan(15);
   expect(report.missingOps.filter((op) => options.mode === "harsh" || !isHarmful(op))).toEqual([]);
 });
 

@@ -120,12 +120,12 @@ class FuzzRun {
       const calm = await good.report();
       const fastest = await this.#storm(inputs * warmUpShare, Number.POSITIVE_INFINITY);
       await sleep(settleMs);
+      const start = await victims.memoryMB();
       await good.report();
-      const start = victims.residentMB();
       const perSecond = Math.round(await this.#storm(inputs, pace * fastest));
       const fuzzed = await good.report();
       await sleep(settleMs);
-      const end = victims.residentMB();
+      const end = await victims.memoryMB();
       await good.report();
       await sleep(calmMs);
       const after = await good.report();

@@ -7,10 +7,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { RpcPool } from "@acme/comm";
 import { type Certificates, makeCertificates } from "@acme/credentials";
 import { childrenOf, command, type Running, startMs } from "../commands/processes.js";
+import { ProbeReader } from "../harness/probe-reader.js";
 import { residentBytes } from "../memory/real-memory.js";
 
 const workers = 2;
 const errorLevel = 50;
+
+export type MemoryKind = "scheduler" | "nanny" | "worker" | "scheduler heap";
 
 export interface VictimOptions {
   /** Check the state after every step; slow. */
@@ -36,6 +39,7 @@ export class Victims {
   #lastWords: readonly string[] = [];
   readonly #options: VictimOptions;
   readonly #pool: RpcPool;
+  readonly #probe = new ProbeReader(this.folder);
   #scheduler!: Running;
   #worker!: Running;
   #isOver = false;
@@ -66,10 +70,17 @@ export class Victims {
     return { scheduler: [this.#scheduler.pid ?? 0], nanny: [nanny], worker: childrenOf(nanny) };
   }
 
-  residentMB(): Record<"scheduler" | "nanny" | "worker", number> {
+  /** Resident memory of each kind of process, and the scheduler's heap after a garbage collection. */
+  async memoryMB(): Promise<Record<MemoryKind, number>> {
+    this.expectAlive();
     const { scheduler, nanny, worker } = this.pids;
     const largest = (pids: readonly number[]) => Math.max(0, ...pids.map(residentBytes)) / 1e6;
-    return { scheduler: largest(scheduler), nanny: largest(nanny), worker: largest(worker) };
+    return {
+      scheduler: largest(scheduler),
+      nanny: largest(nanny),
+      worker: largest(worker),
+      "scheduler heap": (await this.#probe.heldHeapBytes()) / 1e6,
+    };
   }
 
   /** Processor time taken so far, summed over the processes of a kind that run now. */
@@ -126,7 +137,10 @@ export class Victims {
   #run(name: "scheduler" | "worker", args: readonly string[]): Running {
     const tls = ["--tls-ca-file", this.#file("ca"), "--tls-cert", this.#file("cert")];
     const all = [...args, ...tls, "--tls-key", this.#file("key")];
-    const env = this.#options.validate ? { ACME_VALIDATE: "1" } : {};
+    const env = {
+      ...(this.#options.validate && { ACME_VALIDATE: "1" }),
+      ...(name === "scheduler" && this.#probe.env),
+    };
     // A message may ask for a dump to a file.
     const running = command(name, all, [], { env, buffer: false, cwd: this.folder });
     let rest = "";

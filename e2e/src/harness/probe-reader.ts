@@ -15,7 +15,7 @@ export class ProbeReader {
 
   constructor(folder: string) {
     this.#path = join(folder, "probe");
-    const probe = new URL("probe.js", import.meta.url).href;
+    const probe = new URL("../../dist/harness/probe.js", import.meta.url).href;
     this.env = { NODE_OPTIONS: `--import ${probe}`, ACME_PROBE: this.#path };
   }
 

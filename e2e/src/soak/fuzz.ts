@@ -3,6 +3,7 @@
 // figures must be is said here.
 import { fuzzPacked } from "../fuzz/packed.js";
 import { fuzzProcesses, type RunReport } from "../fuzz/run.js";
+import type { MemoryKind } from "../fuzz/victims.js";
 import type { Findings, SoakOptions } from "./findings.js";
 
 const usualInputs = 1_000_000;
@@ -10,7 +11,17 @@ const harshInputs = 20_000;
 /** Of what this machine can make and refuse: the rest is for those who mean well. */
 const pace = 1 / 2;
 const packedInputs = 100_000;
-const growthMBMax = 50;
+/**
+ * A leak shows in the scheduler's heap, of which its bounded histories (task stream, events, failures)
+ * take about 15 MB as they fill. Its resident memory only has a coarse limit, for native leaks: V8 lets
+ * the heap grow to four times what is alive, so single samples differ by 100 MB.
+ */
+const growthMBMax: Record<MemoryKind, number> = {
+  "scheduler heap": 30,
+  scheduler: 150,
+  nanny: 50,
+  worker: 50,
+};
 const stallMsMax = 1_000;
 /** Of the good client's p99, which is never taken for less than this. */
 const latencyFactorMax = 5;
@@ -55,8 +66,9 @@ function checkProcesses(findings: Findings, report: RunReport): void {
 
 function checkNeighbour(findings: Findings, { wrong, memoryMB, maps, pings }: RunReport): void {
   findings.check(wrong.length === 0, `the good client: ${wrong.length} wrong, first ${wrong[0]}`);
-  for (const [name, { growth }] of Object.entries(memoryMB)) {
-    findings.check(growth <= growthMBMax, `${name} grew by ${growth} MB`);
+  for (const [name, limit] of Object.entries(growthMBMax)) {
+    const { growth } = memoryMB[name]!;
+    findings.check(growth <= limit, `${name} grew by ${growth} MB`);
   }
   for (const [name, { calm, fuzzed }] of Object.entries({ maps, pings })) {
     const allowed = latencyFactorMax * Math.max(calm.p99, latencyFloorMs);
