@@ -13,7 +13,7 @@ const pace = 1 / 2;
 const packedInputs = 100_000;
 /**
  * A leak shows in the scheduler's heap, of which its bounded histories (task stream, events, failures)
- * take about 15 MB as they fill. Its resident memory only has a coarse limit, for native leaks: V8 lets
+ * take about 20 MB as they fill. Its resident memory only has a coarse limit, for native leaks: V8 lets
  * the heap grow to four times what is alive, so single samples differ by 100 MB.
  */
 const growthMBMax: Record<MemoryKind, number> = {
