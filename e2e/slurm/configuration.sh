@@ -71,13 +71,14 @@ node_line() {
 
 gpu_words() { [ "$node_gpus" -gt 0 ] && echo " Gres=gpu:fake:$node_gpus"; }
 
-# A GPU counts only with a device file.
+# SLURM sets CUDA_VISIBLE_DEVICES only for GPUs that are device files. These are copies of /dev/null.
 write_gpus() {
   local name gpu
   rm -f "$farm_dir/gres.conf"
   [ "$node_gpus" -gt 0 ] || return 0
-  mkdir -p "$farm_dir/dev"
-  for gpu in $(seq 0 $((node_gpus - 1))); do touch "$farm_dir/dev/gpu$gpu"; done
+  rm -rf "$farm_dir/dev"
+  mkdir "$farm_dir/dev"
+  for gpu in $(seq 0 $((node_gpus - 1))); do mknod -m 666 "$farm_dir/dev/gpu$gpu" c 1 3; done
   for name in $(node_names); do
     echo "NodeName=$name Name=gpu Type=fake File=$farm_dir/dev/gpu[0-$((node_gpus - 1))]"
   done | sed 's/\[0-0\]/0/' >"$farm_dir/gres.conf"
