@@ -1,7 +1,9 @@
 // Which call a rank has begun last, in a file that outlives its process: whoever is killed cannot say it any
 // more. Written before each call, so that it costs a few microseconds and no more.
-import { closeSync, mkdirSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+
+import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { cleanUpSync } from "@acme/runtime/files";
 
 /** Names the file to the process that makes the calls. */
 const variable = "ACME_LAST_CALL";
@@ -37,6 +39,6 @@ export class LastCall {
   }
 
   remove(): void {
-    rmSync(this.#folder, { recursive: true, force: true });
+    cleanUpSync(this.#folder);
   }
 }

@@ -3,7 +3,7 @@
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
-import type { CallUsage, FileStamp, PythonEnvironment } from "@acme/runs";
+import type { CallUsage, PythonEnvironment } from "@acme/runs";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { placeOfKey, seed31Of, seedOf } from "./seeds.js";
 
@@ -98,12 +98,13 @@ export interface ObservedProcess {
 export interface ObservedFiles {
   /** The answer is that of the import, and not of a call. */
   readonly isImport: boolean;
-  /** Data files that it opened for reading. `isFresh`: the file had changed since the call began. */
+  /** Data files that it opened for reading. */
   readonly reads: readonly {
     readonly path: string;
-    readonly stamp: FileStamp;
-    readonly isFresh: boolean;
+    readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
   }[];
+  /** When the call or the import began and ended; only with `reads`. */
+  readonly times?: { readonly startMs: number; readonly endMs: number };
   readonly writes: readonly string[];
   /** The user's modules that it has imported, without a hash for those that it got as texts. */
   readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];

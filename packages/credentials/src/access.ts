@@ -1,11 +1,12 @@
 // From what a user names (a cluster, a contact file, an address) to an address and the credentials
 // for it. Reads files; connects to nobody.
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { plaintextWarning, type Security, TlsRequiredError } from "@acme/comm";
 import type { Config } from "@acme/config";
 import { commandText } from "@acme/runtime";
+import { statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { type ClusterDirectory, openClusterDirectory } from "./cluster-directory.js";
 import { type Contact, isPlain, readContactFile } from "./contact-file.js";
@@ -118,7 +119,7 @@ const isSame = (listed: string, wanted: string): boolean => {
 };
 
 const writtenMs = (folder: string): number =>
-  statSync(join(folder, fileNames.contact), { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  statNow(join(folder, fileNames.contact))?.mtimeMs ?? 0;
 
 /** A host in its usual spelling. */
 function plain(address: string): string {

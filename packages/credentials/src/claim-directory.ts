@@ -1,12 +1,13 @@
 // Gives a scheduler the directory of its cluster: a new one, or that of a scheduler that is gone.
 // Whether one is gone is not guessed from process numbers: whoever holds the name can prove it.
 
-import { existsSync, rmSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { connect, isLoopback, parseAddress } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
+import { removeFileSync } from "@acme/runtime/files";
 import type { Certificates } from "./certificates.js";
 import { checkCertificates, givenFor, inFolder, validityOf } from "./check-certificates.js";
 import {
@@ -67,7 +68,7 @@ export async function claimClusterDirectory(
   if (contact !== null && takesOver) return found;
   if (contact !== null) {
     if (!isEarlierLife(contact, job)) await assertGone(contact, found);
-    rmSync(found.files.contact, { force: true });
+    removeFileSync(found.files.contact);
   }
   // Whoever leaves the certificates out that were given before wants a cluster for one user alone.
   const wereGiven = existsSync(join(folder, givenMark));

@@ -2,8 +2,9 @@
 // and opens such directories; whether a scheduler runs is asked elsewhere.
 
 import { randomBytes } from "node:crypto";
-import { existsSync, renameSync, rmSync } from "node:fs";
+import { existsSync, renameSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { cleanUpSync, existsNow } from "@acme/runtime/files";
 import {
   type Certificates,
   makeCertificates,
@@ -11,7 +12,7 @@ import {
   validityFrom,
 } from "./certificates.js";
 import { checkCertificates, inFolder } from "./check-certificates.js";
-import { type Contact, existsNow, parseContact } from "./contact-file.js";
+import { type Contact, parseContact } from "./contact-file.js";
 import {
   ClusterNameError,
   ContactFileError,
@@ -74,7 +75,7 @@ export function createClusterDirectory(
   try {
     renameSync(fresh, folder);
   } catch (cause) {
-    rmSync(fresh, { recursive: true, force: true });
+    cleanUpSync(fresh);
     const { code } = cause as NodeJS.ErrnoException;
     if (code === "ENOTEMPTY" || code === "EEXIST") throw taken(folder);
     throw cause;
@@ -93,7 +94,7 @@ export function renewClusterDirectory(
   const old = `${fresh}-old`;
   renameSync(folder, old);
   renameSync(fresh, folder);
-  rmSync(old, { recursive: true, force: true });
+  cleanUpSync(old);
   return openClusterDirectory(folder);
 }
 
@@ -162,7 +163,7 @@ function writeFresh(folder: string, options: CreateOptions): string {
     writePrivateFile(tokenFile, `${token}\n`);
     return fresh;
   } catch (cause) {
-    rmSync(fresh, { recursive: true, force: true });
+    cleanUpSync(fresh);
     if (cause instanceof LooseCredentialsError) throw cause;
     throw new CredentialsError(
       folder,

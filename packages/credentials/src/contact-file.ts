@@ -1,21 +1,19 @@
 // The file through which workers and clients find a scheduler: dask's scheduler file, with our
 // additions. Connects to nobody; who may use what is in it is decided by those who read it.
+
 import { randomUUID } from "node:crypto";
 import {
   closeSync,
-  existsSync,
   fstatSync,
   linkSync,
-  opendirSync,
   openSync,
   readFileSync,
   renameSync,
-  rmSync,
   type Stats,
 } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
-import { dirname } from "node:path";
+import { cleanUpSync } from "@acme/runtime/files";
 import { ContactFileError, LooseCredentialsError } from "./errors.js";
 import { writePrivateFile } from "./private-files.js";
 
@@ -87,7 +85,7 @@ export function writeContactFile(
       cause,
     );
   } finally {
-    rmSync(temporary, { force: true });
+    cleanUpSync(temporary);
   }
 }
 
@@ -111,29 +109,6 @@ function contactOf(source: ContactSource): object {
     restarts: restarts ?? 0,
     cluster: folder ?? null,
   };
-}
-
-/**
- * Whether a file exists that another machine may just have written. NFS remembers for up to a minute
- * that a name was missing, unless its folder is opened, which asks the server whether that has changed.
- *
- * @example
- * ```ts
- * while (!existsNow("scheduler.json")) await sleep(100);
- * ```
- */
-export function existsNow(path: string): boolean {
-  try {
-    const folder = opendirSync(dirname(path));
-    try {
-      folder.readSync();
-    } finally {
-      folder.closeSync();
-    }
-  } catch {
-    // A folder that cannot be listed may still hold the file.
-  }
-  return existsSync(path);
 }
 
 /**
@@ -205,7 +180,7 @@ export function parseContact(text: string): Contact {
 /** Removes the contact file, unless another scheduler has put its own in its place. */
 export function removeContactFile(path: string, { id }: Pick<ContactSource, "id">): void {
   try {
-    if (readContactFile(path).id === id) rmSync(path, { force: true });
+    if (readContactFile(path).id === id) cleanUpSync(path);
   } catch {
     // Gone already, or no contact file any more: nothing here is ours.
   }

@@ -20,7 +20,6 @@ export {
 export {
   type Contact,
   type ContactSource,
-  existsNow,
   parseContact,
   readContactFile,
   removeContactFile,

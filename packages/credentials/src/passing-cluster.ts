@@ -1,7 +1,7 @@
 // Directories of clusters that nobody named: they go with their process, and what a killed process
 // left is swept by the next one.
 
-import { rmSync } from "node:fs";
+import { cleanUpSync } from "@acme/runtime/files";
 import {
   type ClusterDirectory,
   type CreateOptions,
@@ -38,7 +38,7 @@ export function createPassingCluster(
 /** Best effort: the next process that starts tries again. Safe to call again. */
 export function removePassingCluster({ folder }: Pick<ClusterDirectory, "folder">): void {
   try {
-    rmSync(folder, { recursive: true, force: true });
+    cleanUpSync(folder);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === undefined) throw error;
   }

@@ -1,9 +1,9 @@
 // Where the directories of clusters lie and how they may be called. Looks at no file: whether there
 // is such a directory, and whose, is found out by those who open it.
 
-import { readdirSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { homeFolder } from "@acme/config";
+import { entriesIn } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { ClusterNameError } from "./errors.js";
 import { credentialLimits } from "./limits.js";
@@ -53,7 +53,7 @@ export const nameOf = (folder: string): string => basename(folder);
 
 /** Names of the user's clusters, whether their schedulers run or not. */
 export function listClusters(): string[] {
-  const entries = orElse(() => readdirSync(clustersFolder(), { withFileTypes: true }), []);
+  const entries = orElse(() => entriesIn(clustersFolder()), []);
   return entries
     .filter((entry) => entry.isDirectory() && !entry.name.startsWith("."))
     .map(({ name }) => name)

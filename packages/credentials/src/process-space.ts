@@ -9,7 +9,6 @@ import {
   mkdirSync,
   readdirSync,
   readlinkSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
@@ -18,6 +17,7 @@ import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { UsageError } from "@acme/protocol";
 import { processExists } from "@acme/runtime";
+import { cleanUpSync } from "@acme/runtime/files";
 
 /** Who may write in a folder can have put anything there. */
 const writableForOthers = 0o022;
@@ -112,5 +112,5 @@ export function writePidFile(path: string | undefined, pid: number): void {
   } catch (cause) {
     throw new UsageError(`--pid-file: ${(cause as Error).message}`, { cause });
   }
-  process.on("exit", () => rmSync(path, { force: true }));
+  process.on("exit", () => cleanUpSync(path));
 }

@@ -45,9 +45,3 @@ export class Hdf5Error extends Error {
     this.fields = fields;
   }
 }
-
-/** The `code` of a node system error ("ENOSPC", ...), or "" for anything else. */
-export function systemCode(error: unknown): string {
-  if (typeof error !== "object" || error === null || !("code" in error)) return "";
-  return typeof error.code === "string" ? error.code : "";
-}

@@ -1,10 +1,12 @@
 // Reads back what a file of ours holds: names, shapes and places of its datasets, and its plain
 // attributes. It understands only what this package writes, and says so of everything else by
 // giving nothing; elements are left where they are.
+
 import { type FileHandle, open } from "node:fs/promises";
+import { isGone, systemCodeOf } from "@acme/runtime/files";
 import { dtypeOf } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NumericDtype } from "./dtype.js";
-import { Hdf5Error, systemCode } from "./errors.js";
+import { Hdf5Error } from "./errors.js";
 import { INSPECTED_AT_ONCE_BYTES, INSPECTED_LINKS_MAX } from "./limits.js";
 import { lookup3 } from "./lookup3.js";
 import { MessageType } from "./object-header.js";
@@ -134,11 +136,11 @@ async function withRoot<T>(
       await handle?.close();
     }
   } catch (error) {
-    if (systemCode(error) === "ENOENT" || error instanceof NotOurs) return undefined;
+    if (isGone(error) || error instanceof NotOurs) return undefined;
     throw new Hdf5Error(
       "read-failed",
-      `could not read ${path} (${systemCode(error) || error}); check that it is a readable file`,
-      { path, systemCode: systemCode(error) },
+      `could not read ${path} (${systemCodeOf(error) || error}); check that it is a readable file`,
+      { path, systemCode: systemCodeOf(error) ?? "" },
       error,
     );
   }
@@ -384,11 +386,11 @@ export async function isCompleteFile(path: string): Promise<boolean> {
       await handle.close();
     }
   } catch (error) {
-    if (systemCode(error) === "ENOENT") return false;
+    if (isGone(error)) return false;
     throw new Hdf5Error(
       "read-failed",
-      `could not read ${path} (${systemCode(error)}); check that it is a readable file`,
-      { path, systemCode: systemCode(error) },
+      `could not read ${path} (${systemCodeOf(error)}); check that it is a readable file`,
+      { path, systemCode: systemCodeOf(error) ?? "" },
       error,
     );
   }

@@ -1,11 +1,12 @@
 // Durable publication: a file appears under its name whole and on the disk, or not at all.
 // It decides who wins when two publish the same name. What is inside the file is not its business.
+
 import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
+import { systemCodeOf } from "@acme/runtime/files";
 import { encodeParts } from "./encode-file.js";
-import { systemCode } from "./errors.js";
 import { bytesOf, type Part } from "./file-body.js";
 import { WRITE_CALL_MAX_BYTES } from "./limits.js";
 import { openTemporary, type TemporaryFile } from "./temporary-files.js";
@@ -131,7 +132,7 @@ async function publishParts(
     if (syncsFolder) await syncFolder(dirname(path), calls);
     return { path, published, ...(published ? written : await describe(path)) };
   } finally {
-    await unlinkIfThere(temporary.path, calls);
+    await removeTemporary(temporary.path, calls);
   }
 }
 
@@ -249,7 +250,7 @@ export class PublishBatch {
         this.#bytes += written.bytes;
       } catch (error) {
         await closeAnyhow(temporary.handle);
-        await unlinkIfThere(temporary.path, blockingCalls);
+        await removeTemporary(temporary.path, blockingCalls);
         throw error;
       }
     } catch (error) {
@@ -270,7 +271,7 @@ export class PublishBatch {
     this.#bytes = 0;
     for (const { temporary } of this.#waiting.splice(0)) {
       await closeAnyhow(temporary.handle);
-      await unlinkIfThere(temporary.path, blockingCalls);
+      await removeTemporary(temporary.path, blockingCalls);
     }
   }
 
@@ -293,7 +294,7 @@ export class PublishBatch {
           const claim = this.#name(one, unflushed.get(one));
           published = claim === true || (await claim);
         } finally {
-          unlinkIfThere(one.temporary.path, blockingCalls);
+          removeTemporary(one.temporary.path, blockingCalls);
         }
         this.keepName(path);
         const value = { path, published, ...(published ? written : await describe(path)) };
@@ -380,8 +381,8 @@ async function claimWithoutLink({ temporary, path }: Claim, error: unknown, call
   const ours = await calls.stat(temporary);
   const there = await statIfThere(path, calls);
   if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
-  if (systemCode(error) === "EEXIST") return false;
-  if (!NO_HARD_LINKS.has(systemCode(error))) throw error;
+  if (systemCodeOf(error) === "EEXIST") return false;
+  if (!NO_HARD_LINKS.has(systemCodeOf(error) ?? "")) throw error;
   if (there !== undefined) return false;
   await calls.rename(temporary, path);
   return true;
@@ -417,7 +418,7 @@ export async function syncFolder(
       await handle.close();
     }
   } catch (error) {
-    if (!NO_FOLDER_SYNC.has(systemCode(error))) throw error;
+    if (!NO_FOLDER_SYNC.has(systemCodeOf(error) ?? "")) throw error;
   }
 }
 
@@ -432,15 +433,10 @@ async function describe(path: string): Promise<Written> {
   return { bytes, crc32: sum };
 }
 
-function unlinkIfThere(path: string, calls: FileCalls): Maybe<void> {
-  const failed = (error: unknown) => {
-    if (systemCode(error) !== "ENOENT") throw error;
-  };
-  return afterCall(
-    () => calls.unlink(path),
-    () => {},
-    failed,
-  );
+/** A temporary file that cannot be deleted must not fail what has been published, nor hide another error. */
+function removeTemporary(path: string, calls: FileCalls): Maybe<void> {
+  const ignore = () => {};
+  return afterCall(() => calls.unlink(path), ignore, ignore);
 }
 
 /** What failed before is what matters. */

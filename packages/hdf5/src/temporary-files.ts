@@ -4,7 +4,8 @@
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import { pid } from "node:process";
-import { Hdf5Error, systemCode } from "./errors.js";
+import { systemCodeOf } from "@acme/runtime/files";
+import { Hdf5Error } from "./errors.js";
 import { TEMPORARY_NAMES_MAX } from "./limits.js";
 import { afterCall, type FileCalls, type Maybe, type OpenFile } from "./write-parts.js";
 
@@ -46,7 +47,7 @@ export function openTemporary<F extends OpenFile>(
     const failed = (error: unknown) => {
       // A file of this name is either stale, of a process that had our id, or being written by
       // another thread of ours: it is never ours to touch.
-      if (systemCode(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
+      if (systemCodeOf(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
       return tryName(i + 1);
     };
     return afterCall(

@@ -1,8 +1,7 @@
 // What is thrown when a file cannot be written: what happened, to which file, and what to do about it.
 // What was tried is not known here.
-import { Hdf5Error, systemCode } from "./errors.js";
-
-const DISK_FULL = new Set(["ENOSPC", "EDQUOT"]);
+import { isOutOfSpace, systemCodeOf } from "@acme/runtime/files";
+import { Hdf5Error } from "./errors.js";
 
 /**
  * The error for a file that could not be written. What encoding threw stays as it is.
@@ -12,9 +11,9 @@ const DISK_FULL = new Set(["ENOSPC", "EDQUOT"]);
  */
 export function writeError(path: string, bytes: number, error: unknown): Hdf5Error {
   if (error instanceof Hdf5Error) return error;
-  const system = systemCode(error);
+  const system = systemCodeOf(error) ?? "";
   const fields = { path, bytes, systemCode: system };
-  if (DISK_FULL.has(system)) {
+  if (isOutOfSpace(error)) {
     const message = `not enough disk space for the ${bytes} bytes of ${path} (${system}); free space or quota`;
     return new Hdf5Error("disk-full", `${message} and try again`, fields, error);
   }

@@ -192,8 +192,9 @@ const isLater = <T>(value: Maybe<T>): value is Promise<T> =>
 
 /** What is identical for two names of one file. */
 interface FileId {
-  readonly ino: number;
-  readonly dev: number;
+  /** Lustre's inode numbers are so large that neighbours are equal as doubles. */
+  readonly ino: bigint;
+  readonly dev: bigint;
 }
 
 export interface OpenFile {
@@ -229,7 +230,13 @@ async function openInBackground(path: string, flags: "wx" | "r"): Promise<OpenFi
   return Object.assign(handle, { copyFrom });
 }
 
-export const backgroundCalls: FileCalls = { open: openInBackground, link, rename, unlink, stat };
+export const backgroundCalls: FileCalls = {
+  open: openInBackground,
+  link,
+  rename,
+  unlink,
+  stat: (path) => stat(path, { bigint: true }),
+};
 
 export const blockingCalls: FileCalls<FlushedFile> = {
   open: (path, flags) => {
@@ -250,7 +257,7 @@ export const blockingCalls: FileCalls<FlushedFile> = {
   link: linkSync,
   rename: renameSync,
   unlink: unlinkSync,
-  stat: statSync,
+  stat: (path) => statSync(path, { bigint: true }),
 };
 
 function writerFrom(fd: number, start: number): Pick<OpenFile, "writev"> {

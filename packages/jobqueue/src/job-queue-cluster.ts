@@ -1,12 +1,13 @@
 // A cluster whose workers are jobs of a batch system: what users hold in their hands. How many jobs
 // there are, and what becomes of each, is decided in the core.
+
 import { EventEmitter } from "node:events";
-import { rmSync } from "node:fs";
 import type { BatchJobs } from "@acme/client";
 import { type Cluster, displayAs } from "@acme/cluster";
 import type { Security } from "@acme/comm";
 import { checkOptions, isAcmeError } from "@acme/protocol";
 import { standardError, Timer } from "@acme/runtime";
+import { cleanUpSync } from "@acme/runtime/files";
 import {
   type Adaptive,
   type AdaptOptions,
@@ -378,7 +379,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     // Those of a detached run go when it ends, since another coordinator may follow.
     if (kept === undefined) directory.remove();
     this.#endEvents();
-    if (ownLogs !== null && !this.#hasFailed) rmSync(ownLogs, { recursive: true, force: true });
+    // On NFS the folder stays if this process runs in one of the jobs; `removeOldLogs` deletes it later.
+    if (ownLogs !== null && !this.#hasFailed) cleanUpSync(ownLogs);
   }
 
   /** As any warning does, this keeps the logs. */

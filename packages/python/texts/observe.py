@@ -17,17 +17,17 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-#: Size, time of modification, inode and time of change; the times in nanoseconds.
-Stamp = tuple[int, int, int, int]
+#: Size, time of modification, inode, time of change and device; the times in nanoseconds.
+Stamp = tuple[int, int, int, int, int]
 #: What happened, to which path, and its stamp, hash or former path.
 Event = tuple[str, str, Any]
 
-#: The kernel dates files by a clock that may be one tick behind.
-CLOCK_TICK_NS = 10_000_000
 #: So many files that were opened for reading and writing are looked at again after each call.
 UPDATED_FILES_MAX = 32
 #: A file that could not be opened because there was none; see `wasAbsent` in `file-versions.ts`.
-ABSENT: Stamp = (-1, 0, 0, 0)
+ABSENT: Stamp = (-1, 0, 0, 0, 0)
+#: Arguments of statx(2): the working directory, "ask the server", and the fields of `stat`.
+AT_FDCWD, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS = -100, 0x2000, 0x7FF
 
 
 class Observer:
@@ -41,6 +41,7 @@ class Observer:
         self._journal_inode = os.fstat(journal).st_ino
         self._seen: set[Event] = set()
         self._task = ""
+        self._refresh = _attribute_refresher()
         fcntl.fcntl(journal, fcntl.F_SETFL, os.O_APPEND)
 
     def install(self, openers: Any) -> None:
@@ -61,8 +62,11 @@ class Observer:
             if access != "read":
                 self.note("alter", "", None)
             return function(*args, **keywords)
-        # Taken first: if the file is replaced in between, the result counts as outdated.
-        stamp = _stamp(path) if access in ("read", "update") else None
+        stamp = None
+        if access in ("read", "update"):
+            # Taken first: if the file is replaced in between, the result counts as outdated.
+            self._refresh(path)
+            stamp = _stamp(path)
         try:
             opened = function(*args, **keywords)
         except FileNotFoundError:
@@ -74,6 +78,9 @@ class Observer:
             if stamp is not None:
                 self.note("read", path, stamp)
             raise
+        if access == "read" and stamp is None:
+            # NFS may have remembered that the name was missing.
+            stamp = _stamp(path)
         if access == "rename":
             self.note("rename", path, self._absolute(args[0] if args else keywords["src"]))
         elif stamp is not None:
@@ -128,8 +135,6 @@ class Reports:
         self._modules: dict[str, str | None] = {}
         #: Still open, perhaps, so that a later call may write them.
         self._updated: dict[str, Stamp] = {}
-        #: The versions that were reported as fresh last; to the next call they are not.
-        self._fresh: set[tuple[str, Stamp]] = set()
         self._counters = -1
         with contextlib.suppress(OSError):
             self._counters = os.open("/proc/self/io", os.O_RDONLY)
@@ -165,22 +170,15 @@ class Reports:
                 if path not in written and (sha256 is None or os.path.exists(path)):
                     modules.append([path] if sha256 is None else [path, sha256])
         opened = [(path, stamp) for kind, path, stamp in events if kind in ("read", "update")]
-        reads, fresh = [], set()
+        reads = []
         for path, stamp in dict.fromkeys(opened):
             # Tracebacks and `inspect` read the files of modules.
             if not stamp or path in written or path in self._modules or self._stored.has(path):
                 continue
-            is_fresh = self._start_ns - CLOCK_TICK_NS <= stamp[3] <= time.time_ns() + CLOCK_TICK_NS
-            if is_fresh and not os.path.exists(path):
-                # A scratch file of a child process.
-                continue
-            if is_fresh:
-                fresh.add((path, stamp))
-            is_fresh = is_fresh and (path, stamp) not in self._fresh
-            reads.append({"path": path, "stamp": _file_stamp(stamp), "isFresh": is_fresh})
-        self._fresh = fresh or self._fresh
+            reads.append({"path": path, "stats": _node_stats(stamp)})
         writes = [path for path in written if os.path.isfile(path)]
-        return {"reads": reads, "writes": writes, "modules": modules}
+        times = reads and {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
+        return {"reads": reads, "times": times, "writes": writes, "modules": modules}
 
     def _written(self, events: list[Event]) -> dict[str, None]:
         written: dict[str, None] = {}
@@ -293,6 +291,23 @@ def _has_children() -> bool:
     return True
 
 
+def _attribute_refresher() -> Callable[[str], object]:
+    """Gives a function that makes NFS and FUSE fetch a file's attributes from the server.
+
+    Opening the file would do that too, but closing it would release the locks that this process
+    holds on it, such as SQLite's.
+    """
+    try:
+        import ctypes
+
+        statx = ctypes.CDLL(None).statx
+    except (ImportError, OSError, AttributeError):
+        return lambda _path: None
+    unused = ctypes.create_string_buffer(256)
+    flags = (AT_STATX_FORCE_SYNC, STATX_BASIC_STATS)
+    return lambda path: statx(AT_FDCWD, os.fsencode(path), *flags, unused)
+
+
 def _stamp(path: str) -> Stamp | None:
     """None unless it is a regular file."""
     try:
@@ -301,12 +316,13 @@ def _stamp(path: str) -> Stamp | None:
         return None
     if not stat.S_ISREG(found.st_mode):
         return None
-    return found.st_size, found.st_mtime_ns, found.st_ino, found.st_ctime_ns
+    return found.st_size, found.st_mtime_ns, found.st_ino, found.st_ctime_ns, found.st_dev
 
 
-def _file_stamp(stamp: Stamp) -> dict[str, float]:
-    size, modified, inode, changed = stamp
-    return {"bytes": size, "mtimeMs": _ms(modified), "ino": inode, "ctimeMs": _ms(changed)}
+def _node_stats(stamp: Stamp) -> dict[str, float]:
+    size, modified, inode, changed, device = stamp
+    times = {"mtimeMs": _ms(modified), "ctimeMs": _ms(changed)}
+    return {"size": size, "ino": inode, "dev": device, **times}
 
 
 def _ms(nanoseconds: int) -> float:

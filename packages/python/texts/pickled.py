@@ -53,8 +53,9 @@ class Function:
                 f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
                 "cannot run: use that version, or run the map again from this one"
             )
-        self._archive = zipfile.ZipFile(self._open(self._facts["files"][0]))
-        for filename, lines in json.loads(self._archive.read("sources")).items():
+        with self._open(self._facts["files"][0]) as file:
+            self._archive = zipfile.ZipFile(file)
+        for filename, lines in json.loads(self._read("sources")).items():
             linecache.cache[filename] = (0, None, lines, filename)
         self._load("function")
 
@@ -79,10 +80,15 @@ class Function:
         return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
 
     def _load(self, name: str) -> Any:
-        entry = self._entries[name] = self._last.get(name) or self._archive.read(name)
+        entry = self._entries[name] = self._last.get(name) or self._read(name)
         end = entry.index(b"\n")
         buffers = [self._map(file) for file in json.loads(entry[:end])]
         return pickle.loads(memoryview(entry)[end + 1 :], buffers=buffers)
+
+    def _read(self, name: str) -> bytes:
+        """The archive is closed in between, since NFS cannot delete a folder with an open file."""
+        with self._open(self._facts["files"][0]) as self._archive.fp:
+            return self._archive.read(name)
 
     def _map(self, name: str) -> mmap.mmap:
         """All processes share the pages, until one writes to its own copy."""

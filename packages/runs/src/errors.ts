@@ -157,7 +157,3 @@ export class NoRunError extends AcmeError {
     this.path = path;
   }
 }
-
-export function systemCodeOf(error: unknown): unknown {
-  return typeof error === "object" && error !== null && "code" in error ? error.code : undefined;
-}

@@ -50,7 +50,6 @@ export {
   RunFolderLostError,
   RunInUseError,
   SerializedFileError,
-  systemCodeOf,
 } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
@@ -153,13 +152,12 @@ export {
   givenFolder,
   mainRecords,
   makeRunFolder,
-  namesIn,
   type RunPaths,
   removeIfEmpty,
   removeTemporaries,
   runPaths,
 } from "./records/run-paths.js";
-export { entryAt, isLink, refuseLinks } from "./records/run-trust.js";
+export { isLink, refuseLinks } from "./records/run-trust.js";
 export {
   type EncodedInputs,
   encodeInputs,

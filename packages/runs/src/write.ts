@@ -3,7 +3,7 @@
 
 export { type FileStamp, hasSameSizeAndTime, isUntouched } from "./core/file-versions.js";
 export type { FileRead, FilesLine, ObservedLine } from "./core/observed-lines.js";
-export { ResultValueError, systemCodeOf } from "./errors.js";
+export { ResultValueError } from "./errors.js";
 export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
 export type { ArrayHolder } from "./files/held-parts.js";
 export { appendObserved } from "./files/observed-writer.js";
@@ -26,6 +26,7 @@ export {
   resultLayout,
   tuple,
 } from "./files/result-values.js";
+export { type RunIdentity, refuseOtherRun, runAt } from "./files/run-identity.js";
 export { copyOf } from "./files/stacked-arrays.js";
 export { assembleArguments, type CallLayout, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";

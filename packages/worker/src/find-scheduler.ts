@@ -1,7 +1,7 @@
 // From the command line to a scheduler and the credentials for it. What is not there yet (a contact
 // file, a cluster, an address that nobody has announced) is waited for, because batch systems may
 // start workers before their scheduler. Connects to nobody.
-import { readFile } from "node:fs/promises";
+
 import { resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
@@ -13,6 +13,7 @@ import {
   readContactFile,
 } from "@acme/credentials";
 import { isAcmeError, UsageError } from "@acme/protocol";
+import { readTextNow } from "@acme/runtime/files";
 import { shellLimits } from "./limits.js";
 import { SchedulerLostError } from "./shell/scheduler-link.js";
 
@@ -111,15 +112,14 @@ function orMissing(find: () => FoundScheduler): FoundScheduler | string {
 
 /** Null while there is none; a file that is something else will not become one. */
 async function addressIn(path: string): Promise<string | null> {
-  let text: string;
+  let text: string | undefined;
   try {
-    text = await readFile(path, "utf8");
+    text = readTextNow(path);
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw new UsageError(`--scheduler-file: ${(error as Error).message}`, { cause: error });
   }
   // dask's scheduler writes in place, so a reader may come too early.
-  if (text.trim() === "") return null;
+  if (text === undefined || text.trim() === "") return null;
   let file: { address?: unknown } | null;
   try {
     file = JSON.parse(text);

@@ -1,11 +1,13 @@
 // How ranks find rank 0: a file in a folder that all of them see, which says of which run it is, and a
 // scheduler that answers. What a killed run has left does neither.
+
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatAddress, RpcPool, type Security } from "@acme/comm";
-import { accessByFile, type Contact, existsNow, readContactFile } from "@acme/credentials";
+import { accessByFile, type Contact, readContactFile } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
+import { existsNow } from "@acme/runtime/files";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 

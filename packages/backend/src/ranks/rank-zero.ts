@@ -1,7 +1,7 @@
 // The rank that orchestrates: it runs the scheduler, tells the others where, and ends the whole run when
 // one of them dies, as MPI does, with a word about which and in which call.
 
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { hostname } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,6 +11,7 @@ import { createPassingCluster, readContactFile, writeContactFile } from "@acme/c
 import type { Launcher } from "@acme/mpi";
 import { isAcmeError } from "@acme/protocol";
 import { type LogRecord, processExists, standardError } from "@acme/runtime";
+import { cleanUpSync } from "@acme/runtime/files";
 import { hostScheduler } from "@acme/scheduler/host";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
@@ -35,7 +36,7 @@ export async function startRankZero(
   const directory = createPassingCluster("scheduler");
   const { security, folder } = directory;
   const leave = () => {
-    rmSync(path, { force: true });
+    cleanUpSync(path);
     directory.remove();
   };
   // Also when the program ends without a word: the others end when nobody answers any more.
@@ -95,7 +96,7 @@ function removeLeftovers(folder: string): void {
     const path = join(folder, file);
     try {
       const { host, pid } = readContactFile(path);
-      if (host === hostname() && pid !== null && !processExists(pid)) rmSync(path, { force: true });
+      if (host === hostname() && pid !== null && !processExists(pid)) cleanUpSync(path);
     } catch {
       // What cannot be read is left alone.
     }

@@ -1,10 +1,11 @@
 // The files that a call says it needs and makes: paths, folders and globs with places for inputs.
 // Checked where the call runs, since another host's NFS cache may not show a new file for a minute.
-import { existsSync, readdirSync, statSync } from "node:fs";
+
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { join, resolve } from "node:path";
 import { AcmeError } from "@acme/protocol";
+import { entriesIn, existsNow, statNow } from "@acme/runtime/files";
 import { ArgumentError } from "../errors.js";
 import { type CallFacts, fillWords, readTemplate, type Template } from "./template.js";
 
@@ -96,7 +97,7 @@ export function fillPatterns(templates: readonly Template[], call: CallPlace): F
 
 /** The files that a pattern stands for, sorted; undefined if there is nothing, not even a folder. */
 export function filesOf({ path, glob }: FilePattern): string[] | undefined {
-  if (existsSync(path)) return filesIn(path).sort();
+  if (existsNow(path)) return filesIn(path).sort();
   if (glob === undefined) return undefined;
   const how = { absolute: true, onlyFiles: false, expandDirectories: false };
   const found = tinyglobby().globSync(glob, how);
@@ -104,20 +105,19 @@ export function filesOf({ path, glob }: FilePattern): string[] | undefined {
 }
 
 function filesIn(path: string): string[] {
-  const found = statSync(path, { throwIfNoEntry: false });
+  const found = statNow(path);
   if (!found?.isDirectory()) return found?.isFile() ? [path] : [];
-  return readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
+  return entriesIn(path).flatMap((entry) => {
     const inner = join(path, entry.name);
     // A link to a folder may lead in a circle.
-    const isLinkedFolder =
-      entry.isSymbolicLink() && statSync(inner, { throwIfNoEntry: false })?.isDirectory();
+    const isLinkedFolder = entry.isSymbolicLink() && statNow(inner)?.isDirectory();
     return isLinkedFolder ? [] : filesIn(inner);
   });
 }
 
 /** Differs once one of the files has been written. */
 function stateOf(pattern: FilePattern): string | undefined {
-  const stats = filesOf(pattern)?.map((path) => statSync(path, { throwIfNoEntry: false }));
+  const stats = filesOf(pattern)?.map(statNow);
   return stats?.map((one) => `${one?.ino} ${one?.size} ${one?.ctimeMs}`).join();
 }
 

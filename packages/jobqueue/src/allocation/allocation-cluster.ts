@@ -1,6 +1,7 @@
 // A scheduler in this process, and a job step with workers on each node of an allocation. Starts a
 // node's workers again when they end, and reports when none are left. Submits no job.
-import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,6 +9,7 @@ import type { ClusterHandle } from "@acme/client";
 import type { Security } from "@acme/comm";
 import type { PassingCluster } from "@acme/credentials";
 import { deferred } from "@acme/runtime";
+import { cleanUpSync } from "@acme/runtime/files";
 import { shellLines } from "../drivers/script-text.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import { prologueFailures, prologueNotes, watchedPrologue } from "../prologue.js";
@@ -169,7 +171,7 @@ export class AllocationCluster implements ClusterHandle {
       await Promise.all([...this.#steps].map((step) => step.end()));
       this.tellFailedPrologue();
       directory.remove();
-      if (!this.#keepsLogs) rmSync(this.#logs, { recursive: true, force: true });
+      if (!this.#keepsLogs) cleanUpSync(this.#logs);
     }
   }
 }

@@ -1,9 +1,11 @@
 // What a detached run records of its clusters and jobs in its private folder. Each submission has a file of its
 // own: several machines write there, and appending to one file is not safe on NFS.
+
 import { randomUUID } from "node:crypto";
-import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { KeptCluster } from "@acme/client";
+import { namesInSync, readTextNow, unlessGone } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { type JobMark, slotName } from "../core/index.js";
 import type { JobRef } from "../drivers/driver.js";
@@ -50,31 +52,28 @@ export function recordOptions({ folder, name }: KeptCluster, options: JobQueueOp
 
 /** Undefined if the cluster was never started. */
 export function recordedOptions({ folder, name }: KeptCluster): JobQueueOptions | undefined {
-  return unlessGone(() => read(join(folder, `cluster-${name}.json`)));
+  return read(join(folder, `cluster-${name}.json`));
 }
 
 function write(folder: string, name: string, value: unknown): void {
   const temporary = join(folder, `.${randomUUID()}.tmp`);
-  unlessGone(() => {
+  try {
     writeFileSync(temporary, JSON.stringify(value));
     renameSync(temporary, join(folder, `${name}.json`));
-  });
+  } catch (error) {
+    // The folder is removed when the run ends, which another process may do at any time.
+    unlessGone(error);
+  }
 }
 
-const read = <T>(path: string): T => JSON.parse(readFileSync(path, "utf8"));
+/** Undefined if there is no such file. */
+function read<T>(path: string): T | undefined {
+  const text = readTextNow(path);
+  return text === undefined ? undefined : JSON.parse(text);
+}
 
 function readAll<T>(folder: string, prefix: string): T[] {
   const isRecord = (name: string) => name.startsWith(prefix) && name.endsWith(".json");
-  const names = unlessGone(() => readdirSync(folder).filter(isRecord)) ?? [];
-  return names.flatMap((name) => unlessGone(() => read<T[]>(join(folder, name))) ?? []);
-}
-
-/** The folder is removed when the run ends, which another process may do at any time. */
-function unlessGone<T>(use: () => T): T | undefined {
-  try {
-    return use();
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  const names = namesInSync(folder).filter(isRecord);
+  return names.flatMap((name) => read<T[]>(join(folder, name)) ?? []);
 }

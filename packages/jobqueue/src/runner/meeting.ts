@@ -1,8 +1,10 @@
 // How the processes of a runner meet: a file that holds where the scheduler is and of which run it
 // is, so that what an earlier run of the same job has left is not believed. Starts nothing.
+
 import { setTimeout as sleep } from "node:timers/promises";
-import { type Contact, existsNow, readContactFile } from "@acme/credentials";
+import { type Contact, readContactFile } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
+import { existsNow } from "@acme/runtime/files";
 import { RunnerTimeoutError } from "../errors.js";
 import { type RunIdentity, runnerDefaults } from "./world.js";
 

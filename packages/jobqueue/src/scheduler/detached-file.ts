@@ -1,9 +1,11 @@
 // What a cluster leaves behind for the process that takes it over: one file in the cluster's
 // directory. Whoever renames it has the cluster; nobody else can then.
+
 import { randomUUID } from "node:crypto";
-import { readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { wrongArgument } from "@acme/protocol";
+import { cleanUpSync } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { Adopted, ClusterParts } from "../cluster-parts.js";
 import type { BatchSystem, JobRef } from "../drivers/driver.js";
@@ -69,7 +71,9 @@ export function leaveCluster(saved: SavedCluster): string {
 
 /** The one cluster that was left in a directory. @throws DetachError */
 export function markerIn(folder: string): string {
-  const names = namesIn(folder).filter((name) => name.startsWith(prefix) && name.endsWith(".json"));
+  const names = namesInCluster(folder).filter(
+    (name) => name.startsWith(prefix) && name.endsWith(".json"),
+  );
   if (names.length === 1) return join(folder, names[0] as string);
   const what = names.length === 0 ? "no detached cluster" : `${names.length} detached clusters`;
   throw new DetachError(`There is ${what} in ${folder}: give what detach() returned`);
@@ -80,7 +84,7 @@ export function systemAt(marker: string): BatchSystem {
   return (JSON.parse(readFileSync(marker, "utf8")) as SavedCluster).contact.system;
 }
 
-function namesIn(folder: string): string[] {
+function namesInCluster(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch (cause) {
@@ -109,7 +113,7 @@ export function takeCluster(marker: string): TakenCluster {
   }
   const saved = JSON.parse(readFileSync(mine, "utf8")) as SavedCluster;
   const putBack = () => renameSync(mine, marker);
-  if (saved.format === 1) return { saved, putBack, keep: () => rmSync(mine, { force: true }) };
+  if (saved.format === 1) return { saved, putBack, keep: () => void cleanUpSync(mine) };
   putBack();
   throw new DetachError(`${marker} was written by another version of acme: attach with that one`);
 }

@@ -1,7 +1,7 @@
 // The directory of a cluster of jobs: one that goes with this process, one that outlives it because
 // its scheduler does, or somebody else's.
+
 import { randomBytes } from "node:crypto";
-import { rmSync } from "node:fs";
 import type { Security } from "@acme/comm";
 import {
   type Certificates,
@@ -11,6 +11,7 @@ import {
   listClusters,
   openClusterDirectory,
 } from "@acme/credentials";
+import { cleanUpSync } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 
@@ -44,5 +45,5 @@ export function ownDirectory(system: BatchSystem, options: JobQueueOptions): Own
 /** One that is there, and will be removed with its cluster. */
 export function owned(directory: ClusterDirectory): OwnDirectory {
   const { folder } = directory;
-  return { ...directory, remove: () => rmSync(folder, { recursive: true, force: true }) };
+  return { ...directory, remove: () => void cleanUpSync(folder) };
 }

@@ -1,11 +1,12 @@
 // Runs the batch system's commands: never through a shell, few at once, not too often, each in
 // bounded time, more slowly while the system is busy. What they print is not read here.
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { standardError } from "@acme/runtime";
+import { cleanUp } from "@acme/runtime/files";
 import type { Command } from "../drivers/driver.js";
 import { CommandError } from "../errors.js";
 import { environmentOf } from "./command-environment.js";
@@ -71,7 +72,7 @@ async function execute(command: Command, timeout: number): Promise<string> {
     await writeFile(path, command.file);
     return await executeAs({ ...command, argv: [...command.argv, path] }, timeout);
   } finally {
-    await rm(folder, { recursive: true, force: true });
+    await cleanUp(folder);
   }
 }
 

@@ -1,8 +1,10 @@
 // The end of a job's own output, from the file that the batch system writes.
 // Must not know what the job was.
-import { existsSync, readdirSync, rmSync, statSync } from "node:fs";
-import { open, readdir } from "node:fs/promises";
+
+import { existsSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
+import { cleanUpSync, namesIn, namesInSync, statCached } from "@acme/runtime/files";
 
 /**
  * Empty when there is none: the job may not have started, or its node cannot write there.
@@ -28,7 +30,7 @@ export async function readTail(path: string | null, bytes: number): Promise<stri
 async function found(path: string): Promise<string> {
   const [start = "", end] = basename(path).split("*");
   if (end === undefined) return path;
-  const names = await readdir(dirname(path));
+  const names = await namesIn(dirname(path));
   const name = names.find((each) => each.startsWith(start) && each.endsWith(end));
   return name === undefined ? path : join(dirname(path), name);
 }
@@ -41,11 +43,10 @@ async function found(path: string): Promise<string> {
  * @param clusters - where those that are there have a folder of the same name
  */
 export function removeOldLogs(logs: string, clusters: string, olderThanMs: number): void {
-  const names = existsSync(logs) ? readdirSync(logs) : [];
-  for (const name of names) {
+  for (const name of namesInSync(logs)) {
     if (existsSync(join(clusters, name))) continue;
     const folder = join(logs, name);
-    const changed = statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? olderThanMs;
-    if (changed < olderThanMs) rmSync(folder, { recursive: true, force: true });
+    const changed = statCached(folder)?.mtimeMs ?? olderThanMs;
+    if (changed < olderThanMs) cleanUpSync(folder);
   }
 }

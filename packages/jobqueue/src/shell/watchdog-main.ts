@@ -1,11 +1,13 @@
 // The program that outlives a client: waits until the client is gone, then cancels what it left in
 // the queue, until nothing is left. Started by path.
-import { existsSync, readFileSync, rmSync } from "node:fs";
+
+import { readFileSync } from "node:fs";
 import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseAddress } from "@acme/comm";
+import { cleanUpSync, existsNow } from "@acme/runtime/files";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
@@ -94,7 +96,7 @@ if (driver !== undefined && !isOver) {
   const isOrphan = detached === null || (await guardDetached(driver, detached)) === "orphaned";
   if (isOrphan) {
     if (legacy.hasSubmitted) await clearQueue(driver, legacy);
-    if (folder !== null) rmSync(folder, { recursive: true, force: true });
+    if (folder !== null) cleanUpSync(folder);
   }
 }
 
@@ -106,7 +108,7 @@ async function guardDetached(
 ): Promise<"taken" | "orphaned"> {
   const poll = new QueuePoll(driver, new Commands());
   let reachedMs = performance.now();
-  while (existsSync(marker)) {
+  while (existsNow(marker)) {
     const address = addressIn(directory);
     const { watchdogOrphanMs, watchdogGoneMs } = shellLimits;
     // A scheduler that ends in good order takes its contact file along.

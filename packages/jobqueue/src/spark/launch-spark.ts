@@ -1,11 +1,12 @@
 // Gets a program its Spark application: that which runs it, if it was handed to spark-submit, or one of its
 // own, whose output goes to a file. Must not know what is done with it.
 
-import { closeSync, mkdtempSync, openSync, readFileSync, rmSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { cleanUpSync } from "@acme/runtime/files";
 import { SparkStartError } from "./errors.js";
 import { sparkLimits } from "./limits.js";
 import type { SparkOptions } from "./spark-options.js";
@@ -78,7 +79,7 @@ async function launchSpark(options: SparkOptions, log: string): Promise<SparkApp
   try {
     const session = await firstAnswer(control, ended, log);
     // Nobody else is to find it, and the connection needs no name.
-    rmSync(folder, { recursive: true, force: true });
+    cleanUpSync(folder);
     const close = async () => {
       session.close();
       const late = setTimeout(() => child.kill("SIGKILL"), sparkLimits.stopMs);
@@ -91,7 +92,7 @@ async function launchSpark(options: SparkOptions, log: string): Promise<SparkApp
     };
     return { session, log, isOwn: true, close, unref };
   } catch (error) {
-    rmSync(folder, { recursive: true, force: true });
+    cleanUpSync(folder);
     child.kill("SIGKILL");
     throw error;
   }

@@ -1,11 +1,13 @@
 // Brings up what a cluster on Spark is made of: the application, a directory with credentials, a
 // scheduler that executors can reach, the script of the workers. Submits no workers.
-import { readFileSync, rmSync } from "node:fs";
+
+import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { basename, join } from "node:path";
 import { loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
+import { cleanUpSync } from "@acme/runtime/files";
 import type { ClusterParts } from "../cluster-parts.js";
 import { CommandError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
@@ -79,7 +81,7 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
     await application?.close();
     directory.remove();
     const isLogTold = error instanceof SparkStartError && error.log !== null;
-    if (!isLogTold) rmSync(logs, { recursive: true, force: true });
+    if (!isLogTold) cleanUpSync(logs);
     throw error;
   }
 }

@@ -51,9 +51,10 @@ interface ProcessUsage {
 interface ProcessFiles {
   readonly reads?: readonly {
     readonly path: string;
-    readonly stamp: Readonly<Record<"bytes" | "mtimeMs" | "ino" | "ctimeMs", number>>;
-    readonly isFresh: boolean;
+    readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
   }[];
+  /** When the request began and ended; only with `reads`. */
+  readonly times?: { readonly startMs: number; readonly endMs: number };
   readonly writes?: readonly string[];
   readonly modules?: readonly (readonly [path: string, sha256?: string])[];
   readonly environment?: {

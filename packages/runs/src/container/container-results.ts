@@ -20,8 +20,8 @@ import {
   streamedDataset,
   textWidth,
 } from "@acme/hdf5";
+import { isGone, systemCodeOf } from "@acme/runtime/files";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
-import { systemCodeOf } from "../errors.js";
 import { outputsApart, type WrittenResult } from "../files/result-files.js";
 import type { FileOutputKind, ResultLayout } from "../files/result-values.js";
 import {
@@ -260,7 +260,7 @@ async function inspectPacked(file: StoredFile) {
   try {
     return await inspectStored(file);
   } catch (error) {
-    if ((systemCodeOf(error) ?? "ENOENT") === "ENOENT") return undefined;
+    if (systemCodeOf(error) === undefined || isGone(error)) return undefined;
     throw error;
   }
 }

@@ -1,7 +1,6 @@
 // The container `<f>.h5` of a run, which people open: with the results in it, or with links to the
 // files of the calls while there are more to come, and where they are not to be there twice.
 
-import { rm, rmdir } from "node:fs/promises";
 import { join } from "node:path";
 import {
   type Attributes,
@@ -19,8 +18,9 @@ import {
   virtualDataset,
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
+import { cleanUp, cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
 import { taskIdAt } from "../core/match-calls.js";
-import { OutputExistsError, systemCodeOf } from "../errors.js";
+import { OutputExistsError } from "../errors.js";
 import { outputsApart, payloadFile, type WrittenResult } from "../files/result-files.js";
 import { commonDtype, type ResultLayout } from "../files/result-values.js";
 import { raggedLengths } from "../files/stacked-arrays.js";
@@ -29,7 +29,6 @@ import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
 import type { KnownRun, RunFile } from "../records/run-file.js";
-import { namesIn } from "../records/run-paths.js";
 import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
 import { collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
@@ -375,7 +374,7 @@ export const wholeAttribute = "holds_all";
  * Removes the files of calls that are in the container; what HDF5 cannot hold stays.
  *
  * @param options - `withRemoved`: also the results of calls that are no longer among the inputs
- * @returns how many there were
+ * @returns how many were deleted
  */
 export async function removeCopied(
   { paths: { payload, name: title }, calls }: KnownRun,
@@ -386,9 +385,8 @@ export async function removeCopied(
     const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
     return isRemoved ? withRemoved : name.endsWith(".h5");
   });
-  for (const name of copied) await rm(join(payload, name), { force: true });
-  await rmdir(payload).catch((error: unknown) => {
-    if (systemCodeOf(error) !== "ENOTEMPTY" && systemCodeOf(error) !== "ENOENT") throw error;
-  });
-  return copied.length;
+  let deleted = 0;
+  for (const name of copied) deleted += Number(await cleanUp(join(payload, name)));
+  await cleanUpIfEmpty(payload);
+  return deleted;
 }

@@ -1,6 +1,6 @@
 // The results that a container holds itself, of which it may have the only copy. Reads what
 // `container.ts` writes, by the positions of the calls. Changes nothing.
-import { statSync } from "node:fs";
+
 import {
   type DatasetSummary,
   type FileSummary,
@@ -10,6 +10,7 @@ import {
   type NDArray,
   readDataset,
 } from "@acme/hdf5";
+import { statNow } from "@acme/runtime/files";
 import type { KnownRun } from "../records/run-file.js";
 import { wholeAttribute } from "./container.js";
 import { StackedReader } from "./stacked-reader.js";
@@ -108,6 +109,6 @@ export class HeldResults {
 }
 
 function stampOf(path: string): string {
-  const { ino, mtimeMs } = statSync(path, { throwIfNoEntry: false }) ?? {};
+  const { ino, mtimeMs } = statNow(path) ?? {};
   return `${ino} ${mtimeMs}`;
 }

@@ -5,7 +5,10 @@
 export interface FileStamp {
   readonly bytes: number;
   readonly mtimeMs: number;
-  /** These two notice files that were swapped, or restored with their times. Older runs lack them. */
+  /**
+   * These two notice files that were swapped, or restored with their times. Older runs lack both,
+   * and `ino` is left out on file systems where it differs between hosts.
+   */
   readonly ino?: number | undefined;
   readonly ctimeMs?: number | undefined;
   /** Of the whole content; undefined while nobody has read it. */
@@ -28,7 +31,8 @@ export const hasSameSizeAndTime = (a: FileStamp, b: FileStamp | undefined): bool
 /** Whether a file has certainly not been written, replaced or moved since `before`. */
 export const isUntouched = (before: FileStamp, now: FileStamp | undefined): boolean =>
   hasSameSizeAndTime(before, now) &&
-  (before.ino === undefined || (before.ino === now?.ino && before.ctimeMs === now.ctimeMs));
+  (before.ctimeMs === undefined || before.ctimeMs === now?.ctimeMs) &&
+  (before.ino === undefined || now?.ino === undefined || before.ino === now.ino);
 
 /** Hashes decide where both are known. Without them, a file that was only touched counts as changed. */
 export function hasSameContent(before: FileVersion, now: FileVersion): boolean {
@@ -78,7 +82,7 @@ export class FileTable {
     const known = this.#versions.get(path)?.find((one) => one.sha256 && isUntouched(one, stamp));
     if (known === undefined) return stamp;
     this.#inUse.add(known);
-    if (known.ino !== undefined) return known;
+    if (known.ctimeMs !== undefined) return known;
     const hashed = { ...stamp, sha256: known.sha256 };
     this.learn(path, hashed);
     return hashed;

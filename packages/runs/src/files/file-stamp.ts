@@ -1,31 +1,31 @@
 // Looks at files and folders without reading them, on the client and on workers.
 // What a difference means is decided elsewhere.
-import { readdirSync, type Stats, statSync } from "node:fs";
+
+import type { Stats } from "node:fs";
 import { join } from "node:path";
+import { entriesIn, hasSharedInode, statNow } from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
 import type { FileStamp } from "../core/file-versions.js";
 import { rerunLimits } from "../limits.js";
 
-/** Undefined if there is nothing. */
-export function statOf(path: string): Stats | undefined {
-  try {
-    return statSync(path, { throwIfNoEntry: false });
-  } catch {
-    // Any text of an argument is tried: it may be too long for a path, or lead through a file.
-    return undefined;
-  }
-}
+/** Undefined if there is nothing. Any text of an argument is tried, so it may also be too long for a path. */
+export const statOf = (path: string): Stats | undefined => orElse(() => statNow(path), undefined);
 
-export const stampFrom = ({ size, mtimeMs, ino, ctimeMs }: Stats): FileStamp => ({
-  bytes: size,
-  mtimeMs,
-  ino,
-  ctimeMs,
+/** Without the inode number where another host may see a different one. */
+export const stampFrom = (
+  path: string,
+  stats: Pick<Stats, "size" | "mtimeMs" | "ino" | "ctimeMs" | "dev">,
+): FileStamp => ({
+  bytes: stats.size,
+  mtimeMs: stats.mtimeMs,
+  ...(hasSharedInode(path, stats.dev) && { ino: stats.ino }),
+  ctimeMs: stats.ctimeMs,
 });
 
 /** Undefined unless the path is that of a regular file. */
 export function stampOf(path: string): FileStamp | undefined {
   const found = statOf(path);
-  return found?.isFile() ? stampFrom(found) : undefined;
+  return found?.isFile() ? stampFrom(path, found) : undefined;
 }
 
 /** Tools keep their own state under such names. */
@@ -42,7 +42,8 @@ export function filesInFolder(folder: string): string[] | undefined {
   const waiting = [""];
   let room: number = rerunLimits.folderEntries;
   for (const inner of waiting) {
-    const entries = entriesOf(join(folder, inner));
+    // What the user may not list, the calls cannot either.
+    const entries = orElse(() => entriesIn(join(folder, inner)), []);
     if (entries.some(({ name }) => name === ".acme")) {
       if (inner === "") return undefined;
       continue;
@@ -57,13 +58,4 @@ export function filesInFolder(folder: string): string[] | undefined {
     }
   }
   return names.sort();
-}
-
-function entriesOf(folder: string) {
-  try {
-    return readdirSync(folder, { withFileTypes: true });
-  } catch {
-    // What the user may not list, the calls cannot either.
-    return [];
-  }
 }

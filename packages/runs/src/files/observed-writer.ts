@@ -1,11 +1,12 @@
 // Appends what a worker's thread has observed of its calls to a file of its own in `.acme/.observed/`.
 // What the lines mean is not known here.
+
 import { randomUUID } from "node:crypto";
 import { closeSync, fdatasyncSync, mkdirSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeError } from "@acme/hdf5";
+import { systemCodeOf, unlessGone } from "@acme/runtime/files";
 import type { ObservedLine } from "../core/observed-lines.js";
-import { systemCodeOf } from "../errors.js";
 
 /** Sorts after the files that the owner of a run has merged. */
 const ownName = `2-${randomUUID()}.ndjson`;
@@ -41,7 +42,7 @@ function openOwn(folder: string): number {
   try {
     return openSync(path, "a");
   } catch (error) {
-    if (systemCodeOf(error) !== "ENOENT") throw error;
+    unlessGone(error);
   }
   try {
     // Not recursively: a run folder that was deleted is not to come back.

@@ -1,7 +1,7 @@
 // The file of one call: written where the call runs, those of calls that end soon after each other
 // made durable together, and described from the file alone. How calls are made is not known here.
+
 import { createReadStream, existsSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { hostname } from "node:os";
 import { join, sep } from "node:path";
 import { crc32 } from "node:zlib";
@@ -17,11 +17,13 @@ import {
   PublishBatch,
   Stencil,
   type TypedArray,
+  writeError,
 } from "@acme/hdf5";
 import { isAcmeError } from "@acme/protocol";
+import { isGone, removeFile, systemCodeOf } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { encodeValue } from "@acme/serialize";
-import { ResultValueError, systemCodeOf } from "../errors.js";
+import { ResultValueError } from "../errors.js";
 import { storageLimits } from "../limits.js";
 import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
 import { type ArrayHolder, HeldParts } from "./held-parts.js";
@@ -132,12 +134,12 @@ export class ResultFiles {
   }
 
   async #lookFor(index: number): Promise<WrittenResult | undefined> {
-    const { payload, name } = this.#place;
+    const { payload, name, origin } = this.#place;
     for (const extension of ["h5", "msgpack", "pickle"]) {
       const file = payloadFile(name, index, extension);
       // Asked of every task, and hardly ever so: the thread's own question is the cheap one.
       if (!existsSync(join(payload, file))) continue;
-      const found = await describeResult(payload, file);
+      const found = await describeResult(payload, file, origin.runId);
       if (found === undefined) continue;
       this.#batch.keepName(join(payload, file));
       return found;
@@ -282,10 +284,15 @@ export class ResultFiles {
    * @param failed - why a part of a file could not be written
    */
   async #instead(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
-    const { payload } = this.#place;
-    if (!failed.has(file)) return (await describeResult(payload, file)) as WrittenResult;
-    await rm(join(payload, file), { force: true });
-    throw failed.get(file);
+    const { payload, origin } = this.#place;
+    const found = failed.has(file) ? undefined : await describeResult(payload, file, origin.runId);
+    if (found !== undefined) return found;
+    const path = join(payload, file);
+    await removeFile(path);
+    throw (
+      failed.get(file) ??
+      writeError(path, 0, new Error("a file that is no result of this run had its name"))
+    );
   }
 }
 
@@ -360,15 +367,16 @@ function resultTree(
   return file({ members, attributes: { ...own, ...outputAttributes(facts) } });
 }
 
-/** @returns undefined if the file is missing, cut, or not of our making */
+/** @returns undefined if the file is missing, cut, not of our making, or of another run */
 export async function describeResult(
   payload: string,
   file: string,
+  runId: string,
 ): Promise<WrittenResult | undefined> {
   const path = join(payload, file);
   if (!file.endsWith(".h5")) return describeSerialized(path, file);
   const found = await inspectFile(path);
-  if (found === undefined) return undefined;
+  if (found === undefined || (found.attributes.get("run_id") ?? runId) !== runId) return undefined;
   const codeHash = found.attributes.get("code_hash");
   const names = found.attributes.get(namesAttribute);
   const types = found.attributes.get(typesAttribute);
@@ -414,8 +422,7 @@ async function describeSerialized(path: string, file: string): Promise<WrittenRe
     else if (readPart(start, { at: start.size - 1, length: 1 })[0] !== pickleStop) return undefined;
     return { file, bytes: start.size, crc32: await checksum(path) };
   } catch (error) {
-    const code = systemCodeOf(error);
-    if (code === undefined || code === "ENOENT") return undefined;
+    if (systemCodeOf(error) === undefined || isGone(error)) return undefined;
     throw error;
   }
 }

@@ -1,11 +1,12 @@
 // Finds the records of a pack and reads them. A pack may end with a part of a record, and may be damaged
 // anywhere. Which records count is not decided here.
+
 import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { readInto } from "@acme/hdf5";
-import { systemCodeOf } from "../errors.js";
+import { isGone } from "@acme/runtime/files";
 import { packLimits, storageLimits } from "../limits.js";
 import { decodeHead, headerBytes, headLength, type PackRecord, recordMark } from "./pack-format.js";
 import type { PackFolder } from "./pack-writer.js";
@@ -55,7 +56,7 @@ export async function scanPack(
   try {
     fd = openSync(join(folder, pack), "r");
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return undefined;
+    if (isGone(error)) return undefined;
     throw error;
   }
   try {

@@ -1,20 +1,12 @@
 // Appends records to a pack that this writer has created itself. No byte of a pack is ever overwritten, and
 // after any failure the writer begins another. What the records mean is not known here.
+
 import { randomBytes } from "node:crypto";
-import {
-  closeSync,
-  fdatasyncSync,
-  fstatSync,
-  mkdirSync,
-  openSync,
-  rmSync,
-  statSync,
-  writeSync,
-} from "node:fs";
+import { closeSync, fdatasyncSync, fstatSync, mkdirSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { syncFolder, writeError } from "@acme/hdf5";
+import { cleanUpSync, statNow, systemCodeOf } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
-import { systemCodeOf } from "../errors.js";
 import { packLimits, storageLimits } from "../limits.js";
 import { encodeHead, packFile, type RecordHead } from "./pack-format.js";
 
@@ -173,7 +165,7 @@ export class PackWriter {
     const path = join(this.#place.folder, this.#pack?.file ?? "");
     orElse(() => this.#closeFile(), undefined);
     // On a full disk every further attempt would leave an empty file.
-    if (this.#pack) orElse(() => statSync(path).size === 0 && rmSync(path), undefined);
+    if (this.#pack && orElse(() => statNow(path)?.size, undefined) === 0) cleanUpSync(path);
     this.#pack = undefined;
     const bytes = records.reduce((sum, record) => sum + record.bytes, 0);
     return writeError(path, bytes, error);

@@ -1,15 +1,15 @@
 // `.acme/files.json`: the versions of the files that results depend on, and what the calls of the last
 // accepted plan watch. Which call depends on which file is not stored: that follows from its arguments.
 
-import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
+import { readTextNow } from "@acme/runtime/files";
 import {
   type FileEntries,
   type FileStamp,
   FileTable,
   type FileVersion,
 } from "../core/file-versions.js";
-import { NoRunError, systemCodeOf } from "../errors.js";
+import { NoRunError } from "../errors.js";
 import { isFileName } from "../files/result-files.js";
 import { fileEntriesOf } from "./migration.js";
 import { moveBetween } from "./project-move.js";
@@ -73,9 +73,7 @@ export class FileRecord {
 
   /** @throws NoRunError if it is damaged */
   static async read({ run, paths }: KnownRun, cwd: string): Promise<FileRecord> {
-    const text = await readFile(paths.files, "utf8").catch((error: unknown) => {
-      if (systemCodeOf(error) !== "ENOENT") throw error;
-    });
+    const text = readTextNow(paths.files);
     try {
       const stored = text === undefined ? undefined : (JSON.parse(text) as StoredRecord);
       // They become parts of paths.

@@ -1,11 +1,13 @@
 // Finds the run in a folder, which may hold those of several functions.
 // Changes nothing, and reads no results.
+
 import { existsSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
+import { entriesIn, systemCodeOf } from "@acme/runtime/files";
 import type { Reader } from "@acme/runtime/text";
-import { NoRunError, systemCodeOf } from "../errors.js";
+import { NoRunError } from "../errors.js";
+import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
 import type { KnownRun } from "./run-file.js";
 import { givenFolder, guestIn, mainRecords, runPaths } from "./run-paths.js";
@@ -37,7 +39,7 @@ export interface WhichRun {
 export async function findRun(dir: string, { name }: WhichRun = {}): Promise<KnownRun> {
   const folder = givenFolder(dir);
   const runs: KnownRun[] = [];
-  for (const guest of await guestsOf(folder)) {
+  for (const guest of guestsOf(folder)) {
     const place = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
     const run = await readRunFile(runPaths(folder, place).run);
     if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
@@ -47,7 +49,7 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Kno
   const wanted = name === undefined ? runs : runs.filter(isWanted);
   const [found] = wanted;
   if (found === undefined) {
-    if (!(await isFolder(folder))) {
+    if (!statOf(folder)?.isDirectory()) {
       const isFile = existsSync(folder);
       throw new NoRunError(
         folder,
@@ -68,22 +70,16 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Kno
 }
 
 /** Whether a run in this folder has to be named. */
-export const holdsSeveral = async (folder: string): Promise<boolean> =>
-  (await guestsOf(folder)).length > 1;
+export const holdsSeveral = (folder: string): boolean => guestsOf(folder).length > 1;
 
-async function isFolder(path: string): Promise<boolean> {
-  const found = await stat(path).catch(() => undefined);
-  return found?.isDirectory() === true;
-}
-
-/** The functions that have records there; undefined: the one that was first. None without a folder. */
-async function guestsOf(folder: string): Promise<(string | undefined)[]> {
+/** The functions that have records there; undefined: the one that was first. */
+function guestsOf(folder: string): (string | undefined)[] {
   try {
-    const entries = await readdir(mainRecords(folder), { withFileTypes: true });
+    const entries = entriesIn(mainRecords(folder));
     const guests = entries.map((entry) => (entry.isDirectory() ? guestIn(entry.name) : undefined));
     return [undefined, ...guests.filter((name) => name !== undefined)];
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT" || systemCodeOf(error) === "ENOTDIR") return [];
+    if (systemCodeOf(error) === "ENOTDIR") return [];
     throw error;
   }
 }

@@ -1,9 +1,11 @@
 // Appends to the journal `.acme/manifest.ndjson`, which has a line per event. The files of the results are
 // what is true: the journal saves opening each, and says under which revision of the plan it was made.
 // Calls appear under their numbers, not their positions.
-import { existsSync, writeSync } from "node:fs";
+
+import { writeSync } from "node:fs";
 import { copyFile, type FileHandle, open, rename } from "node:fs/promises";
 import { dirname } from "node:path";
+import { existsNow } from "@acme/runtime/files";
 import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { isFileName } from "../files/result-files.js";
@@ -94,7 +96,7 @@ export class Journal {
    *   lands in a file that nobody reads
    */
   static async open(path: string, owner?: JournalOwner): Promise<Journal> {
-    const isCopied = owner?.hasDisplaced === true && existsSync(path);
+    const isCopied = owner?.hasDisplaced === true && existsNow(path);
     const own = isCopied ? `${path}.own` : path;
     if (isCopied) await copyFile(path, own);
     const handle = await open(own, "a");
@@ -105,8 +107,14 @@ export class Journal {
     return new Journal(path, handle, (await handle.stat()).size === 0, owner);
   }
 
-  /** To be called before a result is published. @throws RunFolderLostError if the run is in other hands */
-  refuseIfTaken(): void {
+  /** To be called before files are changed by their paths. @throws RunFolderLostError */
+  refuseUnlessHeld(): void {
+    if (this.#owner === undefined || this.#owner.check() === "held") return;
+    throw new RunFolderLostError(dirname(this.#path), "it was deleted, moved or taken over");
+  }
+
+  /** The journal itself is open, and so is still the right one if its folder was moved. */
+  #refuseIfTaken(): void {
     if (this.#owner?.check() !== "taken") return;
     throw new RunFolderLostError(dirname(this.#path), "another process has taken the run over");
   }
@@ -153,7 +161,8 @@ export class Journal {
 
   async close(): Promise<void> {
     this.#tryToFlush();
-    await this.#handle.close();
+    // NFS repeats here that the quota is full, which `sync` has reported to whoever needs to know.
+    await this.#handle.close().catch(() => {});
   }
 
   #tryToFlush(): void {
@@ -168,7 +177,7 @@ export class Journal {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#waiting.length === 0) return;
-    this.refuseIfTaken();
+    this.#refuseIfTaken();
     const bytes = Buffer.from(`${this.#mayBeTorn ? "\n" : ""}${this.#waiting.join("\n")}\n`);
     this.#mayBeTorn = true;
     for (let at = 0; at < bytes.length; ) at += writeSync(this.#handle.fd, bytes, at);

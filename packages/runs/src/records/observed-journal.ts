@@ -1,14 +1,15 @@
 // `.acme/.observed/`: what workers have recorded of their calls. Each thread appends to a file of its own,
 // so that nothing is lost with a coordinator; the owner of the run merges those files into one.
-import { mkdir, open, readFile, rename, rm } from "node:fs/promises";
+
+import { mkdir, open, readFile, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { cleanUp, namesIn, unlessGone } from "@acme/runtime/files";
 import { Observations } from "../core/observations.js";
 import type { ObservedLine } from "../core/observed-lines.js";
-import { systemCodeOf } from "../errors.js";
 import { rerunLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
-import { namesIn, type RunPaths } from "./run-paths.js";
+import type { RunPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
 /** In the order of their names, the files hold the lines of each process in the order of its calls. */
@@ -39,11 +40,8 @@ export async function readObservations(
 }
 
 /** Empty if the file has just been merged. */
-const textOf = (path: string): Promise<string> =>
-  readFile(path, "utf8").catch((error: unknown) => {
-    if (systemCodeOf(error) === "ENOENT") return "";
-    throw error;
-  });
+const textOf = async (path: string): Promise<string> =>
+  (await readFile(path, "utf8").catch(unlessGone)) ?? "";
 
 function parsed(text: string): ObservedLine {
   const line = JSON.parse(text) as ObservedLine;
@@ -97,5 +95,5 @@ export async function mergeObservations(
   } finally {
     await all.close();
   }
-  for (const path of taken) await rm(path, { force: true });
+  for (const path of taken) await cleanUp(path);
 }

@@ -1,11 +1,17 @@
-// The files of a run's owners, and how to read their heartbeat. It loads nothing but Node's own modules, since
+// The files of a run's owners, and how to read their heartbeat. It loads very little, since
 // each job of a detached run has a process that watches it.
+
 import { open, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { isGone } from "@acme/runtime/files";
 
 export interface Token {
+  /** Tells this token from one of the same number in a folder that was created again. Not in older ones. */
+  readonly id?: string | undefined;
   readonly host: string;
   readonly pid: number;
+  /** In which `pid` is valid: containers share the name of their host. Not in older tokens. */
+  readonly pidNamespace?: string | undefined;
   readonly started: string;
   /** Tells a process from a later one with its id, and a machine from itself before a restart. */
   readonly birth: string;
@@ -16,6 +22,7 @@ export interface Token {
 
 export const tokenPath = (folder: string, number: number) => join(folder, `owner-${number}.json`);
 
+/** @throws ENOENT if the folder is gone, which an empty list would hide */
 export async function numbersIn(folder: string): Promise<number[]> {
   const names = await readdir(folder);
   const numbers = names.flatMap((name) => {
@@ -48,7 +55,7 @@ export async function heartbeatOf(folder: string): Promise<Heartbeat> {
   } catch (error) {
     if (error instanceof SyntaxError) return { owner, beat: null };
     // Its successor has just removed it.
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return { owner, beat: `${owner}` };
+    if (isGone(error)) return { owner, beat: `${owner}` };
     throw error;
   }
 }

@@ -1,8 +1,10 @@
 // Finds a project that was renamed or copied with its run folder, and translates the paths that the
 // run has recorded. Whether the files there are the same is checked by others.
-import { existsSync, readdirSync, realpathSync } from "node:fs";
+
+import { existsSync, realpathSync } from "node:fs";
 import { basename, dirname, relative, resolve, sep } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { namesInSync } from "@acme/runtime/files";
 
 /** Where a run was started. */
 export interface RunPlace {
@@ -41,7 +43,7 @@ export function isSameProject(before: RunPlace | undefined, now: RunPlace): bool
 /** Tells a copy of the project from a place to which only the results were moved. */
 function isCopy(candidate: string, original: string, folder: string): boolean {
   const [top] = relative(candidate, folder).split(sep);
-  const names = readdirSync(candidate).filter((name) => name !== top);
+  const names = namesInSync(candidate).filter((name) => name !== top);
   const common = names.filter((name) => existsSync(resolve(original, name)));
   return common.length > 0 && 2 * common.length >= names.length;
 }

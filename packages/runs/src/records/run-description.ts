@@ -1,11 +1,11 @@
 // What a run is, written before its first call: `run.json` and the numbers of its calls.
 // Comparing them with those of a later map is not done here.
 
-import { readFile } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
+import { readTextNow, systemCodeOf } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
-import { NoRunError, systemCodeOf } from "../errors.js";
+import { NoRunError } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-files.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
@@ -47,13 +47,13 @@ export function describedRun(
 
 /** @returns undefined if there is none */
 export async function readRunFile(path: string): Promise<RunFile | undefined> {
-  let text: string;
+  let text: string | undefined;
   try {
-    text = await readFile(path, "utf8");
+    text = readTextNow(path);
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT" || systemCodeOf(error) === "ENOTDIR") return undefined;
-    throw error;
+    if (systemCodeOf(error) !== "ENOTDIR") throw error;
   }
+  if (text === undefined) return undefined;
   let run: RunFile;
   try {
     run = JSON.parse(text) as RunFile;

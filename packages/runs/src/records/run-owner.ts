@@ -1,15 +1,25 @@
 // Who is working on a run. Owners are numbered tokens in its records, the highest of which counts. A number
 // is made once, by a hard link that succeeds for one process only, and never again, so that of two who
-// find a dead owner one wins.
+// find a dead owner one wins. Numbers start again at 1 in a folder that was deleted and created anew, so an
+// owner recognizes its own token by a random id.
 
 import { randomUUID } from "node:crypto";
-import { closeSync, existsSync, openSync } from "node:fs";
-import { type FileHandle, open, readFile, rm, stat } from "node:fs/promises";
+import { readFileSync, readlinkSync } from "node:fs";
+import { open, readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname } from "node:path";
 import { Hdf5Error, publishBytes } from "@acme/hdf5";
 import { processExists, processStat } from "@acme/runtime";
-import { RunFolderLostError, RunInUseError, systemCodeOf } from "../errors.js";
+import {
+  existsNow,
+  isGone,
+  isOutOfSpace,
+  readFileClock,
+  removeFile,
+  statNow,
+} from "@acme/runtime/files";
+import { orElse } from "@acme/runtime/values";
+import { RunFolderLostError, RunInUseError } from "../errors.js";
 import { recordLimits } from "../limits.js";
 import { numbersIn, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
@@ -53,7 +63,8 @@ export class OwnerToken {
   static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
     const birth = await birthOf(process.pid);
-    const token = { host: hostname(), pid: process.pid, started, birth, released: false, job };
+    const place = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
+    const token = { id: randomUUID(), ...place, started, birth, released: false, job };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
       const numbers = await numbersIn(folder);
       const newest = numbers.at(-1) ?? 0;
@@ -80,17 +91,17 @@ export class OwnerToken {
       if (!(await publishBytes(path, [this.#bytes(false)])).published) return false;
     } catch (error) {
       // Whoever was faster has tidied up, and taken what we were writing along.
-      if (error instanceof Hdf5Error && error.fields.systemCode === "ENOENT") return false;
+      if (error instanceof Hdf5Error && isGone(error.cause)) return false;
       throw error;
     }
     const numbers = await numbersIn(this.#folder);
     // A number is free again once its owner's successor has tidied up: then that one counts.
     if (numbers.at(-1) !== this.#number) {
-      await rm(path, { force: true });
+      await removeFile(path);
       return false;
     }
     for (const number of numbers.slice(0, -1)) {
-      await rm(tokenPath(this.#folder, number), { force: true });
+      await removeFile(tokenPath(this.#folder, number));
     }
     return true;
   }
@@ -98,18 +109,24 @@ export class OwnerToken {
   /**
    * Whether this process still owns the run. Synchronous, so that nothing comes between it and a write.
    *
-   * @returns `taken` if another process has taken the run over, `gone` if its folder was moved or deleted
+   * @returns `taken` if another process has taken the run over, `gone` if its folder was moved, deleted
+   *   or replaced
    */
   check(): "held" | "taken" | "gone" {
     try {
       // NFS answers `stat` from its cache, but asks the server on `open`.
-      closeSync(openSync(tokenPath(this.#folder, this.#number), "r"));
-      return "held";
+      return this.#isOwn(readFileSync(tokenPath(this.#folder, this.#number), "utf8"))
+        ? "held"
+        : "gone";
     } catch (error) {
       // A server that is away for a moment says nothing about the owner.
-      if (!["ENOENT", "ESTALE"].includes(String(systemCodeOf(error)))) return "held";
-      return existsSync(this.#folder) ? "taken" : "gone";
+      if (!isGone(error)) return "held";
+      return existsNow(this.#folder) ? "taken" : "gone";
     }
+  }
+
+  #isOwn(text: string): boolean {
+    return text.includes(`"id":"${this.#token.id}"`);
   }
 
   /**
@@ -118,7 +135,7 @@ export class OwnerToken {
    * @throws RunFolderLostError if the token, or the folder, is gone
    */
   refresh(): Promise<void> {
-    const writing = this.#writing.then(() => this.#heartbeat && this.#writeAlive());
+    const writing = this.#writing.then(() => this.#heartbeat && this.#rewrite(false));
     this.#writing = writing.catch(() => {});
     return writing;
   }
@@ -130,33 +147,31 @@ export class OwnerToken {
     await this.#writing;
   }
 
-  async #writeAlive(): Promise<void> {
-    let handle: FileHandle;
+  async release(): Promise<void> {
+    await this.abandon();
+    await this.#rewrite(true);
+  }
+
+  /**
+   * In place and with the same length: readers never see half a token, a full disk has room for it, and the
+   * server's clock dates it.
+   */
+  async #rewrite(released: boolean): Promise<void> {
     try {
-      handle = await open(tokenPath(this.#folder, this.#number), "r+");
+      await using handle = await open(tokenPath(this.#folder, this.#number), "r+");
+      if (!this.#isOwn(await handle.readFile("utf8"))) {
+        throw new RunFolderLostError(
+          this.#folder,
+          "it was deleted or moved, and holds another run now",
+        );
+      }
+      await handle.write(this.#bytes(released), 0, undefined, 0);
+      if (released) await handle.sync();
     } catch (error) {
-      if (systemCodeOf(error) !== "ENOENT") throw error;
+      if (!isGone(error)) throw error;
       const isThere = (await numbersIn(this.#folder).catch(() => [])).length > 0;
       const why = isThere ? "another process has taken the run over" : "it was deleted or moved";
       throw new RunFolderLostError(this.#folder, why, error);
-    }
-    try {
-      // The same bytes in the same place: readers never see half of it, and the server's clock ticks.
-      await handle.write(this.#bytes(false), 0, undefined, 0);
-    } finally {
-      await handle.close();
-    }
-  }
-
-  async release(): Promise<void> {
-    await this.abandon();
-    // In place and as long as before, since there may be no room on the disk for anything new.
-    const handle = await open(tokenPath(this.#folder, this.#number), "r+");
-    try {
-      await handle.write(this.#bytes(true), 0, undefined, 0);
-      await handle.sync();
-    } finally {
-      await handle.close();
     }
   }
 
@@ -187,7 +202,7 @@ export async function ownerOf(
     return undefined;
   } catch (error) {
     if (error instanceof RunInUseError) return { host: error.host, pid: error.pid };
-    if (systemCodeOf(error) === "ENOENT") return undefined;
+    if (isGone(error)) return undefined;
     throw error;
   }
 }
@@ -202,7 +217,7 @@ export async function releaseDead(
     .then(JSON.parse)
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid) return;
-  if (host === hostname() && (await livesHere(token))) return;
+  if (isLocal(token) && (await livesHere(token))) return;
   // Replaced, not written in place: it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
@@ -220,17 +235,25 @@ async function refuseLiving(
     token = JSON.parse(await readFile(path, "utf8")) as Token;
   } catch (error) {
     // Gone meanwhile, or emptied by a loss of power, of which its owner died.
-    if (error instanceof SyntaxError || systemCodeOf(error) === "ENOENT") return "ended";
+    if (error instanceof SyntaxError || isGone(error)) return "ended";
     // A token that cannot be read just now says nothing of its owner.
     throw error;
   }
   if (token.released || (token.job !== undefined && token.job === look?.endedJob)) return "ended";
-  const isHere = token.host === hostname();
+  const isHere = isLocal(token);
   if (isHere && !(await livesHere(token))) return "ended";
-  const lives = (isHere && token.job === undefined) || (await spokeLately(folder, path, look));
+  const lives = (isHere && token.job === undefined) || spokeLately(folder, path, look);
   if (lives) throw new RunInUseError(folder, token);
   return "silent";
 }
+
+/** Undefined where the system does not tell. */
+const ownPidNamespace = (): string | undefined =>
+  orElse(() => readlinkSync("/proc/self/ns/pid"), undefined);
+
+/** Whether this process can look up the owner by its process id. */
+const isLocal = ({ host, pidNamespace }: Token): boolean =>
+  host === hostname() && (pidNamespace === undefined || pidNamespace === ownPidNamespace());
 
 async function livesHere({ pid, birth }: Token): Promise<boolean> {
   if (!processExists(pid)) return false;
@@ -239,27 +262,18 @@ async function livesHere({ pid, birth }: Token): Promise<boolean> {
 }
 
 /** Measured by the file system's own clock, which hosts need not agree with. */
-async function spokeLately(
-  folder: string,
-  path: string,
-  { mayWrite = true }: Look = {},
-): Promise<boolean> {
+function spokeLately(folder: string, path: string, { mayWrite = true }: Look = {}): boolean {
   const isLinked =
     isLink(folder) || (basename(dirname(folder)) === ".acme" && isLink(dirname(folder)));
-  if (!mayWrite || isLinked) return Date.now() - (await stat(path)).mtimeMs < recordLimits.silentMs;
-  // A new file, so that no link of that name is followed.
-  const probe = join(folder, `.probe.${process.pid}.${randomUUID()}.tmp`);
+  let nowMs = Date.now();
   try {
-    await (await open(probe, "wx")).close();
-    const now = await stat(probe);
-    const then = await stat(path);
-    return now.mtimeMs - then.mtimeMs < recordLimits.silentMs;
+    if (mayWrite && !isLinked) nowMs = readFileClock(folder).fileMs;
   } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return false;
-    throw error;
-  } finally {
-    await rm(probe, { force: true });
+    // With a full quota of files, this host's clock has to do.
+    if (!isGone(error) && !isOutOfSpace(error)) throw error;
   }
+  const token = statNow(path);
+  return token !== undefined && nowMs - token.mtimeMs < recordLimits.silentMs;
 }
 
 /** When a process and its machine were started; empty where the system does not tell. */
@@ -323,14 +337,11 @@ export class FolderWatch {
       if (this.lost.aborted) return;
       try {
         await this.#owner.refresh();
-        if (this.#payload !== undefined) await stat(this.#payload);
+        if (this.#payload !== undefined && statNow(this.#payload) === undefined) {
+          throw new RunFolderLostError(this.#payload, "it was deleted or moved");
+        }
       } catch (error) {
         if (error instanceof RunFolderLostError) this.#controller.abort(error);
-        else if (systemCodeOf(error) === "ENOENT") {
-          this.#controller.abort(
-            new RunFolderLostError(this.#payload ?? "", "it was deleted or moved", error),
-          );
-        }
         // A full disk or a server that is away for a moment ends no run.
       }
     });

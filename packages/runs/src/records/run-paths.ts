@@ -1,12 +1,14 @@
 // The place of a run: where its files are, and the making of that place. Names are ACME's; the records lie
 // in a hidden folder beside the results, because people look for results.
+
 import { createHash } from "node:crypto";
-import { access, constants, mkdir, readdir, rm, rmdir } from "node:fs/promises";
+import { access, constants, mkdir } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { formatStamp, homeFolder } from "@acme/config";
 import { makeFolder } from "@acme/credentials/process-space";
 import { isTemporaryName } from "@acme/hdf5";
-import { OutputFolderError, systemCodeOf } from "../errors.js";
+import { cleanUp, cleanUpIfEmpty, namesIn, systemCodeOf } from "@acme/runtime/files";
+import { OutputFolderError } from "../errors.js";
 import type { FileOutputKind } from "../files/result-values.js";
 import { recordLimits, storageLimits } from "../limits.js";
 
@@ -132,16 +134,6 @@ export const guestIn = (folder: string): string | undefined =>
 export const codePath = ({ records }: RunPaths, hash: string): string =>
   join(records, `code-${hash.slice(0, 16)}.msgpack`);
 
-/** Names in a folder; none if it is not there. */
-export async function namesIn(folder: string): Promise<string[]> {
-  try {
-    return await readdir(folder);
-  } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return [];
-    throw error;
-  }
-}
-
 /** Looks at files, a limited number at a time. */
 export async function forEachFile<T>(
   files: Iterable<T>,
@@ -188,7 +180,7 @@ export async function removeTemporaries(folder: string, of?: readonly string[]):
   for (const name of await namesIn(folder)) {
     if (!isTemporaryName(name)) continue;
     if (ours === undefined || ours.some((start) => name.startsWith(start))) {
-      await rm(join(folder, name), { force: true });
+      await cleanUp(join(folder, name));
     }
   }
 }
@@ -207,23 +199,19 @@ export async function discardRunFolder(
   { folder, payload, container }: RunPaths,
   { withContainer }: { readonly withContainer: boolean },
 ): Promise<void> {
-  if (withContainer) await rm(container, { force: true });
+  if (withContainer) await cleanUp(container);
   // Others may have put files there meanwhile; then it stays.
-  if (payload !== folder) await rmdir(payload).catch(unlessFilled);
+  if (payload !== folder) await cleanUpIfEmpty(payload);
   await removeIfEmpty(folder);
 }
 
 /** Removes a run folder that was made for a run and holds nothing. */
 export async function removeIfEmpty(folder: string): Promise<void> {
-  if (isRunFolderName(basename(folder))) await rmdir(folder).catch(unlessFilled);
+  if (isRunFolderName(basename(folder))) await cleanUpIfEmpty(folder);
 }
 
 /** Whether we made up this name: what others call `ACME_…` is theirs. */
 export const isRunFolderName = (name: string): boolean => /^ACME_\d{8}-\d{6}-\d{6}$/.test(name);
-
-function unlessFilled(error: unknown): void {
-  if (systemCodeOf(error) !== "ENOTEMPTY" && systemCodeOf(error) !== "ENOENT") throw error;
-}
 
 /** Absolute; `~` is the home folder, as shells have it. */
 export const givenFolder = (path: string): string =>

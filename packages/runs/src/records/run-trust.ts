@@ -1,7 +1,8 @@
 // A run folder is data that somebody else may have written. This file recognizes the names and links
 // in it that would lead a write or a deletion outside of it. It reads no records.
-import { existsSync, lstatSync, readdirSync, statSync } from "node:fs";
+
 import { join } from "node:path";
+import { entriesIn, entryAt, statCached } from "@acme/runtime/files";
 import { RunFolderLinkError } from "../errors.js";
 import { mainRecords, type RunPaths } from "./run-paths.js";
 
@@ -9,21 +10,12 @@ import { mainRecords, type RunPaths } from "./run-paths.js";
 export const isCount = (value: unknown): boolean =>
   Number.isSafeInteger(value) && (value as number) >= 0;
 
-/** Undefined also where a folder on the way is a file, or may not be entered. */
-export function entryAt(path: string) {
-  try {
-    return lstatSync(path);
-  } catch {
-    return undefined;
-  }
-}
-
 export const isLink = (path: string): boolean => entryAt(path)?.isSymbolicLink() === true;
 
 /** The paths of the links in a folder whose names start with `prefix`. */
 function linksIn(folder: string, prefix = ""): string[] {
-  if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
-  return readdirSync(folder, { withFileTypes: true })
+  if (!statCached(folder)?.isDirectory()) return [];
+  return entriesIn(folder)
     .filter((entry) => entry.isSymbolicLink() && entry.name.startsWith(prefix))
     .map(({ name }) => join(folder, name));
 }

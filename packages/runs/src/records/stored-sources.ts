@@ -1,12 +1,14 @@
 // `.acme/.sources/`: the user's modules as they were when a plan was accepted, each under its SHA-256.
 // Calls run these texts, whatever has become of the files since. Which files are modules is not known here.
+
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
+import { cleanUp, namesIn } from "@acme/runtime/files";
 import { NoRunError } from "../errors.js";
-import { forEachFile, namesIn, type RunPaths } from "./run-paths.js";
+import { forEachFile, type RunPaths } from "./run-paths.js";
 
 /** The content of a module, read once, so that its hash and what is stored cannot differ. */
 export interface Source {
@@ -39,7 +41,7 @@ export async function storeSources(paths: RunPaths, sources: readonly Source[]):
 export async function keepSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
   const kept = new Set(sources.map(({ sha256 }) => sha256));
   for (const name of await namesIn(paths.sources)) {
-    if (!kept.has(name)) await rm(join(paths.sources, name), { force: true });
+    if (!kept.has(name)) await cleanUp(join(paths.sources, name));
   }
 }
 

@@ -93,9 +93,7 @@ export class FileSurvey {
     for (const [at, path] of paths.entries()) {
       const now = this.present.get(path);
       const there = stamps[at];
-      // Another host may number the inodes of the same file system differently.
-      if (now && there && isUntouched({ ...there, ino: now.ino }, now))
-        this.#learn(path, there.sha256);
+      if (now && there && isUntouched(there, now)) this.#learn(path, there.sha256);
     }
   }
 

@@ -1,8 +1,9 @@
 // What the journal of a run says of each call. It keeps the lines themselves, or for a reader of a million
 // calls only where they are. Which results count is not decided here.
 
-import { closeSync, existsSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { existsNow } from "@acme/runtime/files";
 import { storageLimits } from "../limits.js";
 import {
   type DoneEntry,
@@ -89,7 +90,7 @@ export class JournalIndex {
    */
   static async read(path: string, numbers: number, keepsEntries: boolean): Promise<JournalIndex> {
     const index = new JournalIndex(path, numbers, keepsEntries);
-    if (!existsSync(path)) return index;
+    if (!existsNow(path)) return index;
     const fd = openSync(path, "r");
     try {
       for (let start = 0; ; await nextTurn()) {

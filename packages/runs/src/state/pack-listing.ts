@@ -1,7 +1,8 @@
 // The records in the packs of a run, by the numbers of their calls: for packs what `ResultListing` is for
 // files. It does not know which results count under a plan.
-import { statSync } from "node:fs";
+
 import { join } from "node:path";
+import { statNow } from "@acme/runtime/files";
 import { addTo } from "@acme/runtime/values";
 import { isFileName, type WrittenResult } from "../files/result-files.js";
 import type { PackRecord, ResultNotes } from "../packs/pack-format.js";
@@ -69,8 +70,4 @@ export class PackListing {
 
 /** When a record was last appended to one of these packs. */
 export const lastAppendMs = (folder: string, packs: readonly string[]): number =>
-  packs.reduce(
-    (last, pack) =>
-      Math.max(last, statSync(join(folder, pack), { throwIfNoEntry: false })?.mtimeMs ?? 0),
-    0,
-  );
+  packs.reduce((last, pack) => Math.max(last, statNow(join(folder, pack))?.mtimeMs ?? 0), 0);

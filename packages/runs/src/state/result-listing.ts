@@ -1,8 +1,8 @@
 // The names in a folder of results, in one byte per call. Calls appear under their numbers.
 // Opens no result, and does not know which of them count.
-import { opendir } from "node:fs/promises";
+
 import { isTemporaryName } from "@acme/hdf5";
-import { systemCodeOf } from "../errors.js";
+import { namesIn } from "@acme/runtime/files";
 import { payloadFile } from "../files/result-files.js";
 import { isPackOf } from "../packs/pack-format.js";
 import { stagedRevisionIn } from "../records/run-paths.js";
@@ -41,18 +41,7 @@ export class ResultListing {
    */
   static async read(folder: string, name: string, numbers: number): Promise<ResultListing> {
     const listing = new ResultListing(folder, name, numbers);
-    try {
-      const entries = await opendir(folder, { bufferSize: 1_024 });
-      try {
-        for (let one = entries.readSync(); one !== null; one = entries.readSync()) {
-          listing.#take(one.name);
-        }
-      } finally {
-        entries.closeSync();
-      }
-    } catch (error) {
-      if (systemCodeOf(error) !== "ENOENT") throw error;
-    }
+    for (const file of await namesIn(folder)) listing.#take(file);
     return listing;
   }
 

@@ -1,14 +1,14 @@
 // What a run folder holds: the one reader behind resume, update, results, table, verify, tidy and detached
 // runs. It finds the newest complete result of each call, wherever that is, and says whether it counts under
 // the last accepted plan. It sees the run as it was when it was loaded, and changes nothing.
-import { statSync } from "node:fs";
+
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { statCached, statNow, unlessGone } from "@acme/runtime/files";
 import { HeldResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
 import type { ResultFacts } from "../core/plan-types.js";
-import { systemCodeOf } from "../errors.js";
 import {
   checksum,
   describeResult,
@@ -131,7 +131,7 @@ export class RunState {
   /** A file that was modified later than this has been changed by somebody else. */
   get lastWriteMs(): number {
     const { container, journal } = this.known.paths;
-    const times = [container, journal].map((path) => statSync(path, { throwIfNoEntry: false }));
+    const times = [container, journal].map(statNow);
     return Math.max(...times.map((found) => found?.mtimeMs ?? 0));
   }
 
@@ -182,7 +182,8 @@ export class RunState {
     if (this.#isPacked) return done && this.#usualRecord(done, scrutiny);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
-    const stats = statSync(join(this.payload.folder, done.file), { throwIfNoEntry: false });
+    // If the cached size is out of date, the file gets the closer look of `#find`.
+    const stats = statCached(join(this.payload.folder, done.file));
     if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, scrutiny))
       return undefined;
     return { result: this.#resultOf(done, "payload", this.payload.folder) };
@@ -218,7 +219,7 @@ export class RunState {
     const { id, done, isVoid } = call;
     const { folder } = this.payload;
     const file = isVoid ? undefined : this.payload.fileOf(id, done?.file);
-    const stats = file && statSync(join(folder, file), { throwIfNoEntry: false });
+    const stats = file && statNow(join(folder, file));
     if (!file || !stats) return {};
     const path = join(folder, file);
     const told = done?.file === file ? done : undefined;
@@ -309,8 +310,8 @@ export class RunState {
   ): Promise<StoredResult | undefined> {
     // Without flushing, headers may be there without elements, and only a checksum in the journal tells.
     if (!this.known.run.fsync) return undefined;
-    const found = await describeResult(folder, file).catch(unlessGone);
-    const stats = statSync(join(folder, file), { throwIfNoEntry: false });
+    const found = await describeResult(folder, file, this.known.run.runId).catch(unlessGone);
+    const stats = statNow(join(folder, file));
     // The names of its further files come from the file itself, and are moved and deleted.
     if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
     const { codeHash = this.#codeOf(revision) } = found;
@@ -372,10 +373,6 @@ export class RunState {
 type Call = CallEntries & Pick<CallState, "id" | "at">;
 
 /** The owner of a live run moves files while others look. */
-function unlessGone(error: unknown): undefined {
-  if (systemCodeOf(error) !== "ENOENT") throw error;
-}
-
 const checksumOrNone = (path: string) => checksum(path).catch(unlessGone);
 
 /** How many calls there must be, as far as results tell. */

@@ -1,12 +1,12 @@
 // Reads what single calls of a run have printed, from their log files or from packs.
 // Changes nothing.
+
 import { constants, open } from "node:fs/promises";
 import { join } from "node:path";
-import { systemCodeOf } from "../errors.js";
+import { isGone, namesIn } from "@acme/runtime/files";
 import { isPackOf } from "../packs/pack-format.js";
 import { PackedLogs } from "../packs/packed-logs.js";
 import type { KnownRun } from "../records/run-file.js";
-import { namesIn } from "../records/run-paths.js";
 
 /** The logs of a packed run, and the packs that they are in. */
 export async function packedLogsOf({ run, paths }: KnownRun) {
@@ -33,7 +33,7 @@ export function logReader(
       return text.length > lastBytes ? `…${text.slice(-lastBytes)}` : text;
     }
     return endOfFile(join(folder, `${name}_${id}.log`), lastBytes).catch((error: unknown) => {
-      if (systemCodeOf(error) === "ENOENT") return "";
+      if (isGone(error)) return "";
       throw error;
     });
   };

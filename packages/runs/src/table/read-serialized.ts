@@ -3,8 +3,9 @@
 
 import { expectKind } from "@acme/protocol";
 import { readPythonPickle } from "@acme/python";
+import { isGone } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
-import { SerializedFileError, systemCodeOf } from "../errors.js";
+import { SerializedFileError } from "../errors.js";
 import { readFrames, readPart, readStart } from "../files/frame-files.js";
 import type { StoredFile } from "../files/stored-files.js";
 
@@ -39,8 +40,7 @@ export async function readObject({ name, path, part }: StoredFile): Promise<unkn
 }
 
 function whyNot(path: string, error: unknown): string {
-  if (systemCodeOf(error) === "ENOENT")
-    return "there is no such file; see the paths that compute() gives";
+  if (isGone(error)) return "there is no such file; see the paths that compute() gives";
   if (path.endsWith(".h5")) return "it is HDF5: read it with readResults(folder), h5wasm or h5py";
   if (path.endsWith(".pack"))
     return `${(error as Error).message}. A pack is read with readResults(folder)`;

@@ -4,10 +4,11 @@
 
 import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";
+import { isGone } from "@acme/runtime/files";
 import { getOrInsert, sizeOf } from "@acme/runtime/values";
 import { type Field, fieldNames, keyOf, onlyElement, scalarOf } from "../container/fields.js";
 import { objectFiles, readFields } from "../container/object-files.js";
-import { NoResultError, systemCodeOf } from "../errors.js";
+import { NoResultError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
@@ -218,10 +219,10 @@ export class TableRows {
       if (checked?.result?.place === "container" && result.place !== "container") {
         return this.#rowOf(checked);
       }
-      const { code, path } = error as NodeJS.ErrnoException;
+      const { path } = error as NodeJS.ErrnoException;
       const { packed, file } = result.written;
-      const isGone = code === "ENOENT" && path?.endsWith(packed?.pack ?? file);
-      if (!isGone && !(result.place === "container" && systemCodeOf(error) !== "ENOENT")) {
+      const isDeleted = isGone(error) && path?.endsWith(packed?.pack ?? file);
+      if (!isDeleted && !(result.place === "container" && !isGone(error))) {
         return ended("missing", `its file cannot be read: ${(error as Error).message}`);
       }
       throw new NoResultError(id, "the folder has changed while it was read: try again", error);

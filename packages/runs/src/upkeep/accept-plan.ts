@@ -1,7 +1,8 @@
 // Makes a plan the accepted one of its run. `run.json` switches everything at once: wherever a crash comes,
 // the folder holds the old plan or the new one. No result is touched.
-import { rm } from "node:fs/promises";
+
 import { isDeepStrictEqual } from "node:util";
+import { cleanUp } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import { OutputExistsError } from "../errors.js";
 import { writeFrames } from "../files/frame-files.js";
@@ -48,7 +49,7 @@ export async function acceptPlan(records: PlanRecords): Promise<void> {
     throw new OutputExistsError(paths.run);
   }
   for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
-    await rm(old, { force: true });
+    await cleanUp(old);
   }
   await keepSources(paths, sources);
 }

@@ -1,9 +1,9 @@
 // Deletes old run folders that have default names, and says when there are many.
 // Looks into a run only to see whether it is in use.
 
-import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
+import { cleanUp, entriesIn, namesIn, statNow } from "@acme/runtime/files";
 import { counted, type Reader } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
 import { isOwned } from "../records/run-owner.js";
@@ -46,10 +46,11 @@ export async function cleanup({
   }
   const removed: string[] = [];
   const kept: string[] = [];
-  for (const entry of await readdir(resolve(folder), { withFileTypes: true })) {
+  for (const entry of entriesIn(resolve(folder))) {
     if (!entry.isDirectory() || !isRunFolderName(entry.name)) continue;
     const path = join(resolve(folder), entry.name);
-    const { mtimeMs } = await stat(path);
+    const mtimeMs = statNow(path)?.mtimeMs;
+    if (mtimeMs === undefined) continue;
     // A file server's clock may be ahead, and even here a time has fractions that `now` lacks.
     const ageMs = Math.max(0, Date.now() - mtimeMs);
     if (ageMs < olderThanDays * dayMs) continue;
@@ -69,7 +70,7 @@ export async function tidyRunFolders(
   reader: Reader,
 ): Promise<string[]> {
   if (olderThanDays === undefined) {
-    const count = (await readdir(resolve("."))).filter(isRunFolderName).length;
+    const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
     const others = { shell: "rm -r", python: "cleanup_threshold_days" };
     const how =
@@ -88,8 +89,7 @@ export async function tidyRunFolders(
 async function remove(path: string): Promise<boolean> {
   try {
     if (await isOwned(mainRecords(path))) return false;
-    await rm(path, { recursive: true });
-    return true;
+    return await cleanUp(path);
   } catch {
     return false;
   }

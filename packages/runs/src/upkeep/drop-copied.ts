@@ -1,8 +1,9 @@
 // Frees the space of results once the container holds them all: deletes their files, or replaces the packs
 // of a run by one with what is still needed. Does not check that the container is whole.
-import { rm } from "node:fs/promises";
+
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { cleanUp } from "@acme/runtime/files";
 import { removeCopied } from "../container/container.js";
 import { resultLimits } from "../limits.js";
 import { dataOf, notesOf } from "../packs/pack-reader.js";
@@ -59,5 +60,5 @@ async function replacePacks(
     if (records.length > 0) await writer.publish(records, { syncs: true });
     await nextTurn();
   }
-  for (const pack of packs) await rm(join(place.folder, pack), { force: true });
+  for (const pack of packs) await cleanUp(join(place.folder, pack));
 }

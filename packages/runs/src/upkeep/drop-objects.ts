@@ -1,8 +1,9 @@
 // Deletes the pickles of functions and arguments that the accepted plan of a run no longer needs.
 // What is in them is known to Python only.
-import { rm } from "node:fs/promises";
+
 import { join } from "node:path";
-import { namesIn, type RunPaths } from "../records/run-paths.js";
+import { cleanUp, namesIn } from "@acme/runtime/files";
+import type { RunPaths } from "../records/run-paths.js";
 
 /** @param needed - names of the files that stay @returns how many were deleted */
 export async function dropObjects(
@@ -11,6 +12,6 @@ export async function dropObjects(
 ): Promise<number> {
   const kept = new Set(needed);
   const unused = (await namesIn(objects)).filter((name) => !kept.has(name));
-  for (const name of unused) await rm(join(objects, name), { force: true });
+  for (const name of unused) await cleanUp(join(objects, name));
   return unused.length;
 }

@@ -1,16 +1,16 @@
 // Puts the container of a run in order: one that is behind, one that is to hold the results, and one that
 // is to hold them alone. Computes nothing, and accepts no plan, so an older folder keeps its schema.
 
-import { stat } from "node:fs/promises";
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
+import { isOutOfSpace, namesIn, statCached, statNow, systemCodeOf } from "@acme/runtime/files";
 import { counted } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
 import { endContainer, fieldsIn, holdResults, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
 import { firstOf } from "../core/plan-text.js";
-import { RunFolderLinkError, RunInUseError, systemCodeOf } from "../errors.js";
+import { RunFolderLinkError, RunInUseError } from "../errors.js";
 import { readFrames } from "../files/frame-files.js";
 import { storageLimits } from "../limits.js";
 import { isPackOf } from "../packs/pack-format.js";
@@ -21,7 +21,6 @@ import { revisionAttributes, wantsLinks } from "../records/provenance.js";
 import { isInContainer, writeRunFile } from "../records/run-description.js";
 import type { KnownRun } from "../records/run-file.js";
 import { isOwned, OwnerToken } from "../records/run-owner.js";
-import { namesIn } from "../records/run-paths.js";
 import { refuseLinks } from "../records/run-trust.js";
 import { givenArguments } from "../records/stored-inputs.js";
 import { UsageColumns } from "../records/usage-columns.js";
@@ -82,7 +81,7 @@ export async function refreshContainer(
   known: KnownRun,
   isLive: () => Promise<boolean> = async () => false,
 ): Promise<boolean> {
-  if (!(await isOwn(known)) || !(await isBehind(known)) || (await isLive())) return false;
+  if (!isOwn(known) || !(await isBehind(known)) || (await isLive())) return false;
   try {
     return await asOwner(known, async (state) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
@@ -96,7 +95,8 @@ export async function refreshContainer(
     });
   } catch (error) {
     if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
-    if (isReadOnly(error) || systemCodeOf(error) === "disk-full") return false;
+    if (isReadOnly(error) || systemCodeOf(error) === "disk-full" || isOutOfSpace(error))
+      return false;
     throw error;
   }
 }
@@ -112,34 +112,27 @@ async function isBehind(known: KnownRun): Promise<boolean> {
   if (rules.kind === "packed") {
     // Also after an orderly end: cancelled calls may have ended later, or the container had no room.
     const packs = (await namesIn(paths.payload)).filter((file) => isPackOf(paths.name, file));
-    return (
-      packs.length > 0 && lastAppendMs(paths.payload, packs) > (await changedMs(paths.container))
-    );
+    const appendedMs = lastAppendMs(paths.payload, packs);
+    const writtenMs = changedMs(paths.container);
+    // Where times are whole seconds, equal ones do not tell which came first.
+    const isUnknown = appendedMs === writtenMs && writtenMs % 1_000 === 0;
+    return packs.length > 0 && (appendedMs > writtenMs || isUnknown);
   }
   const { journal, staging } = await RunState.load(known, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
-  const all = [changedMs(paths.container), changedMs(paths.payload)] as const;
-  const [written, changed] = await Promise.all(all);
-  // Times of files advance in steps of some milliseconds: a result may have that of the container.
-  return changed >= written;
+  // Times of files advance in steps of up to a second: a result may have that of the container.
+  return changedMs(paths.payload) >= changedMs(paths.container);
 }
 
 /** Whoever looks at the run of somebody else changes nothing. */
-async function isOwn({ paths }: KnownRun): Promise<boolean> {
-  const { uid } = await stat(paths.records);
-  return uid === (process.getuid?.() ?? uid);
+function isOwn({ paths }: KnownRun): boolean {
+  const uid = statCached(paths.records)?.uid;
+  return uid !== undefined && uid === (process.getuid?.() ?? uid);
 }
 
 /** Of a folder: when a file in it got its name. */
-async function changedMs(path: string): Promise<number> {
-  try {
-    return (await stat(path)).mtimeMs;
-  } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return 0;
-    throw error;
-  }
-}
+const changedMs = (path: string): number => statNow(path)?.mtimeMs ?? 0;
 
 function isReadOnly(error: unknown): boolean {
   const code = error instanceof Hdf5Error ? error.fields.systemCode : systemCodeOf(error);

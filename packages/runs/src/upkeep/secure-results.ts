@@ -1,9 +1,10 @@
 // Gives every result of a run its own file and its line in the journal, so that the container can be replaced
 // and another plan accepted without losing any. Only for the owner of the run. Computes nothing.
 
-import { mkdir, rm } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { inspectFile, syncFolder } from "@acme/hdf5";
+import { cleanUp, removeFile } from "@acme/runtime/files";
 import { fieldsIn } from "../container/container.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
@@ -80,7 +81,7 @@ async function removeBroken(
 ): Promise<void> {
   for (const { id, broken } of calls) {
     if (broken !== undefined && !broken.packed && results.get(id)?.place !== "payload") {
-      await rm(broken.path, { force: true });
+      await removeFile(broken.path);
     }
   }
 }
@@ -88,13 +89,13 @@ async function removeBroken(
 async function removeLeftOver(state: RunState, results: ReadonlyMap<number, unknown>) {
   const { payload } = state;
   const files = [...payload.temporaries, ...payload.partsWithout((id) => results.has(id))];
-  for (const file of files) await rm(join(payload.folder, file), { force: true });
+  for (const file of files) await cleanUp(join(payload.folder, file));
   await removeStaging(state);
 }
 
 /** With whatever is still in them. */
 export async function removeStaging({ staging }: RunState): Promise<void> {
-  for (const [, { folder }] of staging) await rm(folder, { recursive: true, force: true });
+  for (const [, { folder }] of staging) await cleanUp(folder);
 }
 
 /**

@@ -1,7 +1,7 @@
 // Asks Python about graphs: a connected worker, through dask's own request, or the helper process.
 // Where scheduler and Python are put together; who is asked, and how often, the core decides.
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import { Serialized, type UnfoldedGraph, type UploadedFile } from "@acme/protocol";
@@ -19,6 +19,7 @@ import {
   type UnfoldQuestion,
   unfoldRequest,
 } from "@acme/python";
+import { cleanUpSync } from "@acme/runtime/files";
 import type { PlanShuffle } from "../core/index.js";
 import type { PythonSide, PythonSideParts, UnfoldOrder } from "../shell/python-side.js";
 import { unfoldLimits } from "./limits.js";
@@ -172,7 +173,7 @@ class UploadedFiles {
   }
 
   remove(): void {
-    if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
+    if (this.#folder !== undefined) cleanUpSync(this.#folder);
     this.#folder = undefined;
     this.#archives.clear();
   }

@@ -1,6 +1,7 @@
 // Spilled values on disk: one file for each, in dask's framing, in a folder that belongs to one worker
 // process and is removed with it. Each call of the file system is a trip to another thread, which costs
 // more than the bytes of most values: so there are few of them.
+
 import * as fs from "node:fs";
 import { mkdir, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
@@ -15,6 +16,7 @@ import {
   Pickled,
   Serialized,
 } from "@acme/protocol";
+import { isOutOfSpace } from "@acme/runtime/files";
 import { isOutOfFiles } from "../exec/garbage.js";
 import { storeLimits } from "../limits.js";
 
@@ -43,9 +45,7 @@ class SpillError extends AcmeError {
 
 function remedy(action: "write" | "read", cause: unknown): string {
   if (action === "read") return "It is lost to this worker; check the disk.";
-  const { code } = (cause ?? {}) as { code?: unknown };
-  const isFull = code === "ENOSPC" || code === "EDQUOT";
-  return isFull
+  return isOutOfSpace(cause)
     ? "Free space there, start the worker with a --local-directory on a larger disk, or add workers."
     : "Check the folder's permissions, or start the worker with another --local-directory.";
 }

@@ -1,8 +1,10 @@
 // In the jobs of a detached run, each executor notes the call that it has begun last. If that call exhausts the
 // job's memory and takes the coordinator along, the notes are all that the next one has.
-import { mkdirSync, openSync, readdirSync, readFileSync, writeSync } from "node:fs";
+
+import { mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
+import { namesInSync } from "@acme/runtime/files";
 
 /** Set by the launcher of a job, for its worker. */
 export const begunCallsVariable = "ACME_BEGUN_CALLS";
@@ -35,7 +37,7 @@ export function noteBegun(taskId: number): void {
 /** The numbers of the calls that the executors of a job have begun last; some may have ended. */
 export function begunCalls(folder: string): number[] {
   try {
-    const notes = readdirSync(folder).map((name) => readFileSync(join(folder, name), "utf8"));
+    const notes = namesInSync(folder).map((name) => readFileSync(join(folder, name), "utf8"));
     return [...new Set(notes.filter((note) => note !== "").map(Number))];
   } catch {
     return [];

@@ -20,6 +20,7 @@ import { type CallPlace, type DeclaredFiles, fillPatterns } from "../../command/
 import type { CommandSpec } from "../../command/program-result.js";
 import type { CallFiles, ObservedFiles, ObservedProcess } from "../../task-context.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
+import { FreshFiles } from "./fresh-files.js";
 import { LastingFiles } from "./lasting-files.js";
 
 /** What the calls of a plan watch. */
@@ -48,6 +49,7 @@ export interface WatchRules {
 /** Undefined where there is nothing; `folder` for one that is not looked into. */
 type Look = Map<string, FileStamp | "folder" | undefined>;
 
+const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
 const lastingOf = new WeakMap<ObservedProcess, LastingFiles>();
 
 /** The calls of one task. */
@@ -124,7 +126,7 @@ export class CallWatch implements CallFiles {
       const found = statOf(path);
       look.set(
         path,
-        found?.isFile() ? stampFrom(found) : found?.isDirectory() ? "folder" : undefined,
+        found?.isFile() ? stampFrom(path, found) : found?.isDirectory() ? "folder" : undefined,
       );
       for (const name of (this.#rules.folders.has(path) && filesInFolder(path)) || []) {
         look.set(join(path, name), stampOf(join(path, name)));
@@ -136,7 +138,9 @@ export class CallWatch implements CallFiles {
   observe(process: ObservedProcess, seen: ObservedFiles): void {
     const { cwd, sources, results } = this.#rules;
     const files = getOrInsert(lastingOf, process, () => new LastingFiles(cwd));
-    const inputs = seen.reads.filter(({ path }) => !results.some((one) => path.startsWith(one)));
+    const others = seen.reads.filter(({ path }) => !results.some((one) => path.startsWith(one)));
+    const freshFiles = getOrInsert(freshOf, process, () => new FreshFiles());
+    const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
     const opened = inputs.map(({ path, stamp }): FileRead => [path, stamp]);
     const { reads, lasting } = seen.isImport
       ? { reads: [], lasting: files.addLasting(opened) }

@@ -213,7 +213,11 @@ class CallLog {
   }
 
   close(): void {
-    if (this.#file !== undefined) closeSync(this.#file);
+    try {
+      if (this.#file !== undefined) closeSync(this.#file);
+    } catch {
+      // NFS reports a full quota only now, and a log is no reason to fail.
+    }
     this.#file = undefined;
   }
 

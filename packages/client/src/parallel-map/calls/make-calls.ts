@@ -16,6 +16,8 @@ import {
   type PythonTypes,
   type ResultLayout,
   ResultValueError,
+  type RunIdentity,
+  refuseOtherRun,
   resultArrays,
   tuple,
 } from "@acme/runs/write";
@@ -61,6 +63,8 @@ export interface CallJob extends Callable {
   readonly watch?: WatchRules | undefined;
   /** Calls wait while one of these differs, and run again if it was edited under them. */
   readonly scripts?: SubmittedScripts | undefined;
+  /** The run whose folder the results go into. They are dropped if that holds another run by now. */
+  readonly run?: RunIdentity | undefined;
   /** Its coordinator may be killed together with a call. */
   readonly notesBegun?: boolean | undefined;
 }
@@ -327,7 +331,7 @@ class TaskCalls {
     const unflushed = this.#unflushed;
     this.#unflushed = [];
     this.#interruption ??= await runningTask()?.interruption?.();
-    const unrecorded = this.#recordFiles();
+    const unrecorded = this.#recordFiles(unflushed.length > 0);
     if (this.#interruption !== undefined) {
       await this.#store?.discard?.();
       throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#spentMs);
@@ -344,8 +348,10 @@ class TaskCalls {
   }
 
   /** @returns why that was not possible */
-  #recordFiles(): PromiseRejectedResult | undefined {
+  #recordFiles(hasResults: boolean): PromiseRejectedResult | undefined {
     try {
+      // The results have their temporary files by now, which vanish with a folder that is replaced later.
+      if (this.#job.run && hasResults) refuseOtherRun(this.#job.run);
       this.#watch?.flush();
       return undefined;
     } catch (reason) {

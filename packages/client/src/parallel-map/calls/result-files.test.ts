@@ -329,7 +329,7 @@ result = [[found(f[f"comp_{i}"]) for i in range(4)], f["completed"][()].tolist()
     false,
     "several_payload/several_0.result_1.msgpack",
   ]);
-  const again = await describeResult(files.paths.payload, "several_0.h5");
+  const again = await describeResult(files.paths.payload, "several_0.h5", files.origin.runId);
   expect(again).toMatchObject({ apart: ["several_0.result_1.msgpack"], shapes: [[2], []] });
   const { ok, problems } = await verify(files.paths.folder);
   expect([ok, problems]).toEqual([true, []]);
@@ -340,7 +340,7 @@ test("a result cannot name a file outside its folder as one of its outputs", asy
   const members = new Map([["result_0", dataset(Float64Array.of(1))]]);
   const attributes = { result_1: "f_0.result_1.msgpack", result_2: "../f_0.result_2.msgpack" };
   await publishFile(join(folder, "f_0.h5"), file({ members, attributes }));
-  expect((await describeResult(folder, "f_0.h5"))?.apart).toEqual(["f_0.result_1.msgpack"]);
+  expect((await describeResult(folder, "f_0.h5", ""))?.apart).toEqual(["f_0.result_1.msgpack"]);
 });
 
 test("a wrong shape writes nothing", async () => {

@@ -1,15 +1,17 @@
 // The task of a map whose results are files, and the question whether a worker can write them.
 // Sent by reference: workers import this module, and return only what was written.
 
-import { access, constants, readFile } from "node:fs/promises";
+import { access, constants } from "node:fs/promises";
 import { hostname } from "node:os";
 import {
   closeLog,
   PackedResults,
   ResultFiles,
+  type RunIdentity,
+  runAt,
   type StorePlace,
-  systemCodeOf,
 } from "@acme/runs/write";
+import { existsNow, isGone, systemCodeOf } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
 import {
   type CallJob,
@@ -42,10 +44,7 @@ async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: rea
   }
 }
 
-export interface FolderSign {
-  /** Path of `run.json`, and the id that it must name. */
-  readonly run: string;
-  readonly runId: string;
+export interface FolderSign extends RunIdentity {
   readonly payload: string;
 }
 
@@ -60,16 +59,20 @@ export interface FolderView {
  * Runs on a worker, which has this module ready for its first call then. It stands here because a function is
  * looked up in the text of its module, and most others of this package are in a large one.
  */
-export async function viewFolder({ run, runId, payload }: FolderSign): Promise<FolderView> {
+export async function viewFolder(sign: FolderSign): Promise<FolderView> {
+  const { payload } = sign;
   const host = hostname();
   try {
-    const { runId: there } = JSON.parse(await readFile(run, "utf8")) as { runId?: unknown };
-    if (there !== runId) return { host, problem: "it sees another folder of that name" };
+    const found = runAt(sign);
+    if (found === "none") return { host, problem: "it does not see the folder" };
+    if (found === "other") return { host, problem: "it sees another folder of that name" };
+    // Refreshes what this host has cached of a folder that was created after `run.json`.
+    existsNow(payload);
     await access(payload, constants.W_OK);
     return { host };
   } catch (error) {
     const code = systemCodeOf(error);
-    if (code === "ENOENT") return { host, problem: "it does not see the folder" };
+    if (isGone(error)) return { host, problem: "it does not see the folder" };
     const problem =
       code === "EACCES" || code === "EROFS" ? "it may not write there" : String(error);
     return { host, problem };

@@ -1,10 +1,12 @@
 // The first process of each job of a detached run: starts the job's worker, watches the owner of the run, and
 // starts a coordinator when the core says so. It stays small, since every job has one.
+
 import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { constants, hostname } from "node:os";
 import { join } from "node:path";
 import { heartbeatOf } from "@acme/runs/heartbeat";
+import { isGone } from "@acme/runtime/files";
 import { detachLimits } from "../../limits.js";
 import { begunCallsFolder, begunCallsVariable } from "../calls/begun-calls.js";
 import {
@@ -95,7 +97,7 @@ class Launcher {
       );
     } catch (error) {
       // Other errors pass, as when a file server restarts.
-      if ((error as NodeJS.ErrnoException).code === "ENOENT") {
+      if (isGone(error)) {
         const text = `acme: ${folder} was moved or deleted, or cannot be seen on ${hostname()}\n`;
         if (this.#exitCode === 0) process.stderr.write(text);
         this.#exitCode = 1;

@@ -4,6 +4,7 @@
 import { sep } from "node:path";
 import { AcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
+import { isOutOfSpace, systemCodeOf } from "@acme/runtime/files";
 import { shellQuote } from "@acme/runtime/text";
 
 /** Thrown when a run stops because the disk of its folder, or a quota of bytes or files, is exhausted. */
@@ -50,7 +51,6 @@ export function diskFullOfCall(error: unknown, folder: string): DiskFullError | 
 /** The same error, unless the system has refused this process a write for lack of room. */
 export function namingFullDisk(error: unknown, folder: string | undefined): unknown {
   if (folder === undefined) return error;
-  const { code }: WriteFailure = Object(error);
-  if (code === "ENOSPC" || code === "EDQUOT") return new DiskFullError(folder, code, error);
+  if (isOutOfSpace(error)) return new DiskFullError(folder, String(systemCodeOf(error)), error);
   return diskFullOfCall(error, folder) ?? error;
 }

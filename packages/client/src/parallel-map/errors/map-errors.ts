@@ -2,8 +2,8 @@
 // Errors of the user's own function are inside these, as they were thrown.
 
 import { AcmeError } from "@acme/protocol";
-import { systemCodeOf } from "@acme/runs/write";
 import { commandText } from "@acme/runtime";
+import { systemCodeOf } from "@acme/runtime/files";
 import { counted, type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
 
 /** A failed call of a map. */
@@ -161,8 +161,7 @@ export class DryRunDeclinedError extends AcmeError {
 
 /** The code of an error of ours, or of a user; null if it has none. */
 export function errorCodeOf(error: Error): string | null {
-  const code = systemCodeOf(error);
-  return typeof code === "string" ? code : null;
+  return systemCodeOf(error) ?? null;
 }
 
 /** Thrown when a run stops because a script of its program was edited, and the edit was not undone in time. */

@@ -124,7 +124,7 @@ export class Dependencies {
     if (this.#ofPath.has(path)) return this.#ofPath.get(path);
     const found = statOf(path);
     if (found?.isDirectory()) return this.#ofPath.set(path, this.#folderGroup(path)).get(path);
-    const stamp = found?.isFile() ? stampFrom(found) : undefined;
+    const stamp = found?.isFile() ? stampFrom(path, found) : undefined;
     if (!this.#looking.survey.lookAtNamed(path, stamp)) return undefined;
     const group = { kind: "named", files: [path] } as const;
     this.#ofPath.set(path, group);

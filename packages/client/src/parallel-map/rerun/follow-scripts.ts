@@ -1,8 +1,10 @@
 // Follows scripts to the scripts that they source, import or run by a literal name, by reading their text.
 // Knows no language and no command.
-import { closeSync, openSync, readdirSync, readFileSync, readSync } from "node:fs";
+
+import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { stampOf, statOf } from "@acme/runs";
+import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { scriptLimits } from "../../limits.js";
 import { languages, mentionsIn } from "./script-languages.js";
@@ -132,7 +134,7 @@ const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true
 function projectRoots(cwd: string): string[] {
   const marks = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
   for (let folder = cwd; folder !== dirname(folder); folder = dirname(folder)) {
-    if (orElse(() => readdirSync(folder), []).some((name) => marks.test(name))) return [folder];
+    if (orElse(() => namesInSync(folder), []).some((name) => marks.test(name))) return [folder];
   }
   return [];
 }

@@ -1,10 +1,11 @@
 // Keeps the resources and time limits of calls that differ in them with their run: a function cannot be
 // recorded as an option, and a column that no call uses is not among the stored inputs.
-import { existsSync, readFileSync } from "node:fs";
-import { rm } from "node:fs/promises";
+
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { type KnownRun, NoRunError } from "@acme/runs";
+import { existsNow, removeFile } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import type { CallRequests } from "../inputs/call-requests.js";
 import { earlierOptions } from "../options/earlier-options.js";
@@ -21,7 +22,7 @@ const pathOf = ({ paths }: KnownRun): string => join(paths.records, "requests.js
 
 /** Replaces those of the start before; undefined: this start has the same for all calls. */
 export async function storeRequests(known: KnownRun, requests?: CallRequests): Promise<void> {
-  if (requests === undefined) return rm(pathOf(known), { force: true });
+  if (requests === undefined) return removeFile(pathOf(known));
   const stored: StoredRequests = { inputs: known.run.inputs.sha256, requests };
   await publishBytes(pathOf(known), [Buffer.from(JSON.stringify(stored))], { replace: true });
 }
@@ -32,7 +33,7 @@ export async function storeRequests(known: KnownRun, requests?: CallRequests): P
  * @throws NoRunError if the record is damaged
  */
 export function storedRequests(known: KnownRun): CallRequests | undefined {
-  if (!existsSync(pathOf(known))) return undefined;
+  if (!existsNow(pathOf(known))) return undefined;
   try {
     const stored: StoredRequests = JSON.parse(readFileSync(pathOf(known), "utf8"));
     return stored.inputs === known.run.inputs.sha256 ? stored.requests : undefined;

@@ -1,9 +1,11 @@
 // The files that keep the error of each failed call, with its stack and arguments.
 // Whether a call is made again is not decided here.
-import { mkdir, unlink } from "node:fs/promises";
+
+import { mkdir } from "node:fs/promises";
 import { publishBytes } from "@acme/hdf5";
-import type { FailedEntry, KnownRun, RunPaths } from "@acme/runs";
+import type { FailedEntry, KnownRun, Ownership, RunPaths } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
+import { removeFile } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
 import { readJson } from "../status/records.js";
 
@@ -14,11 +16,13 @@ import { readJson } from "../status/records.js";
 export class ErrorFiles {
   readonly #paths: RunPaths;
   readonly #limit: number;
+  readonly #owner: Ownership;
   /** Calls that have a file. */
   readonly #there = new Set<number>();
   #work: Promise<void> = Promise.resolve();
 
-  constructor({ paths, rules }: KnownRun, names: readonly string[]) {
+  constructor({ paths, rules }: KnownRun, names: readonly string[], owner: Ownership) {
+    this.#owner = owner;
     this.#paths = paths;
     this.#limit = (rules.kind === "packed" ? packLimits : recordLimits).errorFiles;
     for (const name of names) {
@@ -53,7 +57,7 @@ export class ErrorFiles {
   }
 
   forget(index: number): void {
-    if (this.#there.delete(index)) this.#then(() => unlink(this.#path(index)));
+    if (this.#there.delete(index)) this.#then(() => removeFile(this.#path(index)));
   }
 
   /** Everything is written that could be. */
@@ -63,7 +67,8 @@ export class ErrorFiles {
 
   /** A file that cannot be written costs no run: the error is in the report all the same. */
   #then(act: () => Promise<void>): void {
-    this.#work = this.#work.then(act).catch(() => undefined);
+    const actIfOwner = () => (this.#owner.check() === "held" ? act() : undefined);
+    this.#work = this.#work.then(actIfOwner).catch(() => undefined);
   }
 
   #path(index: number): string {

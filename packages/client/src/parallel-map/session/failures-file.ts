@@ -1,7 +1,9 @@
 // `failures.json` of a run folder: the calls that have failed in this session, with their arguments and errors.
 // Knows nothing of the journal.
-import { rm, writeFile } from "node:fs/promises";
+
+import { writeFile } from "node:fs/promises";
 import type { RunPaths } from "@acme/runs";
+import { removeFile } from "@acme/runtime/files";
 import { mapLimits } from "../../limits.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { type FailureRecord, recordOf } from "../report/failure-text.js";
@@ -17,7 +19,7 @@ export class FailuresFile {
 
   /** With nothing to tell, the file of an earlier session goes. */
   async write({ name, failures: path }: RunPaths, calls: number): Promise<void> {
-    if (this.#failed === 0) return rm(path, { force: true });
+    if (this.#failed === 0) return removeFile(path);
     const failures = this.#records.sort((a, b) => a.index - b.index);
     const content = { schema: 1, function: name, calls, failed: this.#failed, failures };
     await writeFile(path, `${JSON.stringify(content, null, 2)}\n`);

@@ -51,7 +51,7 @@ async function collectFromFiles({ run, paths, calls }: KnownRun, done: Done, onR
     if (file !== undefined) late.push([at, file]);
   }
   await forEachFile(late, async ([at, file]) => {
-    const result = await describeResult(paths.written, file);
+    const result = await describeResult(paths.written, file, run.runId);
     if (result !== undefined) onResult(at, result);
   });
 }

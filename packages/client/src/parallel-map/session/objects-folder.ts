@@ -1,7 +1,7 @@
 // The place for the pickles of a map from Python. They are written before the map is opened, and so before
 // anybody owns its run. What is in them is not known here.
-import { existsSync } from "node:fs";
-import { mkdir, mkdtemp, rm, rmdir } from "node:fs/promises";
+
+import { mkdir, mkdtemp } from "node:fs/promises";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import type { PlaceRequest } from "@acme/protocol";
@@ -14,6 +14,12 @@ import {
   tidyRunFolders,
 } from "@acme/runs";
 import { standardError } from "@acme/runtime";
+import { cleanUp, cleanUpIfEmpty, entryAt, existsNow, namesIn } from "@acme/runtime/files";
+
+const prefix = ".acme-objects-";
+
+/** A folder that has been empty for this long is not about to be filled by another map. */
+const leftoverAgeMs = 3_600_000;
 
 /** @internal */
 export interface ObjectsFolder {
@@ -30,9 +36,14 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   const { outputDir, cleanupThresholdDays, isTemporary } = request;
   if (isTemporary) {
     // Not in /tmp, which workers on other nodes do not see.
-    const prefix = ".acme-objects-";
     const objects = await mkdtemp(resolve(prefix)).catch(() => mkdtemp(join(homedir(), prefix)));
-    return { folder: null, name: null, objects, release: () => remove(objects) };
+    await removeEmptyLeftovers(dirname(objects));
+    return {
+      folder: null,
+      name: null,
+      objects,
+      release: async () => void (await cleanUp(objects)),
+    };
   }
   const notes = outputDir ? [] : await tidyRunFolders(cleanupThresholdDays, "python");
   for (const note of notes) standardError.write(`acme: ${note}\n`);
@@ -43,12 +54,19 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   const { objects, run } = paths;
   await mkdir(objects, { recursive: true });
   const release = async () => {
-    if (existsSync(run)) return;
-    await remove(objects);
-    await rmdir(dirname(objects)).catch(() => undefined);
+    if (existsNow(run)) return;
+    await cleanUp(objects);
+    await cleanUpIfEmpty(dirname(objects));
     await removeIfEmpty(folder);
   };
   return { folder, name, objects, release };
 }
 
-const remove = (folder: string) => rm(folder, { recursive: true, force: true });
+/** On NFS the folder of an earlier map stays if a worker still had one of its arrays mapped. */
+async function removeEmptyLeftovers(parent: string): Promise<void> {
+  for (const name of await namesIn(parent).catch(() => [])) {
+    const found = name.startsWith(prefix) ? entryAt(join(parent, name)) : undefined;
+    if (found && Date.now() - found.mtimeMs > leftoverAgeMs)
+      await cleanUpIfEmpty(join(parent, name));
+  }
+}

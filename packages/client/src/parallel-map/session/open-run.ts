@@ -2,8 +2,7 @@
 // accepted later, once the function and the cluster have been, so that a refused update costs nothing. The
 // coordinator of a detached run does not plan: it continues the plan that was accepted at submission.
 
-import { existsSync } from "node:fs";
-import { mkdir, readdir, rm, rmdir, unlink } from "node:fs/promises";
+import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import {
@@ -27,6 +26,7 @@ import {
   type StoredResult,
   taskIdAt,
 } from "@acme/runs";
+import { cleanUp, cleanUpIfEmpty, entriesIn, existsNow } from "@acme/runtime/files";
 import { takeOverDetached } from "../status/take-over.js";
 import {
   allCalls,
@@ -82,7 +82,7 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
     const opened = packed ? await withPlan(map, packed, known) : await withAcceptedPlan(map, known);
     return { ...opened, owner, isNew: before === undefined };
   } catch (error) {
-    if (existsSync(paths.run)) await owner.release();
+    if (existsNow(paths.run)) await owner.release();
     else await removeRecords(owner, paths);
     throw error;
   }
@@ -156,8 +156,10 @@ export async function discardRun(
   { owner, known: { paths }, isNew }: OpenRun,
   how: { readonly withContainer: boolean },
 ): Promise<void> {
+  // The folder may hold another run by now.
+  if (owner.check() !== "held") return owner.abandon();
   if (!isNew) return owner.release();
-  await rm(paths.provenance, { force: true });
+  await cleanUp(paths.provenance);
   await removeRecords(owner, paths);
   await discardRunFolder(paths, how);
 }
@@ -166,10 +168,9 @@ export async function discardRun(
 async function removeRecords(owner: Ownership, paths: RunPaths): Promise<void> {
   const { records, errors, observed, sources } = paths;
   await owner.abandon();
-  for (const folder of [errors, observed, sources])
-    await rm(folder, { recursive: true, force: true });
-  for (const entry of await readdir(records, { withFileTypes: true })) {
-    if (entry.isFile()) await unlink(join(records, entry.name));
+  for (const folder of [errors, observed, sources]) await cleanUp(folder);
+  for (const entry of entriesIn(records)) {
+    if (entry.isFile()) await cleanUp(join(records, entry.name));
   }
-  await rmdir(records).catch(() => undefined);
+  await cleanUpIfEmpty(records);
 }

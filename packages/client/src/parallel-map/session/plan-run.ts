@@ -2,7 +2,6 @@
 // compared, and works out the records that accepting the plan would write. Changes nothing, and owns nothing.
 
 import { randomInt, randomUUID } from "node:crypto";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import {
   type CallState,
@@ -31,6 +30,7 @@ import {
   schemaFor,
   storedRules,
 } from "@acme/runs";
+import { existsNow } from "@acme/runtime/files";
 import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
@@ -106,7 +106,7 @@ export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk
   // Files that a run without a folder of its own would write over.
   const places =
     kind === "serialized" ? await resultFilesIn(paths) : [paths.payload, paths.container];
-  for (const path of places) if (existsSync(path)) throw new OutputExistsError(path);
+  for (const path of places) if (existsNow(path)) throw new OutputExistsError(path);
   return { paths, isGuest };
 }
 

@@ -3,9 +3,7 @@
 // calls are made is not known here.
 
 import { existsSync } from "node:fs";
-import { rm, rmdir } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { type Attributes, encodeFile, file } from "@acme/hdf5";
 import type { CallFacts, HashFiles } from "@acme/runs";
 import {
   argumentColumns,
@@ -13,29 +11,22 @@ import {
   type ContainerContent,
   callsIn,
   dropCopied,
-  earlierAttributes,
   FolderWatch,
   holdsSeveral,
   type Journal,
   makeRunFolder,
-  namesIn,
   ownAttributes,
   promote,
-  provenanceAttributes,
   type ResultOrigin,
   type RunPaths,
-  type RunWarning,
-  readTaken,
   recordColumns,
   removeIfEmpty,
   removeTemporaries,
   type SessionFacts,
-  type SessionStart,
   type StoredResult,
   type StorePlace,
   sessionStart,
   TakenArguments,
-  type TakenEntries,
   taskIdAt,
   tidyRunFolders,
   type WrittenResult,
@@ -43,8 +34,10 @@ import {
   writeFrames,
   writeProvenance,
 } from "@acme/runs";
+import { cleanUp, cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
+import type { CallJob } from "../calls/make-calls.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapPlan } from "../options/compute-options.js";
@@ -57,25 +50,14 @@ import { FailuresFile } from "./failures-file.js";
 import { askWhoSees } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
 import { discardRun, type OpenRun, openRun } from "./open-run.js";
-import { type MapOnDisk, mapOnDisk } from "./plan-run.js";
-import { damageNotes, manyFilesNotes, StoredRun, warningsOfPlan } from "./run-warnings.js";
+import { gatherOpened, type Opened } from "./opened.js";
+import { mapOnDisk } from "./plan-run.js";
+import { damageNotes, manyFilesNotes, StoredRun } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
-import { hashHere, SessionFiles } from "./session-files.js";
+import { hashHere, type SessionFiles } from "./session-files.js";
 
 /** How a session ended; `done` and `failed`: every call has. */
 export type RunOutcome = "done" | "failed" | "cancelled";
-
-/** What is known of a run when it has been opened. */
-interface Opened {
-  readonly map: MapOnDisk;
-  readonly run: OpenRun;
-  readonly files: SessionFiles;
-  readonly warnings: RunWarning[];
-  readonly start: SessionStart;
-  readonly attributes: Attributes;
-  readonly errorFiles: readonly string[];
-  readonly taken: TakenEntries | undefined;
-}
 
 export class RunFolder {
   /** What there is to tell about the place. */
@@ -118,10 +100,10 @@ export class RunFolder {
     this.session = 1 + state.journal.sessions;
     this.found = kept.size;
     this.files = opened.files;
-    this.#stored = new StoredRun(known, opened.warnings);
+    this.#stored = new StoredRun(known, opened.warnings, run.owner);
     this.#shown = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
-    this.#errors = new ErrorFiles(known, opened.errorFiles);
+    this.#errors = new ErrorFiles(known, opened.errorFiles, run.owner);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
       this.done.set(at, written);
@@ -156,22 +138,11 @@ export class RunFolder {
     let folder: RunFolder | undefined;
     try {
       run = await openRun(map);
-      const { paths } = run.known;
-      const start = await starting;
-      const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
-      const { inputs_revision: _, ...said } = earlier;
-      const attributes = { ...said, ...provenanceAttributes(run.known.run, start), ...own };
-      // Whoever waits for a cluster is not to learn afterwards that they cannot be written.
-      encodeFile(file({ attributes }));
-      const errorFiles = await namesIn(paths.errors);
-      const taken = await readTaken(paths);
-      const files = await SessionFiles.of(map, run);
-      const warnings = await warningsOfPlan(map, run);
-      folder = new RunFolder({ map, run, files, warnings, start, attributes, errorFiles, taken });
+      folder = new RunFolder(await gatherOpened(map, run, { start: await starting, own }));
       folder.notes = notes;
       // A new run has nothing to lose, and can be looked at while it waits for its cluster.
       if (run.isNew) await folder.accept();
-      if (await holdsSeveral(place)) folder.nameInFolder = paths.name;
+      if (holdsSeveral(place)) folder.nameInFolder = folder.paths.name;
       return folder;
     } catch (error) {
       // A run that is there already, perhaps in other hands, is none of ours to tidy up.
@@ -184,6 +155,7 @@ export class RunFolder {
   /** Makes the plan that of the run. Beginning, closing and handing over do so if nobody has. */
   async accept(): Promise<void> {
     if (this.#accepted !== undefined) return;
+    await this.#run.owner.refresh();
     const { known, kept } = this.#run;
     this.#accepted = await acceptRun(this.#run, { ...known, run: this.#stored.run }, this.files);
     this.#watch.add(known.paths.payload);
@@ -269,10 +241,18 @@ export class RunFolder {
   }
 
   /** What workers must know to store results. */
-  get job(): StorePlace {
-    const { name, written } = this.paths;
-    const { rules, run } = this.#run.known;
-    return { name, payload: written, ...rules, origin: this.origin, revision: run.revision };
+  get job(): StorePlace & Pick<CallJob, "run"> {
+    const { rules, run: file, paths } = this.#run.known;
+    const { origin } = this;
+    const run = { run: paths.run, runId: origin.runId };
+    return {
+      name: paths.name,
+      payload: paths.written,
+      ...rules,
+      origin,
+      revision: file.revision,
+      run,
+    };
   }
 
   /**
@@ -293,6 +273,8 @@ export class RunFolder {
     const views = client && !isTakeOver ? await askWhoSees(client, sign) : undefined;
     // A new run makes its container meanwhile, since that can be undone.
     if (!isNew) await views?.checked;
+    // The cluster may have taken hours to start, and the folder may hold another run by now.
+    await this.#run.owner.refresh();
     await this.accept();
     await this.files.save();
     this.files.begin(client);
@@ -402,10 +384,8 @@ export class RunFolder {
         if (!isCut) isAllInside = await this.#writeResults(count);
       }
     } finally {
-      await this.#letGo(outcome);
-    }
-    if (outcome !== "cancelled" && this.container.replacesFiles && isAllInside) {
-      await dropCopied(this.#run.known, { withRemoved: false });
+      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && isAllInside;
+      await this.#letGo(outcome, dropsFiles);
     }
   }
 
@@ -420,7 +400,7 @@ export class RunFolder {
     const { path, ids = [] } = this.#accepted?.keptContainer ?? {};
     if (path === undefined) return;
     const isBack = new Set([...this.done.keys()].map((at) => taskIdAt(known.calls, at)));
-    if (ids.every((id) => isBack.has(id))) await rm(path, { force: true });
+    if (ids.every((id) => isBack.has(id))) await cleanUp(path);
     else
       this.#stored.warn(
         `the files of some results are gone: ${basename(path)} has what is left of them`,
@@ -446,7 +426,7 @@ export class RunFolder {
     await this.#letGo("detached");
   }
 
-  async #letGo(outcome: RunOutcome | "detached"): Promise<void> {
+  async #letGo(outcome: RunOutcome | "detached", dropsFiles = false): Promise<void> {
     const { paths } = this;
     const { owner } = this.#run;
     const journal = this.#accepted?.journal;
@@ -456,7 +436,7 @@ export class RunFolder {
       await removeTemporaries(paths.payload);
       if (paths.written !== paths.payload) {
         await removeTemporaries(paths.written);
-        await rmdir(paths.written).catch(() => undefined);
+        await cleanUpIfEmpty(paths.written);
       }
       if (this.#taken !== undefined) {
         const { frames } = await encodeValue(this.#taken.taken);
@@ -466,6 +446,8 @@ export class RunFolder {
       journal.add({ state: "ended", t: Date.now(), outcome });
       await Promise.all([journal.sync(), this.#errors.written(), this.#stored.written()]);
       await this.#writeProvenance({ ended: new Date().toISOString(), outcome });
+      // While the run is still ours: the next update links to these files. Those that stay do no harm.
+      if (dropsFiles) await dropCopied(this.#run.known, { withRemoved: false }).catch(() => 0);
     } finally {
       await journal?.close();
       // Whatever went wrong, such as a full disk: whoever goes on with the run is not to wait.

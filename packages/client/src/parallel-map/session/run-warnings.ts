@@ -7,12 +7,13 @@ import {
   damagedFiles,
   damagedText,
   type KnownRun,
+  type Ownership,
   type RunFile,
   type RunWarning,
   rerunLimits,
-  statOf,
   writeRunFile,
 } from "@acme/runs";
+import { isSameFile } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import { earlierOptions } from "../options/earlier-options.js";
 import { manyFilesText } from "../report/file-count.js";
@@ -58,7 +59,7 @@ async function otherInterpreter(map: MapOnDisk, run: OpenRun): Promise<string | 
 
 /** `python` and `python3` of one environment. Links into other folders lead out of a virtual one. */
 const isSameInterpreter = (a: string, b: string): boolean =>
-  dirname(a) === dirname(b) && (a === b || statOf(a)?.ino === statOf(b)?.ino);
+  dirname(a) === dirname(b) && (a === b || isSameFile(a, b));
 
 /** The same list if it has that text already, or is full. */
 function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] {
@@ -90,9 +91,11 @@ export class StoredRun {
   #run: RunFile;
   #warnings: RunWarning[];
   readonly #path: string;
+  readonly #owner: Ownership;
   #writing: Promise<unknown> = Promise.resolve();
 
-  constructor({ run, paths }: KnownRun, warnings: RunWarning[]) {
+  constructor({ run, paths }: KnownRun, warnings: RunWarning[], owner: Ownership) {
+    this.#owner = owner;
     this.#run = run;
     this.#warnings = warnings;
     this.#path = paths.run;
@@ -133,7 +136,8 @@ export class StoredRun {
   }
 
   #write(): Promise<unknown> {
-    const writing = this.#writing.then(() => writeRunFile(this.#path, this.run, true));
+    const write = () => this.#owner.check() === "held" && writeRunFile(this.#path, this.run, true);
+    const writing = this.#writing.then(write);
     this.#writing = writing.catch(() => undefined);
     return writing;
   }

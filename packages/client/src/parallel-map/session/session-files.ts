@@ -155,7 +155,7 @@ export class SessionFiles {
   async save(): Promise<void> {
     const { run, paths } = this.#run.known;
     await this.#hashedSmall;
-    if (!isOlderRun(run)) await this.record.save(paths.files);
+    if (!isOlderRun(run) && this.#run.owner.check() === "held") await this.record.save(paths.files);
   }
 
   /** Calls are about to be sent. @param client - undefined: they are made in this process */

@@ -4,7 +4,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { constants, existsSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
+import { open, rename } from "node:fs/promises";
 import { devNull, homedir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,15 +16,14 @@ import {
   isOwned,
   mainRecords,
   NoRunError,
-  namesIn,
   type RunTarget,
   refreshContainer,
   refuseLinks,
   releaseDead,
   type WhichRun,
 } from "@acme/runs";
-import { systemCodeOf } from "@acme/runs/write";
 import { standardError } from "@acme/runtime";
+import { cleanUp, isGone, namesIn, systemCodeOf, unlessGone } from "@acme/runtime/files";
 import { give } from "../../command/start-program.js";
 import { detachLimits } from "../../limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
@@ -83,7 +82,7 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
       await write(place, "-end", end).catch(async (error: unknown) => {
         if (!report || systemCodeOf(error) !== "disk-full") throw error;
         // The report has taken the last room. It can be made again, but the end cannot be recorded later.
-        await rm(report, { force: true });
+        await cleanUp(report);
         await write(place, "-end", end);
       });
     }
@@ -125,20 +124,31 @@ async function conclude(
   }
   // Version 0.2.0 has noted the start of the command in the run folder.
   if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return report;
-  const isFirst = await writeJson(join(given.kept.folder, "then.json"), true, false);
+  const isFirst = await claimThenCommand(given);
   if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
   return report;
 }
 
-/** Removes the stored environment of a run and the credentials of its clusters. */
-export async function removePrivateFiles({ kept }: Submission): Promise<void> {
-  await remove(kept.folder);
-  for (const name of await namesIn(clustersFolder())) {
-    if (name.startsWith(kept.name)) await remove(join(clustersFolder(), name));
+/** @returns false if another process runs the command, or has run it and removed the private folder */
+async function claimThenCommand({ kept }: Submission): Promise<boolean> {
+  try {
+    return await writeJson(join(kept.folder, "then.json"), true, false);
+  } catch (error) {
+    if (isGone((error as Error).cause)) return false;
+    // The command reports a full quota too, and a rename needs no room.
+    if (systemCodeOf(error) !== "disk-full") throw error;
+    const request = requestPath(kept.folder);
+    return (await rename(request, `${request}.ended`).then(() => true, unlessGone)) ?? false;
   }
 }
 
-const remove = (folder: string) => rm(folder, { recursive: true, force: true });
+/** Removes the stored environment of a run and the credentials of its clusters. */
+export async function removePrivateFiles({ kept }: Submission): Promise<void> {
+  await cleanUp(kept.folder);
+  for (const name of await namesIn(clustersFolder())) {
+    if (name.startsWith(kept.name)) await cleanUp(join(clustersFolder(), name));
+  }
+}
 
 async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolean): Promise<void> {
   const { calls, done, failed, container, advice, warnings } = hasFolder

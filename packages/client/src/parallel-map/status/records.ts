@@ -1,10 +1,10 @@
 // What the processes of a detached run leave for each other. Each file has one writer at a time. The run
 // folder has what anybody may see; the environment and the jobs are in a private folder below ACME_HOME.
+
 import { randomBytes } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
-import { rm } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { cleanUp, readTextNow, removeFile, statNow } from "@acme/runtime/files";
 import type { JobDemand, KeptCluster } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
@@ -102,18 +102,14 @@ export const logOf = ({ records }: Place): string => join(records, "coordinator.
 
 /** Undefined if there is no such file. */
 export function readJson<T>(path: string): T | undefined {
-  try {
-    return JSON.parse(readFileSync(path, "utf8"));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  const text = readTextNow(path);
+  return text === undefined ? undefined : JSON.parse(text);
 }
 
 /** True only if the file system says so, and not if it fails to answer. */
 export function isMissing(path: string): boolean {
   try {
-    return statSync(path, { throwIfNoEntry: false }) === undefined;
+    return statNow(path) === undefined;
   } catch {
     return false;
   }
@@ -151,12 +147,12 @@ export async function reserveRoom(place: Place): Promise<void> {
   });
 }
 
-export const freeReserve = (place: Place): Promise<void> => rm(reservePath(place), { force: true });
+export const freeReserve = (place: Place): Promise<boolean> => cleanUp(reservePath(place));
 
 /** For a run that goes on after its detached part has ended. */
 export async function forgetDetached(place: Place): Promise<void> {
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
-    await rm(pathOf(place, part), { force: true });
+    await removeFile(pathOf(place, part));
   }
   await freeReserve(place);
 }

@@ -1,9 +1,11 @@
 // Which user a run belongs to, and the question before another user's code is executed.
 // Which process is working on a run is the job of `run-owner.ts`.
+
 import { execFileSync } from "node:child_process";
 import type { KnownRun } from "@acme/runs";
-import { codePath, entryAt, recordLimits } from "@acme/runs";
+import { codePath, recordLimits } from "@acme/runs";
 import { standardError } from "@acme/runtime";
+import { entryAt } from "@acme/runtime/files";
 import { askUser, hasTerminal } from "../../ask-user.js";
 import { mapLimits } from "../../limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";

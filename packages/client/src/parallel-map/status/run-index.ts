@@ -1,11 +1,13 @@
 // Where this user's recent runs are: a small file for each below ACME_HOME, since several machines
 // write there, and appending to one file is not safe on NFS. The state of a run is only in its folder.
+
 import { createHash } from "node:crypto";
-import { mkdir, readdir, readFile, realpath, rm, stat } from "node:fs/promises";
+import { mkdir, readFile, realpath } from "node:fs/promises";
 import { isAbsolute, join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import { publishBytes } from "@acme/hdf5";
-import { forEachFile, type KnownRun, systemCodeOf } from "@acme/runs";
+import { forEachFile, type KnownRun } from "@acme/runs";
+import { namesIn, removeFile, statCached } from "@acme/runtime/files";
 import { runListLimits } from "../../limits.js";
 
 export interface IndexedRun {
@@ -47,25 +49,22 @@ export async function indexRun({ run, paths }: Pick<KnownRun, "run" | "paths">):
 
 /** Many at a time, so that few maps have to look at every file. */
 async function dropOldest(index: string): Promise<void> {
-  const names = await readdir(index);
+  const names = await namesIn(index);
   if (names.length <= runListLimits.remembered + runListLimits.surplus) return;
   const files: { path: string; changedMs: number }[] = [];
   await forEachFile(names, async (name) => {
     const path = join(index, name);
-    const found = await stat(path).catch(() => undefined);
+    const found = statCached(path);
     if (found !== undefined) files.push({ path, changedMs: found.mtimeMs });
   });
   const old = files.sort((a, b) => b.changedMs - a.changedMs).slice(runListLimits.remembered);
-  await forEachFile(old, ({ path }) => rm(path, { force: true }));
+  await forEachFile(old, ({ path }) => removeFile(path));
 }
 
 /** Newest first. Damaged entries are left out. @throws errors of the file system */
 export async function indexedRuns(): Promise<IndexedRun[]> {
   const index = indexFolder();
-  const names = await readdir(index).catch((error: unknown) => {
-    if (systemCodeOf(error) === "ENOENT") return [];
-    throw error;
-  });
+  const names = await namesIn(index);
   const entries: IndexedRun[] = [];
   const published = names.filter((name) => /^[0-9a-f]+\.json$/.test(name));
   await forEachFile(published, async (name) => {

@@ -1,9 +1,10 @@
 // What happens to detached runs when a map opens its folder: the folder's own run must be over, and
 // runs that died unnoticed lose their stored environment. No call is made here.
-import { existsSync } from "node:fs";
+
 import { hostname } from "node:os";
 import { join } from "node:path";
-import { isOwned, namesIn, type RunPaths, releaseDead } from "@acme/runs";
+import { isOwned, type RunPaths, releaseDead } from "@acme/runs";
+import { existsNow, namesIn } from "@acme/runtime/files";
 import { OtherUsersRunError, RunDetachedError } from "../errors/map-errors.js";
 import { endOf, endRun, removePrivateFiles } from "./end-run.js";
 import { forgetDetached, pathOf, type Request, read, readJson, requestPath } from "./records.js";
@@ -30,7 +31,7 @@ export async function takeOverDetached(paths: RunPaths): Promise<void> {
     await releaseDead(run.records, read(run, "-state") ?? {});
   }
   const id = read(paths, "")?.id;
-  if (existsSync(pathOf(paths, ""))) await forgetDetached(paths);
+  if (existsNow(pathOf(paths, ""))) await forgetDetached(paths);
   for (const name of await namesIn(privateFolders()).catch(() => [])) {
     // What is wrong with another run must not stop this one.
     await endIfAbandoned(join(privateFolders(), name), id).catch(() => {});

@@ -1,8 +1,8 @@
 // The detached runs of this user that have not ended, known by their private folders below ACME_HOME.
 // Asks no batch system, and reads no run folder.
-import { readdirSync } from "node:fs";
+
 import { join } from "node:path";
-import { systemCodeOf } from "@acme/runs";
+import { entriesIn } from "@acme/runtime/files";
 import { type Request, readJson, requestPath } from "./records.js";
 import { privateFolders } from "./submission.js";
 
@@ -27,11 +27,6 @@ export function unendedRuns(): UnendedRun[] {
 }
 
 function privateNames(): string[] {
-  try {
-    const entries = readdirSync(privateFolders(), { withFileTypes: true });
-    return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
-  } catch (error) {
-    if (systemCodeOf(error) === "ENOENT") return [];
-    throw error;
-  }
+  const entries = entriesIn(privateFolders());
+  return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
 }

@@ -9,12 +9,13 @@ import {
   realpathSync,
   statSync,
 } from "node:fs";
-import { rename, rm } from "node:fs/promises";
+import { rename } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { basename, dirname, join, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { constants, createGzip } from "node:zlib";
 import { commandText } from "@acme/runtime";
+import { cleanUp, isOutOfSpace } from "@acme/runtime/files";
 import { type Pack, pack } from "tar-stream";
 import { PackError } from "../errors.js";
 import { modulesWith, type PackedEntry, packedModules, programModules } from "./packed-modules.js";
@@ -92,9 +93,11 @@ async function write(archive: string, entries: readonly PackedEntry[]): Promise<
     ]);
     await rename(part, archive);
   } catch (cause) {
-    await rm(part, { force: true });
-    const { code, message } = cause as NodeJS.ErrnoException;
-    const why = code === "ENOSPC" ? `the disk of ${dirname(resolve(archive))} is full` : message;
+    await cleanUp(part);
+    const { message } = cause as Error;
+    const why = isOutOfSpace(cause)
+      ? `the disk or quota of ${dirname(resolve(archive))} is full`
+      : message;
     throw new PackError(`${archive} could not be written: ${why}`, { cause });
   }
 }

@@ -1,9 +1,10 @@
 // Chooses the node that goes into an archive for machines without one, and says where it runs. It asks
 // the program itself, or reads its header if it is for other machines. Must not know of the archive.
 
-import { closeSync, mkdtempSync, openSync, readdirSync, readSync, rmSync, statSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { cleanUpSync } from "@acme/runtime/files";
 import { execa } from "execa";
 import { PackError } from "../errors.js";
 
@@ -50,7 +51,7 @@ export async function withNode<T>(
   try {
     return await use(await describeNode(await findNode(wanted, folder)));
   } finally {
-    rmSync(folder, { recursive: true, force: true });
+    cleanUpSync(folder);
   }
 }
 

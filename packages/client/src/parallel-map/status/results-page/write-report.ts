@@ -113,7 +113,7 @@ async function pageOf(known: KnownRun, end: RunEnd | undefined): Promise<Results
   );
   const withLogs = kept.map((at) => ({ at, hasFailed: status[at] === "failed" }));
   const cause = end?.cause ?? run.detached?.cause;
-  const nameWords = (await holdsSeveral(folder)) ? ["--name", name] : [];
+  const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
   return {
     function: run.function,
     folder,

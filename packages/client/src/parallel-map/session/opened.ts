@@ -1,0 +1,50 @@
+// Reads what a session needs to know once its run has been opened: attributes, warnings, the files to watch,
+// and what earlier sessions have left. Changes nothing.
+import { type Attributes, encodeFile, file } from "@acme/hdf5";
+import {
+  earlierAttributes,
+  provenanceAttributes,
+  type RunWarning,
+  readTaken,
+  type SessionStart,
+  type TakenEntries,
+} from "@acme/runs";
+import { namesIn } from "@acme/runtime/files";
+import type { OpenRun } from "./open-run.js";
+import type { MapOnDisk } from "./plan-run.js";
+import { warningsOfPlan } from "./run-warnings.js";
+import { SessionFiles } from "./session-files.js";
+
+/** What is known of a run when it has been opened. */
+export interface Opened {
+  readonly map: MapOnDisk;
+  readonly run: OpenRun;
+  readonly files: SessionFiles;
+  readonly warnings: RunWarning[];
+  readonly start: SessionStart;
+  readonly attributes: Attributes;
+  readonly errorFiles: readonly string[];
+  readonly taken: TakenEntries | undefined;
+}
+
+/**
+ * @param session - `own`: the attributes that the map itself gives
+ * @throws Hdf5Error for attributes that cannot be stored
+ */
+export async function gatherOpened(
+  map: MapOnDisk,
+  run: OpenRun,
+  { start, own }: { readonly start: SessionStart; readonly own: Attributes },
+): Promise<Opened> {
+  const { paths } = run.known;
+  const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
+  const { inputs_revision: _, ...kept } = earlier;
+  const attributes = { ...kept, ...provenanceAttributes(run.known.run, start), ...own };
+  // Now, so that nobody waits for a cluster only to learn that they cannot be written.
+  encodeFile(file({ attributes }));
+  const errorFiles = await namesIn(paths.errors);
+  const taken = await readTaken(paths);
+  const files = await SessionFiles.of(map, run);
+  const warnings = await warningsOfPlan(map, run);
+  return { map, run, files, warnings, start, attributes, errorFiles, taken };
+}

@@ -1,0 +1,282 @@
+// File operations that behave the same on a local disk and on the shared file system of a cluster.
+// Code that stats, lists or deletes files in run folders, below ACME_HOME or among users' data goes through
+// this module, which allows for these differences:
+//
+// - Node has no names for EDQUOT and ESTALE, which are the usual errors of NFS and Lustre.
+// - NFS answers `stat` from a cache for up to a minute, also for a name that was missing. `open` asks the server.
+// - Large folders are listed without file types. Node then calls `lstat` on each entry, and fails if one has gone.
+// - A deleted file stays under a hidden name while a process has it open, so its folder cannot be removed.
+// - File times come from the server's clock, and Lustre keeps only whole seconds.
+// - FUSE and SMB mounts may number the same file differently on each host.
+import { randomUUID } from "node:crypto";
+import {
+  closeSync,
+  constants,
+  type Dirent,
+  fstatSync,
+  lstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+  rmdirSync,
+  rmSync,
+  type Stats,
+  statfsSync,
+  statSync,
+} from "node:fs";
+import { readdir, rm, rmdir } from "node:fs/promises";
+import { constants as osConstants } from "node:os";
+import { dirname, join } from "node:path";
+import { getOrInsert, orElse } from "./values/objects.js";
+
+/** The `code` of an error. For a system error it is the name of its `errno`, also where Node does not know that. */
+export function systemCodeOf(error: unknown): string | undefined {
+  const { code, errno }: { code?: unknown; errno?: unknown } = Object(error);
+  if (typeof code !== "string") return undefined;
+  if (typeof errno !== "number" || !/^unknown/i.test(code)) return code;
+  const named = Object.entries(osConstants.errno).find(([, number]) => number === Math.abs(errno));
+  return named?.[0] ?? code;
+}
+
+/** Whether an error means that a file does not exist. NFS says ESTALE of one that another host has deleted. */
+export function isGone(error: unknown): boolean {
+  const code = systemCodeOf(error);
+  return code === "ENOENT" || code === "ESTALE";
+}
+
+/** Whether an error means that the disk or the user's quota is full. */
+export function isOutOfSpace(error: unknown): boolean {
+  const code = systemCodeOf(error);
+  return code === "ENOSPC" || code === "EDQUOT";
+}
+
+/** For `catch`: gives undefined for a file that does not exist, and throws any other error again. */
+export function unlessGone(error: unknown): undefined {
+  if (!isGone(error)) throw error;
+}
+
+/** How a file system differs from a local disk. */
+interface FileSystem {
+  /** What makes the kernel drop the attributes that it has cached; undefined if they are always current. */
+  readonly refreshedBy?: "open" | "read";
+  readonly hasHostInodes?: true;
+}
+
+const smb: FileSystem = { refreshedBy: "open", hasHostInodes: true };
+
+/** By the magic number that statfs(2) gives. Lustre, GPFS and Ceph keep their caches coherent. */
+const fileSystems: ReadonlyMap<number, FileSystem> = new Map([
+  [0x6969, { refreshedBy: "open" }], // NFS
+  [0x19830326, { refreshedBy: "open" }], // BeeGFS
+  [0x65735546, { refreshedBy: "read", hasHostInodes: true }], // FUSE
+  [0x01021997, smb], // 9p, as in WSL
+  [0xff534d42, smb],
+  [0xfe534d42, smb],
+]);
+
+const byDevice = new Map<number, FileSystem>();
+
+function fileSystemOf(path: string, device: number): FileSystem {
+  const find = () => fileSystems.get(statfsSync(path).type >>> 0) ?? {};
+  return orElse(() => getOrInsert(byDevice, device, find), {});
+}
+
+/** Whether every host sees the same inode number for this file. @param device - its `dev` on this host */
+export const hasSharedInode = (path: string, device: number): boolean =>
+  fileSystemOf(path, device).hasHostInodes !== true;
+
+/**
+ * The attributes of a file as this host last saw them. Enough for files that are never rewritten.
+ *
+ * @returns undefined if there is no such file
+ */
+export function statCached(path: string): Stats | undefined {
+  try {
+    return statSync(path, { throwIfNoEntry: false });
+  } catch (error) {
+    return systemCodeOf(error) === "ENOTDIR" ? undefined : unlessGone(error);
+  }
+}
+
+/**
+ * The attributes of a file or folder that another host may just have created or changed.
+ *
+ * @returns undefined if there is no such file
+ */
+export function statNow(path: string): Stats | undefined {
+  const cached = statCached(path) ?? (refreshFolderOf(path) ? statCached(path) : undefined);
+  return cached && isCached(path, cached) ? statByOpening(path, cached) : cached;
+}
+
+/** Opening a pipe or a device could block or have effects. */
+const isCached = (path: string, stats: Stats): boolean =>
+  (stats.isFile() || stats.isDirectory()) &&
+  fileSystemOf(path, stats.dev).refreshedBy !== undefined;
+
+/** NFS forgets that a name was missing once it sees that the folder has changed. @returns whether that may help */
+function refreshFolderOf(path: string): boolean {
+  const folder = dirname(path);
+  const found = folder === path ? undefined : statNow(folder);
+  return found !== undefined && isCached(folder, found);
+}
+
+function statByOpening(path: string, cached: Stats): Stats | undefined {
+  let file: number;
+  try {
+    file = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  } catch (error) {
+    // A program may be executable and not readable.
+    return isGone(error) ? undefined : cached;
+  }
+  try {
+    // Only where it is needed: elsewhere it may recall a file from tape.
+    if (cached.isFile() && fileSystemOf(path, cached.dev).refreshedBy === "read") {
+      orElse(() => readSync(file, Buffer.alloc(1)), 0);
+    }
+    return fstatSync(file);
+  } catch (error) {
+    return unlessGone(error);
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** Whether a file exists that another host may just have created or deleted. */
+export const existsNow = (path: string): boolean =>
+  orElse(() => statNow(path), undefined) !== undefined;
+
+/** How often a read is repeated because another host has replaced the file during it. */
+const staleReadsMax = 5;
+
+/**
+ * The text of a small file that another host may just have created, or may replace at any time.
+ *
+ * @returns undefined if there is no such file
+ */
+export function readTextNow(path: string): string | undefined {
+  for (let reads = 1; ; reads++) {
+    try {
+      return readFileSync(path, "utf8");
+    } catch (error) {
+      if (!isGone(error)) throw error;
+      if (!existsNow(path)) return undefined;
+      if (reads === staleReadsMax) return unlessGone(error);
+    }
+  }
+}
+
+/** The attributes of a name itself, even if it is a link. Undefined if it is missing or cannot be reached. */
+export const entryAt = (path: string): Stats | undefined =>
+  orElse(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
+
+/** Whether two paths lead to one file. Lustre's inode numbers are too large to compare as doubles. */
+export function isSameFile(a: string, b: string): boolean {
+  const [first, second] = [a, b].map((path) =>
+    orElse(() => statSync(path, { bigint: true }), undefined),
+  );
+  return first !== undefined && first.ino === second?.ino && first.dev === second.dev;
+}
+
+/** The names in a folder; none if it does not exist. */
+export const namesIn = async (folder: string): Promise<string[]> =>
+  (await readdir(folder).catch(unlessGone)) ?? [];
+
+/** The same as {@link namesIn}, synchronously. */
+export function namesInSync(folder: string): string[] {
+  try {
+    return readdirSync(folder);
+  } catch (error) {
+    return unlessGone(error) ?? [];
+  }
+}
+
+export type FolderEntry = Pick<Dirent, "name" | "isFile" | "isDirectory" | "isSymbolicLink">;
+
+/** The names in a folder with their types; none if it does not exist. Others may delete entries meanwhile. */
+export function entriesIn(folder: string): FolderEntry[] {
+  try {
+    return readdirSync(folder, { withFileTypes: true });
+  } catch (error) {
+    unlessGone(error);
+  }
+  // Either the folder is gone, or only an entry whose type Node had to look up.
+  return namesInSync(folder).flatMap((name) => {
+    const found = entryAt(join(folder, name));
+    return found === undefined ? [] : Object.assign(found, { name });
+  });
+}
+
+/** Deletes a file that would mislead if it stayed. It need not exist. @throws errors of the file system */
+export const removeFile = (path: string): Promise<void> =>
+  rm(path, { force: true }).catch(unlessGone);
+
+/** The same as {@link removeFile}, synchronously. */
+export function removeFileSync(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch (error) {
+    unlessGone(error);
+  }
+}
+
+/**
+ * Deletes as much as possible of a file or folder that is no longer needed. Never throws, because cleaning up
+ * must not fail a run.
+ *
+ * @returns whether nothing is left
+ */
+export async function cleanUp(path: string): Promise<boolean> {
+  try {
+    await rm(path, { recursive: true, force: true });
+    return true;
+  } catch {
+    // `rm` stops at the first entry that it cannot delete.
+    return cleanUpSync(path);
+  }
+}
+
+/** The same as {@link cleanUp}, synchronously. */
+export function cleanUpSync(path: string): boolean {
+  try {
+    if (entryAt(path)?.isDirectory()) {
+      for (const name of namesInSync(path)) cleanUpSync(join(path, name));
+      rmdirSync(path);
+    } else rmSync(path, { force: true });
+    return true;
+  } catch (error) {
+    return isGone(error);
+  }
+}
+
+/** Deletes a folder if it is empty. Never throws. */
+export const cleanUpIfEmpty = (folder: string): Promise<void> => rmdir(folder).catch(() => {});
+
+/** The clock by which a file system dates its files, as measured at one moment. */
+export interface FileClock {
+  /** The `dev` of its files on this host. */
+  readonly device: number;
+  /** The time that a new file got. */
+  readonly fileMs: number;
+  /** This host's time just before and after that file was created. */
+  readonly beforeMs: number;
+  readonly afterMs: number;
+}
+
+/** Reads the clock of a folder's file system by creating a temporary file. @throws errors of the file system */
+export function readFileClock(folder: string): FileClock {
+  // A new name, so that no link is followed.
+  const probe = join(folder, `.probe.${process.pid}.${randomUUID()}.tmp`);
+  const beforeMs = Date.now();
+  try {
+    const file = openSync(probe, "wx");
+    try {
+      const { dev: device, mtimeMs: fileMs } = fstatSync(file);
+      return { device, fileMs, beforeMs, afterMs: Date.now() };
+    } finally {
+      closeSync(file);
+    }
+  } finally {
+    cleanUpSync(probe);
+  }
+}
