@@ -1,9 +1,10 @@
 // The jobs of this user's clusters in the queue, and whether somebody is still there to whom they
 // belong. Changes nothing.
 
+import { dirname, resolve } from "node:path";
 import { type LiveRun, liveRuns, type UnendedRun, unendedRuns } from "@acme/client";
-import { type Contact, listClusters } from "@acme/credentials";
-import { type QueuedJobs, queuedJobs } from "@acme/jobqueue";
+import { type Contact, clustersFolder, listClusters } from "@acme/credentials";
+import { homeOfJobs, type QueuedJobs, queuedJobs } from "@acme/jobqueue";
 import { isAcmeError } from "@acme/protocol";
 import { type ListedCluster, lookAtCluster } from "./cluster-list.js";
 import { NoQueueError } from "./errors.js";
@@ -14,7 +15,7 @@ import { linesText } from "./terminal-text.js";
 export interface ListedJobs extends QueuedJobs {
   /**
    * `gone`: its directory is not there, or nobody answers at its address. `unknown`: its scheduler
-   * listens where this machine cannot look.
+   * listens where this machine cannot look, or it was started with another `ACME_HOME`.
    */
   readonly owner: "alive" | "gone" | "unknown";
   /** Where the owner is, or what is wrong. */
@@ -28,12 +29,36 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   const jobs = await queuedJobs();
   if (jobs === null) throw new NoQueueError();
   const known = new Set(listClusters());
-  const names = [...new Set(jobs.map(({ cluster }) => cluster))].filter((name) => known.has(name));
+  const names = [...new Set(jobs.map(directoryOf))].filter((name) => known.has(name));
   const clusters = await Promise.all(
     names.map(async (name) => ({ ...(await lookAtCluster(name)), ...processOf(name) })),
   );
   const attached = clusters.length === 0 ? [] : await liveRuns();
-  return withOwners(jobs, { clusters, attached, detached: unendedRuns() });
+  const listed: ListedJobs[] = [];
+  for (const job of withOwners(jobs, { clusters, attached, detached: unendedRuns() })) {
+    listed.push(job.owner === "gone" ? { ...job, ...(await doubtAbout(job)) } : job);
+  }
+  return listed;
+}
+
+/** Jobs that join a scheduler which somebody else has started have a suffix after its cluster's name. */
+const directoryOf = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
+
+/** This `ACME_HOME` knows only its own clusters, so it cannot tell that one of another is gone. */
+async function doubtAbout(job: QueuedJobs): Promise<Partial<ListedJobs>> {
+  const unknown = (note: string) => ({ owner: "unknown", note }) as const;
+  let home: string | null;
+  try {
+    home = await homeOfJobs(job);
+  } catch (error) {
+    if (!isAcmeError(error, "BATCH_COMMAND")) throw error;
+    return unknown("its job script cannot be read");
+  }
+  if (home === null) {
+    return directoryOf(job) === job.cluster ? {} : unknown("only its scheduler's address is known");
+  }
+  const isOwn = resolve(home) === dirname(resolve(clustersFolder()));
+  return isOwn ? {} : unknown(`started with ACME_HOME=${home}`);
 }
 
 /** A cluster, and the process that has its scheduler. */
@@ -70,7 +95,7 @@ export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJ
       const role = job.isCoordinator ? "coordinator" : "workers";
       return { ...job, owner: "alive", note: `${role} of a detached run`, folder: run.folder };
     }
-    const cluster = owners.clusters.find(({ name }) => name === job.cluster);
+    const cluster = owners.clusters.find(({ name }) => name === directoryOf(job));
     const folder = cluster ? folderOf(cluster, owners) : null;
     return { ...job, ...ownerOf(cluster), folder };
   });

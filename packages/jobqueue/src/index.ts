@@ -47,7 +47,7 @@ export {
   type WaitForWorkersOptions,
 } from "./job-queue-cluster.js";
 export type { JobOptions } from "./options/job-options.js";
-export { cancelJobs, type QueuedJobs, queuedJobs } from "./queued-jobs.js";
+export { cancelJobs, homeOfJobs, type QueuedJobs, queuedJobs } from "./queued-jobs.js";
 export { type RunnerMain, SLURMRunner } from "./runner/slurm-runner.js";
 export type { RunnerOptions, RunnerWorld } from "./runner/world.js";
 export type { ClusterContact } from "./scheduler/detached-file.js";

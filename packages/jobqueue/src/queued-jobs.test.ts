@@ -1,7 +1,7 @@
 // What a queue holds of ours, and how many lines that takes.
 import { expect, it } from "vitest";
 import { parseSqueueText } from "./drivers/squeue.js";
-import { groupJobs } from "./queued-jobs.js";
+import { groupJobs, homeInScript } from "./queued-jobs.js";
 
 const queue = [
   "7_0|RUNNING|1700000000|N/A|node1|acme:one|None",
@@ -35,4 +35,13 @@ it("puts in one line what is alike, and leaves out what is over or not ours", ()
   ]);
   expect(jobs.filter((job) => job.isCoordinator).map((job) => job.name)).toEqual(["12"]);
   expect(jobs[2]?.refs.map(({ index }) => index)).toEqual([3, 4, 5, 9]);
+});
+
+it.each([
+  ["exec node cli.js --cluster /scratch/ada/.acme/clusters/run-1 --name x", "/scratch/ada/.acme"],
+  ["exec node cli.js --cluster '/my clusters/a/clusters/run-1' --name x", "/my clusters/a"],
+  ["command = exec bash -c 'node cli.js --cluster '\\''/a b/clusters/run-1'\\'' --name x'", "/a b"],
+  ["exec node cli.js tls://10.0.0.1:8786 --name x", null],
+])("finds the ACME_HOME of the job script %s", (script, home) => {
+  expect(homeInScript(script)).toBe(home);
 });

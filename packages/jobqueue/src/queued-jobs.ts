@@ -67,6 +67,28 @@ export async function cancelJobs(jobs: readonly QueuedJobs[]): Promise<void> {
   }
 }
 
+/** Commands that print what a queued job will run. */
+const scriptQueries: Readonly<Partial<Record<BatchSystem, (ref: JobRef) => string[]>>> = {
+  slurm: ({ jobId }) => ["scontrol", "write", "batch_script", jobId, "-"],
+  htcondor: ({ jobId }) => ["condor_q", jobId, "-limit", "1", "-autoformat", "Arguments"],
+  oar: ({ jobId }) => ["oarstat", "-f", "-j", jobId],
+};
+
+/**
+ * @internal Asks the batch system for the script of these jobs, and finds the `ACME_HOME` that it names.
+ *
+ * @returns null if it names none
+ * @throws CommandError
+ */
+export async function homeOfJobs({ system, refs }: QueuedJobs): Promise<string | null> {
+  const argv = scriptQueries[system]?.(refs[0] as JobRef);
+  return argv === undefined ? null : homeInScript(await new Commands().run({ argv }));
+}
+
+/** The path may be quoted more than once, by us and by the batch system. */
+export const homeInScript = (script: string): string | null =>
+  /--cluster [\\'"]*(\/.*?)\/clusters\/[\w.-]+[\\'"\s]/.exec(script)?.[1] ?? null;
+
 async function askSystem(system: BatchSystem, commands: Commands): Promise<QueuedJobs[] | null> {
   const driver = drivers[system];
   // SLURM would name the jobs of all users as JSON.
