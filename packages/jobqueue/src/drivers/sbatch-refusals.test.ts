@@ -66,7 +66,25 @@ it("submits plain jobs, one at a time, where not even an array of one is taken",
 it("names the settings for a refusal that it does not understand, and follows them", () => {
   const adviceOn = (complaint: string) => site().submit().onRefusal?.(complaint).advice;
   expect(adviceOn("Unspecified error")).toMatch(/--mem-per-cpu.*job-directives-skip.*--array/);
-  expect(adviceOn("Invalid account or account/partition combination")).toBeUndefined();
+  expect(adviceOn("Invalid partition name specified")).toBeUndefined();
   const command = site({ jobDirectivesSkip: ["--mem", "--array"] }).submit();
   expect([command.argv, memoryOf(command)]).toEqual([["sbatch", "--parsable"], []]);
+});
+
+it.each([
+  "AssocMaxSubmitJobLimit\nJob violates accounting/QOS policy (job submit limit, user's size and/or time limits)",
+  "Invalid account or account/partition combination specified",
+  "You must specify a project for this job",
+])("names --account after %j, unless an account was given", (complaint) => {
+  const adviceWith = (options: JobOptions) =>
+    site(options).submit().onRefusal?.(complaint).advice ?? "";
+  expect(adviceWith({})).toContain("--account");
+  expect(adviceWith({ account: "lab" })).not.toContain("--account");
+  expect(adviceWith({ jobExtraDirectives: ["-A lab"] })).not.toContain("--account");
+});
+
+it("names no account for a limit of the quality of service", () => {
+  const complaint =
+    "QOSMaxSubmitJobPerUserLimit\nJob violates accounting/QOS policy (job submit limit)";
+  expect(site().submit().onRefusal?.(complaint).advice).toBeUndefined();
 });

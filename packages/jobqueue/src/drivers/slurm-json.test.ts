@@ -117,7 +117,7 @@ it("says what to change when a node could not open the output of a job", () => {
   const job = { job_id: 44, job_state: "FAILED", state_reason: "JobLaunchFailure" };
   const reasonAfter = (exit_code: number) =>
     parseSqueueJson(JSON.stringify({ jobs: [{ ...job, exit_code }] }))[0]?.reason;
-  expect(reasonAfter(53)).toContain("set logDirectory");
+  expect(reasonAfter(53)).toContain("export ACME_HOME=$SCRATCH/.acme");
   expect(reasonAfter(9)).toBe("JobLaunchFailure");
 });
 

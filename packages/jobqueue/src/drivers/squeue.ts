@@ -185,8 +185,9 @@ const noOutputSignal = 53;
 /** Jobs that end so have not begun, and leave no output that could say why. */
 const launchAdvice = (reason: string, signal: number | null): string =>
   signal === noOutputSignal
-    ? `${reason}: the node cannot write to the folder of the job's output; set logDirectory to one ` +
-      "that all nodes see"
+    ? `${reason}: the node cannot write to the folder of the job's output, which is below ACME_HOME ` +
+      "(default: ~/.acme) unless logDirectory is set; choose one that all nodes can write, as with " +
+      "export ACME_HOME=$SCRATCH/.acme"
     : reason;
 
 /** Several words at once are a base state with flags; the flag that keeps a job alive wins. */

@@ -1,5 +1,6 @@
 // Which of several systems with the same commands this machine has, and what its site adds to them.
 // Must not know what tells them apart.
+import { withAccountAdvice } from "../drivers/account-advice.js";
 import type { BatchDriver, SiteArguments } from "../drivers/driver.js";
 import { withOwnLogs } from "../drivers/own-logs.js";
 import { CommandError } from "../errors.js";
@@ -18,4 +19,4 @@ export async function localDriver(driver: BatchDriver, commands: Commands): Prom
 }
 
 export const siteDriver = (driver: BatchDriver, site: SiteArguments): BatchDriver =>
-  withOwnLogs(driver.forSite?.(site) ?? driver, site.logDirectory ?? null);
+  withAccountAdvice(withOwnLogs(driver.forSite?.(site) ?? driver, site.logDirectory ?? null));

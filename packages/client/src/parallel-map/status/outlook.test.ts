@@ -31,6 +31,14 @@ const waitFor = (facts: Partial<RunFacts>) =>
 it.each([
   ["PENDING (Priority)", /shorter --walltime/],
   ["PENDING (QOSMaxJobsPerUserLimit)", /your other jobs/],
+  ["PENDING (AssocGrpJobsLimit)", /your other jobs/],
+  ["PENDING (AssocGrpCPUMinutesLimit)", /budget .* is spent/],
+  ["PENDING (QOSGrpBillingMinutes)", /budget .* is spent/],
+  ["PENDING (AssocGrpWallLimit)", /budget .* is spent/],
+  ["PENDING (AssocGrpCPURunMinutesLimit)", /when other jobs leave room/],
+  ["PENDING (QOSMaxCpuPerUserLimit)", /by itself exceeds this limit never starts/],
+  ["PENDING (MaxGRESPerAccount)", /by itself exceeds this limit never starts/],
+  ["PENDING (MaxJobsPerAccount)", /your other jobs/],
   ["PENDING (JobHeldUser)", /release/],
   ["PENDING (ReqNodeNotAvail, Reserved for maintenance)", /down or reserved/],
 ])("says what helps a job that is %s", (text, advice) => {
@@ -40,6 +48,14 @@ it.each([
     since: "1970-01-01T00:00:01.000Z",
     advice: expect.stringMatching(advice),
   });
+});
+
+it("does not advise to wait for other jobs where the request itself is above a limit", () => {
+  const text =
+    "PENDING (QOSMaxWallDurationPerJobLimit: the quality of service does not allow jobs this long)";
+  expect(waitFor({ jobs: [job({ text, isHopeless: true })] })?.advice).toMatch(
+    /lowered only for a while/,
+  );
 });
 
 it("counts a wait from the end of the last worker, not from the submission of the standby", () => {

@@ -2,7 +2,6 @@
 // Pure: reads no file and asks no batch system.
 import { counted, formatClock } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
-import { isAlive } from "../core/run-jobs.js";
 
 /** What a detached run is waiting for while none of its calls can run. */
 export interface RunWait {
@@ -35,7 +34,7 @@ export interface RunFacts {
 /** @returns undefined while calls can run */
 export function waitOf(facts: RunFacts): RunWait | undefined {
   const { jobs, hasCoordinator, obstacle, workedMs } = facts;
-  const workers = jobs.filter((job) => isAlive(job) && job.cluster !== undefined);
+  const workers = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
   if (workers.some(({ state }) => state === "running")) {
     if (hasCoordinator)
       return facts.isIdle && obstacle ? obstacleWait(obstacle, facts.nowMs) : undefined;
@@ -67,12 +66,30 @@ const busyAdvice =
   `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory, ` +
   "fewer CPUs or GPUs, or another --partition";
 
+const impossibleAdvice =
+  "the jobs cannot start under the present limits: wait if these were lowered only for a while, as " +
+  `before a maintenance, or else ${otherRequest} a request that fits`;
+
 /** By the reasons that batch systems give; the first that matches counts. */
 const queueAdvice: readonly (readonly [RegExp, string])[] = [
   [/held|hold/i, "release the jobs, as with scontrol release"],
   [/suspend/i, "nothing: the calls go on when the batch system resumes the jobs"],
   [
-    /limit|QOS|Assoc/,
+    // These also count jobs that have ended. Limits with `Run` in their name count only those that run.
+    /\b(?:Assoc|QOS)Grp(?:(?!\w*Run)\w*Minutes|Wall)|QOSUsageThreshold/,
+    "the budget of your account or quality of service is spent, or too small for the time that a job " +
+      `asks for: ask your administrators for more, or ${otherRequest} another --account or a shorter ` +
+      "--walltime, which may still fit",
+  ],
+  [
+    // SLURM gives the same reason whether other jobs fill such a limit or one job alone exceeds it.
+    /Max(?!Job|Submit)\w+Per(?:Account|User)|(?:Assoc|QOS)Grp(?!Job|Submit)/,
+    "a job that by itself exceeds this limit never starts (see sacctmgr show qos, or show assoc): " +
+      `${otherRequest} fewer CPUs or GPUs, less memory or a shorter --walltime; a job within the limit ` +
+      "starts when other jobs leave room",
+  ],
+  [
+    /limit|QOS|Assoc|PerAccount/,
     "your other jobs or your group's fill a limit: wait for them to end, or cancel some",
   ],
   [
@@ -88,7 +105,8 @@ const queueAdvice: readonly (readonly [RegExp, string])[] = [
 function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWait {
   const states = [...new Set(jobs.map(({ text }) => text))].join(", ");
   const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
-  const [, advice = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
+  const [, known = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
+  const advice = jobs.every(({ isHopeless }) => isHopeless) ? impossibleAdvice : known;
   const text = `${counted(jobs.length, "job")} to start: ${states}`;
   return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
 }
