@@ -105,8 +105,47 @@ export function resumedOptions(
   const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, place);
   const options = override(base, given);
   const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
+  const texts = optionTexts(options, names, given);
+  return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
+}
+
+/** The options of one start of a run, and the values that it had for each call. */
+interface Start {
+  readonly options: ComputeMapOptions;
+  readonly requests: CallRequests | undefined;
+}
+
+/** The options that decide whether a call fits its job. */
+const ofSize = [
+  ...["memPerCall", "memPerWorker", "walltime", "maxMem", "maxWalltime"],
+  ...["cpusPerCall", "gpusPerCall", "partition"],
+] as const;
+
+/**
+ * A map that is started again has only the options that it is given, unlike one that is resumed.
+ *
+ * @returns a sentence that names the earlier sizes that it lacks; undefined if there are none
+ */
+export function defaultSizesNote(earlier: Start, now: Start): string | undefined {
+  const given = { ...now.options, ...now.requests } as unknown as Given;
+  const { options } = resumedOptions(earlier.options, given, undefined, earlier.requests);
+  const lacking = ofSize.filter((name) => given[name] === undefined && options[name] !== undefined);
+  if (lacking.length === 0) return undefined;
+  const texts = lacking.flatMap((name) =>
+    isCallValues(options[name])
+      ? `${spellingFor(given.advice)(name)} of each call`
+      : optionTexts(options, [name], given),
+  );
+  const which = lacking.length === 1 ? "it" : "them";
+  return (
+    `this run was started earlier with ${texts.join(", ")}; without ${which}, the calls that are left ` +
+    `fall back to the defaults: give ${which} again if the calls need ${which}`
+  );
+}
+
+function optionTexts(options: Given, names: readonly (keyof Given)[], given: Given): string[] {
   const spell = spellingFor(given.advice);
-  const texts = names.map((name) => {
+  return names.map((name) => {
     const value = options[name];
     if (isCallValues(value)) {
       if (value.column === undefined) return `${spell(name)} of each call`;
@@ -121,5 +160,4 @@ export function resumedOptions(
       /^(?:timeLimit|gracePeriod)Ms$/.test(name);
     return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
   });
-  return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
 }

@@ -28,6 +28,7 @@ import {
 } from "@acme/runs";
 import { cleanUp, cleanUpIfEmpty, entriesIn, existsNow } from "@acme/runtime/files";
 import { takeOverDetached } from "../status/take-over.js";
+import { defaultSizeNotes } from "./default-sizes.js";
 import {
   allCalls,
   type MapOnDisk,
@@ -55,6 +56,8 @@ export interface OpenRun {
   readonly kept: ReadonlyMap<number, StoredResult>;
   /** Nothing of the run was there before. */
   readonly isNew: boolean;
+  /** Warnings about the resources of an earlier start that this one lacks. */
+  readonly sizeNotes: readonly string[];
   /** The container has all results and stays as it is, and the files of the calls may be gone. */
   readonly isInside: boolean;
   /** The container has all results and says all that it would say if it were written again. */
@@ -80,7 +83,8 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
     if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
     const known = await knownRun(run, map.folder, isGuest);
     const opened = packed ? await withPlan(map, packed, known) : await withAcceptedPlan(map, known);
-    return { ...opened, owner, isNew: before === undefined };
+    const sizeNotes = await defaultSizeNotes(map, opened.state, opened.planned);
+    return { ...opened, owner, isNew: before === undefined, sizeNotes };
   } catch (error) {
     if (existsNow(paths.run)) await owner.release();
     else await removeRecords(owner, paths);
@@ -88,7 +92,7 @@ export async function openRun(map: MapOnDisk): Promise<OpenRun> {
   }
 }
 
-type Opened = Omit<OpenRun, "owner" | "isNew">;
+type Opened = Omit<OpenRun, "owner" | "isNew" | "sizeNotes">;
 
 async function withPlan(map: MapOnDisk, packed: PackedMap, known: KnownRun): Promise<Opened> {
   let planned = await planRun(map, packed, known);
