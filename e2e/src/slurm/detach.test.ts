@@ -163,11 +163,9 @@ it("holds no job only to coordinate, and so no GPU", async (test) => {
     "cat > script.$$; grep -q gres=gpu script.$$ || exit 1; exec < script.$$",
   );
   for (const call of [0, 1]) put(`holds.${call}`);
-  put(
-    "call.sh",
-    `echo $1 > "in.\${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID"; ${acme.lines("call.sh").join("\n")}`,
-  );
-  await submitAndLogOut(...map(2, 0), "-p", "site", "--gpus-per-call", "1");
+  put("call.sh", `echo $1 > "in.$WORKER_JOB"; ${acme.lines("call.sh").join("\n")}`);
+  const namesJob = `export WORKER_JOB=\${SLURM_ARRAY_JOB_ID}_$SLURM_ARRAY_TASK_ID`;
+  await submitAndLogOut(...map(2, 0), "-p", "site", "--gpus-per-call", "1", "--prologue", namesJob);
   await expect.poll(() => acme.lines("began"), long).toHaveLength(2);
   const { job } = coordinator();
   const [own] = acme.lines(`in.${job}`);

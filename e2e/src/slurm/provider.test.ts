@@ -12,7 +12,7 @@ beforeEach(async (context) => {
 });
 
 const map = (options: string) => `
-  const where = () => process.env.SLURM_ARRAY_JOB_ID ?? "here";
+  const where = () => process.env.SLURM_ARRAY_TASK_ID ?? (process.env.SLURM_JOB_ID ? "job" : "here");
   const places = await ParallelMap.times(6, where).compute({ output: "memory", ${options} });
   console.log(JSON.stringify([...new Set(places)]));
 `;
@@ -20,7 +20,7 @@ const map = (options: string) => `
 it("runs on jobs of SLURM where it is, and leaves none", async () => {
   const options = 'nWorkers: 2, partition: "16GBS", memPerWorker: "500 MB"';
   const { stdout, stderr, exitCode } = await runUserProgram(farm, "ParallelMap", map(options));
-  expect([exitCode, stdout]).toEqual([0, expect.stringMatching(/^\["\d+"\]$/)]);
+  expect([exitCode, stdout]).toEqual([0, '["job"]']);
   expect(stderr).toContain("<acme> asking for 2 workers in 16GBS: 1 core, 477 MiB each");
   expect(stderr).toContain("calls of where on SLURM jobs (tls://");
   expect(await queued(farm)).toEqual([]);
@@ -31,7 +31,7 @@ it("runs on jobs of SLURM where it is, and leaves none", async () => {
 it("asks for a worker per call if nobody says how many, and prints nothing if told so", async () => {
   const body = map("progress: false");
   const { stdout, stderr } = await runUserProgram(farm, "ParallelMap", body);
-  expect([stdout, stderr]).toEqual([expect.stringMatching(/^\["\d+"\]$/), ""]);
+  expect([stdout, stderr]).toEqual(['["job"]', ""]);
   const told = await runUserProgram(farm, "ParallelMap", map(""));
   expect(told.stderr).toContain("asking for 6 workers in 8GBXS");
 });

@@ -67,7 +67,7 @@ it("tells everybody who waits why no job will ever run", async () => {
 it("has a map wait for a controller that takes its time", { timeout: 120_000 }, async () => {
   await farm.freezeController();
   const body = `
-    const where = () => process.env.SLURM_ARRAY_JOB_ID ?? "here";
+    const where = () => process.env.SLURM_JOB_ID ?? "here";
     console.log((await ParallelMap.times(1, where).compute({ output: "memory" }))[0]);
   `;
   const running = runUserProgram(farm, "ParallelMap", body);

@@ -1,5 +1,6 @@
 // What is asked of a cluster that is started for somebody who names none.
 // Must not know which providers there are.
+import type { Reader } from "@acme/runtime/text";
 import type { KeptCluster } from "./kept-cluster.js";
 import type { All } from "./known-options.js";
 
@@ -68,12 +69,16 @@ export interface ProvideOptions extends JobWish {
   readonly isTrial?: boolean | undefined;
   /** @internal The map has other clusters too: no worker is waited for, and with `workers: 0` none is asked for. */
   readonly isOneOfSeveral?: boolean | undefined;
+  /** @internal Shared by the clusters of a map, which note when the time or the dependency of its jobs has come. */
+  readonly delayedStart?: { hasCome: boolean } | undefined;
   /** @internal `needs` are those of the largest call, and several smaller ones may run in its place. */
   readonly callsDiffer?: boolean | undefined;
   /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
   readonly neededBy?: string | undefined;
   /** @internal The request for a provider without batch jobs, whose one cluster has to run calls of all sizes. */
   readonly withoutJobs?: ProvideOptions | undefined;
+  /** @internal How messages spell the options that they name. */
+  readonly advice?: Reader;
   /** Whether to suppress startup messages. */
   readonly isQuiet?: boolean | undefined;
   /** Aborts the start of the cluster. */
@@ -104,9 +109,11 @@ export const provideNames = Object.keys({
   interactive: true,
   estimateMemory: true,
   isOneOfSeveral: true,
+  delayedStart: true,
   callsDiffer: true,
   neededBy: true,
   withoutJobs: true,
+  advice: true,
   isQuiet: true,
   signal: true,
 } satisfies All<ProvideOptions>);

@@ -23,6 +23,7 @@ export const clusterOnly = {
   startTimeoutMs: true,
   drainTimeoutMs: true,
   sharesQuota: true,
+  delayedStart: true,
   logLevel: true,
 } as const satisfies Record<ClusterOnly, true>;
 
@@ -49,6 +50,8 @@ export interface JobQueueOptions extends JobOptions {
   drainTimeoutMs?: number | undefined;
   /** @internal Other clusters of the same map may fill the user's quota of jobs, so a full one is waited out. */
   sharesQuota?: boolean | undefined;
+  /** @internal Shared by the clusters of a map: whether the time or the dependency of its first jobs has come. */
+  delayedStart?: { hasCome: boolean } | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }

@@ -10,6 +10,7 @@ import type { ResolvedJob } from "./options/job-options.js";
 import type { HeldScheduler } from "./scheduler/scheduler-option.js";
 import type { CommandRunner } from "./shell/commands.js";
 import type { JobWatch } from "./shell/watchdog.js";
+import type { StartGate } from "./start-gate.js";
 
 export interface ClusterPlace {
   readonly name: string;
@@ -39,6 +40,8 @@ export interface ClusterParts {
   readonly driver: BatchDriver;
   readonly job: ResolvedJob;
   readonly script: string;
+  /** Undefined unless the script has a begin time or a dependency. */
+  readonly startGate?: StartGate | undefined;
   /** Marks its jobs. */
   readonly tag: string;
   readonly commands: CommandRunner;

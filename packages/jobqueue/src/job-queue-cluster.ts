@@ -92,7 +92,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   protected constructor(parts: ClusterParts) {
     super();
     this.#parts = parts;
-    const { driver, job, script, commands, scheduler, options } = parts;
+    const { driver, job, commands, scheduler, options } = parts;
     this.#feed = new WorkerFeed(() => scheduler.address, parts.security);
     this.#watchdog = parts.watchdog;
     this.batchJobs = new JobsOfMap(this, parts);
@@ -100,7 +100,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     this.#reconciler = new Reconciler({
       driver,
       job,
-      script,
+      script: () => this.jobScript(),
       name: parts.directory.name,
       tag: parts.tag,
       others: scheduler.ref === null ? [] : [slotName(scheduler.ref)],
@@ -116,6 +116,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
         ...(driver.pollMs && pollsEach(driver.pollMs)),
       },
       onChanged: (job) => {
+        parts.startGate?.observe(job);
         this.emit("job", job);
         this.#tell({ type: "job", job, atMs: Date.now() });
         if (job.phase === "up") void this.#tellFailedPrologue();
@@ -188,7 +189,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Returns the job script exactly as it is submitted. */
   jobScript(): string {
-    return this.#parts.script;
+    const { startGate, script } = this.#parts;
+    return startGate?.isOpen ? startGate.laterScript : script;
   }
 
   /**
@@ -315,7 +317,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     this.#reconciler.stop();
     const { state } = this.#reconciler;
     const jobs = { wantedJobs: state.wantedJobs, refs: view.refs(state) };
-    const marker = leaveCluster(savedFrom(this.#parts, contact, jobs));
+    const parts = { ...this.#parts, script: this.jobScript() };
+    const marker = leaveCluster(savedFrom(parts, contact, jobs));
     const { scheduler } = this.#parts;
     this.#watchdog.detach({ marker, directory: contact.folder, scheduler: scheduler.ref });
     await Promise.all([this.#feed.close(), scheduler.release()]);

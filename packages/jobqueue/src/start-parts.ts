@@ -2,11 +2,13 @@
 // scheduler that nodes can reach, the script. Submits no workers.
 import { createRequire } from "node:module";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { JobKeeper } from "@acme/client";
 import { homeFolder, loadConfig } from "@acme/config";
 import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
 import { standardError } from "@acme/runtime";
+import { withoutArrayVariables } from "./array-variables.js";
 import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import { workersTag } from "./detached/found-jobs.js";
@@ -19,6 +21,7 @@ import {
 } from "./detached/kept-parts.js";
 import type { BatchDriver, BatchSystem } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
+import { withoutStartConditions } from "./drivers/start-conditions.js";
 import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import { resolveJob } from "./options/resolve-job.js";
 import { withSchedulerSettings } from "./options/scheduler-settings.js";
@@ -46,6 +49,7 @@ import { shellLimits } from "./shell/limits.js";
 import { localDriver, siteDriver } from "./shell/local-driver.js";
 import { QueuePoll } from "./shell/queue-poll.js";
 import { type JobWatch, Watchdog } from "./shell/watchdog.js";
+import { StartGate } from "./start-gate.js";
 import { pythonCommand, workerCommand } from "./worker-command.js";
 
 const require = createRequire(import.meta.url);
@@ -76,20 +80,15 @@ export async function startParts(
     watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
     const where = { tag, ...directory, address: null, launcher: keeper?.launcher };
-    const scriptWith = (more: readonly string[]) =>
-      scriptOf(
-        driver,
-        { ...(run ? keptJob(job) : job), directives: [...job.directives, ...more] },
-        where,
-      );
     // Some options make no sense to a system alone: that shows before there is a scheduler.
-    const script = scriptWith([]);
+    const { scriptWith, ...scripts } = scriptsOf(driver, run ? keptJob(job) : job, where, options);
     const poll = new QueuePoll(driver, commands);
-    const kept = run && keeper && (await keptParts(run, keeper, { driver, poll, job }, scriptWith));
+    const queue = { driver, poll, job, startGate: scripts.startGate };
+    const kept = run && keeper && (await keptParts(run, keeper, queue, scriptWith));
     const scheduler = await (place.in === "job"
       ? inJob(system, making, place)
       : inProcess(making, keeper));
-    return { ...making, job, ownLogs, scheduler, script, adopted: null, kept };
+    return { ...making, ...scripts, job, ownLogs, scheduler, adopted: null, kept };
   } catch (error) {
     // What was submitted so far is cancelled.
     watchdog?.takeOver();
@@ -141,10 +140,11 @@ async function partsElsewhere(
   try {
     const { job, ownLogs } = jobOf(system, options, directory.name);
     const driver = siteDriver(found, job);
-    const script = scriptOf(driver, job, { tag, ...directory, address: scheduler.address });
+    const where = { tag, ...directory, address: scheduler.address };
+    const { script, startGate } = scriptsOf(driver, job, where, options);
     const watchdog = new Watchdog({ system, tag, folder: null, job });
     const { security } = access;
-    const rest = { watchdog, options, job, ownLogs, scheduler, script, adopted: null };
+    const rest = { watchdog, options, job, ownLogs, scheduler, script, startGate, adopted: null };
     return { driver, commands, directory, security, tag, ...rest };
   } catch (error) {
     await scheduler.release();
@@ -162,16 +162,36 @@ interface ScriptPlace {
   readonly launcher?: readonly string[] | undefined;
 }
 
+/** The script of the first jobs, and that of later ones if the user has delayed the start. */
+function scriptsOf(
+  driver: BatchDriver,
+  job: ResolvedJob,
+  where: ScriptPlace,
+  options: JobQueueOptions,
+) {
+  const scriptFor = (directives: readonly string[]) =>
+    scriptOf(driver, { ...job, directives }, where);
+  const later = withoutStartConditions(driver.system, job.directives);
+  const isDelayed = !isDeepStrictEqual(later, job.directives);
+  const startGate = isDelayed ? new StartGate(options, scriptFor(later)) : undefined;
+  const scriptWith = (more: readonly string[]) =>
+    scriptFor([...(startGate?.isOpen ? later : job.directives), ...more]);
+  return { script: scriptFor(job.directives), startGate, scriptWith };
+}
+
 function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
   const { name, tag, folder, address, launcher } = where;
-  const { slotExpression } = driver;
+  const { slotExpression, system } = driver;
   const entry = require.resolve("@acme/worker/cli");
   const place = { entry, clusterFolder: folder, address, slotExpression };
-  const python = pythonCommand(job, place);
+  const python = pythonCommand(job, { ...place, system });
   const prologue = watchedPrologue(job.prologue, prologueNotes(name));
   if (python !== undefined) prologue.push(python);
-  const before = launcher === undefined ? "" : `${launcherCommand(launcher, job, driver)} `;
-  const command = before + workerCommand(job, place);
+  const command = [
+    ...withoutArrayVariables(system, job, job.nodePath),
+    ...(launcher === undefined ? [] : [launcherCommand(launcher, job, driver)]),
+    workerCommand(job, place),
+  ].join(" ");
   return driver.script({ ...job, prologue }, { tag, workerCommand: command });
 }
 

@@ -105,7 +105,12 @@ describe("the worker's command", () => {
 });
 
 describe("the command of Python workers", () => {
-  const place = { clusterFolder: "/home/ada/my c", address: null, slotExpression: "$SLOT" };
+  const place = {
+    clusterFolder: "/home/ada/my c",
+    address: null,
+    slotExpression: "$SLOT",
+    system: "slurm",
+  } as const;
   const config = loadConfig({ env: {}, homeDir: "/nowhere" });
   const paths = { nodePath: "/opt/node", logDirectory: "logs", homeDir: "/home/ada" };
   const context = { system: "slurm", config, ...paths } as const;
@@ -117,7 +122,7 @@ describe("the command of Python workers", () => {
     onTestFinished(() => rmSync(clusterFolder, { recursive: true }));
     const executable = join(clusterFolder, "python");
     const printsAndFails = `#!/bin/sh
-      printf '%s\\n' "$DASK_DISTRIBUTED__COMM__TLS__WORKER__KEY" "$@"; touch ran; exit 1`;
+      printf '%s\\n' "$DASK_DISTRIBUTED__COMM__TLS__WORKER__KEY$SLURM_ARRAY_TASK_ID" "$@"; touch ran; exit 1`;
     writeFileSync(executable, printsAndFails, { mode: 0o755 });
     const job = jobOf({
       python: { workers: 2, executable },
@@ -130,7 +135,7 @@ describe("the command of Python workers", () => {
       serve first
       ${pythonCommand(job, { ...place, clusterFolder })}
       ran; serve second; ran; sleep 1.5`;
-    const env = { PATH: process.env.PATH, SLOT: "7_1" };
+    const env = { PATH: process.env.PATH, SLOT: "7_1", SLURM_ARRAY_TASK_ID: "1" };
     const printed = execFileSync("sh", ["-c", script], {
       cwd: clusterFolder,
       env,

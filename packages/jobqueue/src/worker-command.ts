@@ -4,6 +4,8 @@ import { join } from "node:path";
 import { daskEnvironment, pythonFolderEnvironment } from "@acme/credentials";
 import { pythonWorkerPrefix } from "@acme/protocol";
 import { shellQuote } from "@acme/runtime/text";
+import { withoutArrayVariables } from "./array-variables.js";
+import type { BatchSystem } from "./drivers/driver.js";
 import { quoteOpen } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
@@ -58,7 +60,9 @@ function commonFlags(job: ResolvedJob): string[] {
 /** Undefined if the job has none. */
 export function pythonCommand(
   job: ResolvedJob,
-  place: Pick<WorkerPlace, "clusterFolder" | "address" | "slotExpression">,
+  place: Pick<WorkerPlace, "clusterFolder" | "address" | "slotExpression"> & {
+    readonly system: BatchSystem;
+  },
 ): string | undefined {
   const { python } = job;
   if (python === null) return undefined;
@@ -74,6 +78,7 @@ export function pythonCommand(
     // A job runs in the folder from which it was submitted.
     ...Object.entries(pythonFolderEnvironment()).map(([name, value]) => `${name}=${value}`),
     ...Array.from(variables, ([name, value]) => `${name}=${shellQuote(value)}`),
+    ...withoutArrayVariables(place.system, job, python.executable),
     ...[shellQuote(python.executable), "-m distributed.cli.dask_worker", scheduler],
     ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
     // It serves metrics without its dashboard too, to everybody who reaches it.

@@ -11,7 +11,7 @@ SETUP = "client = slurm_cluster_setup('8GBXS', n_workers=1, mem_per_worker='500M
 JOB = """
 def job(x):
     time.sleep(0.3)
-    return "{SLURM_ARRAY_JOB_ID}_{SLURM_ARRAY_TASK_ID}".format_map(os.environ)
+    return "{SLURM_JOB_ID}_0".format_map(os.environ)
 """
 GREEDY = """
 def greedy(mb):

@@ -413,6 +413,8 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       inputs,
       cwd: this.#earlier?.cwd,
       note: resumed?.note,
+      delayedStart: { hasCome: false },
+      keepsJobOptions: resumed !== undefined && given.jobOptions === undefined,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => {
         estimate ??= estimateMap({ ...this.#tried(data.python), inputs }, {});

@@ -61,6 +61,19 @@ export function takeoverOf(
   };
 }
 
+/** Whether a job of this cluster runs or has run. A cancelled one may never have left the queue. */
+export function hasAnyStarted(
+  cluster: string,
+  records: readonly RecordedJob[],
+  statuses: readonly JobStatus[],
+): boolean {
+  const ours = records.filter(({ tag }) => tag === workersTag(cluster));
+  const names = new Set(ours.map(({ ref }) => slotName(ref)));
+  const hasRun = ({ state, outcome }: JobStatus) =>
+    state === "running" || (outcome !== null && outcome !== "cancelled");
+  return statuses.some((status) => names.has(slotName(status.ref)) && hasRun(status));
+}
+
 function lastEndOf(ours: ReadonlyMap<string, RecordedJob>, statuses: readonly JobStatus[]): string {
   const submittedMs = ({ ref }: JobStatus) => ours.get(slotName(ref))?.mark?.atMs ?? 0;
   const ended = statuses.filter(({ ref, state }) => state === "ended" && ours.has(slotName(ref)));

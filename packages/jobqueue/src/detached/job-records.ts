@@ -44,6 +44,11 @@ export function recordCancelled(folder: string, refs: readonly JobRef[]): void {
 
 export const cancelledByRun = (folder: string): string[] => readAll(folder, "cancelled-");
 
+/** Records that the time or the dependency for which the run's first jobs waited has come. */
+export const recordStart = (folder: string): void => write(folder, "started", [true]);
+
+export const isStartRecorded = (folder: string): boolean => readAll(folder, "started").length > 0;
+
 /** Every later process starts the cluster from these, and so submits the same jobs without asking the site. */
 export function recordOptions({ folder, name }: KeptCluster, options: JobQueueOptions): void {
   const { scheduler: _, ...plain } = options;

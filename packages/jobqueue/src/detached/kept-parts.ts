@@ -10,7 +10,8 @@ import type { HeldScheduler } from "../scheduler/scheduler-option.js";
 import { shellLimits } from "../shell/limits.js";
 import type { QueuePoll } from "../shell/queue-poll.js";
 import type { JobWatch } from "../shell/watchdog.js";
-import { takeoverOf, workersTag } from "./found-jobs.js";
+import type { StartGate } from "../start-gate.js";
+import { hasAnyStarted, takeoverOf, workersTag } from "./found-jobs.js";
 import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
 
 const nothing = () => {};
@@ -54,13 +55,14 @@ interface KeptQueue {
   readonly driver: BatchDriver;
   readonly poll: QueuePoll;
   readonly job: ResolvedJob;
+  readonly startGate?: StartGate | undefined;
 }
 
 /** @param scriptWith - the script of its jobs, with further directives */
 export async function keptParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
-  { driver, poll, job }: KeptQueue,
+  { driver, poll, job, startGate }: KeptQueue,
   scriptWith: (directives: readonly string[]) => string,
 ): Promise<KeptParts> {
   const records = recordedJobs(folder);
@@ -69,6 +71,7 @@ export async function keptParts(
   // A coordinator must work with the jobs that are there even where nodes cannot ask the queue.
   const statuses = await (keeper.coordinates ? asked.catch(() => undefined) : asked);
   const takeover = takeoverOf(name, keeper, records, statuses);
+  if (keeper.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? [])) startGate?.open();
   const ownName = keeper.ownJob?.name;
   const own = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
     (ref) => slotName(ref) === ownName,

@@ -43,7 +43,8 @@ import type { WorkerFeed } from "./worker-feed.js";
 export interface ReconcilerOptions {
   readonly driver: BatchDriver;
   readonly job: ResolvedJob;
-  readonly script: string;
+  /** Returns the script for the jobs that are submitted now. */
+  readonly script: () => string;
   /** Name of the cluster. */
   readonly name: string;
   /** Marks our jobs in the queue. */
@@ -196,7 +197,7 @@ export class Reconciler {
   async #submit(jobs: Submission): Promise<void> {
     const { driver, job, commands, watchdog, kept } = this.#options;
     const { submission, count, isStandby } = jobs;
-    const script = (isStandby && kept?.standbyScript) || this.#options.script;
+    const script = (isStandby && kept?.standbyScript) || this.#options.script();
     // Commands wait for their turn, and the run may have ended or changed hands by then.
     const onStart = () => {
       kept?.keeper.exitIfDisplaced();
@@ -300,7 +301,7 @@ export class Reconciler {
 
   #errorOf({ code, message }: Extract<ReconcileOutbox["replies"][number], { type: "failed" }>) {
     if (code === "SUBMIT_FAILED") {
-      return new SubmitError(message, this.#options.script, this.#submitFailure);
+      return new SubmitError(message, this.#options.script(), this.#submitFailure);
     }
     if (code === "CLOSED") return new ClusterClosedError(message);
     return new WorkersNotStartedError(message);

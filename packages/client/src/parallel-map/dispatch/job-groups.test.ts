@@ -97,3 +97,12 @@ it.each([
 ])("%s", (_, loads, limits) => {
   expect(nextLimits(4, loads)).toEqual(limits);
 });
+
+it("takes the begin time that a resumed run has kept for past, if the run has made calls", () => {
+  const plan = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
+  const starts = (keepsJobOptions: boolean, done: number[]) =>
+    jobGroups({ ...plan, keepsJobOptions }, new Set(done)).map(({ wish }) => wish.delayedStart);
+  expect(starts(true, [0])).toEqual([{ hasCome: true }, { hasCome: true }]);
+  for (const start of [...starts(true, []), ...starts(false, [0])])
+    expect(start).toBe(plan.delayedStart);
+});

@@ -31,8 +31,11 @@ export function jobGroups(
   estimateMemory?: ProvideOptions["estimateMemory"],
 ): [JobGroup, ...JobGroup[]] {
   const { requests = {}, count } = plan.inputs;
+  // A begin time or a dependency that is kept from an earlier start has come if that start made calls.
+  const hasRun = plan.keepsJobOptions && done.size > 0;
+  const resumed = hasRun ? { ...plan, delayedStart: { hasCome: true } } : plan;
   const wishFor = (request: CallRequest, calls: number) =>
-    jobWish(plan, request, calls, estimateMemory);
+    jobWish(resumed, request, calls, estimateMemory);
   if (!differInSize(requests) || count === done.size) {
     return [{ suffix: "", wish: wishFor({}, count - done.size), request: {}, indexes: undefined }];
   }
@@ -75,13 +78,13 @@ function firstShares({ options, coordinator }: MapPlan, left: readonly (readonly
 
 /** The cluster for so many calls with these options in place of the map's. */
 export function jobWish(
-  { fn, options }: MapPlan,
+  { fn, options, delayedStart }: MapPlan,
   own: MapPlan["options"],
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
   const wish = clusterWish({ ...options, ...own }, calls, estimateMemory);
-  return { ...wish, mostWorkers: options.nWorkers, jobName: fn.name || "anonymous" };
+  return { ...wish, delayedStart, mostWorkers: options.nWorkers, jobName: fn.name || "anonymous" };
 }
 
 /** A cluster that stays after the map is the current client's, and there is only one of those. */

@@ -156,6 +156,7 @@ export function clusterWish(
     jobOptions,
     setupTimeout,
     interactive,
+    advice: options.advice,
     isQuiet: options.progress === false,
   };
 }

@@ -184,6 +184,10 @@ export interface MapPlan {
   readonly isHere?: boolean;
   /** Bytes that a worker needs, by a few calls on this machine. */
   readonly estimateMemory?: () => Promise<number | undefined>;
+  /** Whether the time or the dependency in the job options has come; the map's clusters set it. */
+  readonly delayedStart?: { hasCome: boolean };
+  /** The job options were not given now, but are those of the run that is resumed. */
+  readonly keepsJobOptions?: boolean;
   /** This process coordinates a detached run. */
   readonly coordinator?: Coordinator | undefined;
   /** Told the path of the container as soon as it is there. */

@@ -1,0 +1,46 @@
+// The environment variables with which batch systems describe an element of a job array. Our worker jobs
+// are such elements, and a user's program must not take their index for the number of its own case.
+import type { BatchSystem } from "./drivers/driver.js";
+import type { ResolvedJob } from "./options/job-options.js";
+
+const ofSlurm = ["JOB_ID", "TASK_ID", "TASK_COUNT", "TASK_MIN", "TASK_MAX", "TASK_STEP"].map(
+  (name) => `SLURM_ARRAY_${name}`,
+);
+const ofPbs = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID"];
+
+const bySystem: Readonly<Record<BatchSystem, readonly string[]>> = {
+  // SLURM has a plugin that sets the variables of PBS too, and a `qsub` that submits SLURM jobs.
+  slurm: [...ofSlurm, ...ofPbs],
+  pbs: [...ofSlurm, ...ofPbs],
+  // Moab has its jobs started by Torque or SLURM.
+  moab: ["MOAB_JOBARRAYINDEX", "MOAB_JOBARRAYRANGE", ...ofSlurm, ...ofPbs],
+  sge: ["SGE_TASK_ID", "SGE_TASK_FIRST", "SGE_TASK_LAST", "SGE_TASK_STEPSIZE"],
+  lsf: ["LSB_JOBINDEX", "LSB_JOBINDEX_END", "LSB_JOBINDEX_STEP", "LSB_REMOTEINDEX"],
+  oar: ["OAR_ARRAY_ID", "OAR_ARRAYID", "OAR_ARRAY_INDEX", "OAR_ARRAYINDEX"],
+  // These set no index, so one that is there belongs to the user.
+  htcondor: [],
+  spark: [],
+  local: [],
+};
+
+/**
+ * Shell words to put before a program of a job, so that it runs without the variables of the job's array.
+ * The script itself keeps them, for the worker's name, the prologue and the epilogue.
+ *
+ * @param program - path of the program that follows
+ */
+export function withoutArrayVariables(
+  system: BatchSystem,
+  { env }: Pick<ResolvedJob, "env">,
+  program: string,
+): string[] {
+  const names = bySystem[system].filter((name) => !(name in env));
+  if (names.length === 0) return [];
+  // `env` would take such a path for an assignment, so another program has to start it.
+  const starter = program.includes("=") ? ["nice", "-n", "0"] : [];
+  return ["/usr/bin/env", ...names.map((name) => `-u ${name}`), ...starter];
+}
+
+/** The variables of the user's own array job, in whose allocation a map runs. */
+export const enclosingArrayVariables = (env: NodeJS.ProcessEnv): NodeJS.ProcessEnv =>
+  Object.fromEntries(Object.entries(env).filter(([name]) => bySystem.slurm.includes(name)));

@@ -1,0 +1,57 @@
+// Removes the directives that delay a job until a time of day or the end of another job. Users mean them
+// for the start of their work: in a job that is submitted later, `--begin=18:00` would mean tomorrow, and
+// the batch system may have forgotten the job that a dependency names.
+import type { BatchSystem } from "./driver.js";
+
+const value = `(?:"[^"]*"|'[^']*'|\\S+)`;
+/** An option whose value follows after `=` or blanks. */
+const option = (names: string) => new RegExp(`(?<=^|\\s)(?:${names})(?:=|\\s+)${value}`, "g");
+/** An option of one letter, whose value may also follow directly. */
+const letter = (letters: string) => new RegExp(`(?<=^|\\s)-[${letters}]\\s*${value}`, "g");
+
+/** PBS has dependencies in a list of attributes, as in `-W depend=afterok:1,afterany:2,umask=022`. */
+const attributeList = new RegExp(`(?<=^|\\s)(-[Wl])\\s*(${value})`, "g");
+const dependAttribute = /(?:^|,)(?:depend=|x=depend:)[^,]*(?:,[^,=]*(?=,|$))*/gi;
+
+function withoutPbsConditions(line: string): string {
+  return line.replace(letter("a"), "").replace(attributeList, (all, name: string, list: string) => {
+    const [, quote = "", attributes = ""] = /^(["']?)(.*)\1$/.exec(list) ?? [];
+    const rest = attributes.replace(dependAttribute, "").replace(/^,/, "");
+    if (rest === attributes) return all;
+    return rest === "" ? "" : `${name} ${quote}${rest}${quote}`;
+  });
+}
+
+/** `singleton` is no condition for the start: it keeps jobs of one name from running at the same time. */
+const onlySingleton = (dependency: string): string =>
+  /\bsingleton\b/.test(dependency) ? "--dependency=singleton" : "";
+
+const removers: Readonly<Partial<Record<BatchSystem, (line: string) => string>>> = {
+  // sbatch accepts abbreviations of long options.
+  slurm: (line) =>
+    line
+      .replace(option("--be(?:g|gi|gin)?"), "")
+      .replace(letter("b"), "")
+      .replace(option("--dep[a-z]*"), onlySingleton)
+      .replace(letter("d"), onlySingleton),
+  pbs: withoutPbsConditions,
+  moab: withoutPbsConditions,
+  sge: (line) => line.replace(option("-a|-hold_jid|-hold_jid_ad"), ""),
+  lsf: (line) => line.replace(option("-b|-w"), ""),
+  oar: (line) => line.replace(option("-a|--anterior|-r|--reservation"), ""),
+  htcondor: (line) => (/^\s*deferral_time\s*=/i.test(line) ? "" : line),
+};
+
+/** The directives for jobs that follow once the first one has started. */
+export function withoutStartConditions(
+  system: BatchSystem,
+  directives: readonly string[],
+): string[] {
+  const remove = removers[system] ?? ((line) => line);
+  return directives.flatMap((line) => {
+    const rest = remove(line);
+    if (rest === line) return line;
+    // Users may write the prefix too, such as `#SBATCH`.
+    return /^(?:#\S+)?\s*$/.test(rest) ? [] : rest.trim();
+  });
+}
