@@ -17,7 +17,7 @@ import { StatusLine } from "../sites/status-line.js";
 import type { AllocationCluster } from "./allocation-cluster.js";
 import { allocationLimits } from "./limits.js";
 import { type AllocatedNode, type Allocation, parseAllocation, withNodeMemory } from "./nodes.js";
-import { type NodeWorkers, placeWorkers } from "./placement.js";
+import { fewerWorkersWarning, type NodeWorkers, placeWorkers } from "./placement.js";
 
 export const allocationProvider: ClusterProvider = {
   name: "allocation",
@@ -36,11 +36,14 @@ export const allocationProvider: ClusterProvider = {
     const commands = new Commands();
     const { state, nodes } = await readAllocation(jobId, commands);
     if (state !== "RUNNING") throw new AllocationError(overText(jobId, state));
-    const placement = placeWorkers(await withMemory(nodes, commands), wish);
+    const sized = await withMemory(nodes, commands);
+    const placement = placeWorkers(sized, wish);
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
     const line = new StatusLine("acme", wish.isQuiet ? { write: () => true } : standardError);
     const used = placement.length === nodes.length ? "" : `${placement.length} of `;
     const where = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
+    const warning = fewerWorkersWarning(sized, wish);
+    if (warning !== undefined) line.say(`warning: ${warning}`);
     line.say(`starting ${counted(count, "worker")} on ${where}`);
     const cluster = await startCluster(placement, wish, whyOverOf(jobId, commands));
     try {

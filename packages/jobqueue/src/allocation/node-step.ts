@@ -5,8 +5,8 @@ import { closeSync, openSync } from "node:fs";
 import type { Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Command } from "../drivers/driver.js";
-import { environmentOf } from "../shell/command-environment.js";
 import { allocationLimits } from "./limits.js";
+import { stepEnvironment } from "./step-command.js";
 
 export class NodeStep {
   /** Resolves with how srun ended, in words. */
@@ -20,7 +20,7 @@ export class NodeStep {
     try {
       // In a session of its own, since Ctrl-C is for the map, which then ends its steps in order.
       this.#srun = spawn(file, args, {
-        env: environmentOf(command, process.env),
+        env: stepEnvironment(command, process.env),
         stdio: ["pipe", output, output],
         detached: true,
       });

@@ -14,6 +14,8 @@ export interface AllocatedNode {
   /** Null where SLURM does not allocate memory. */
   readonly memoryBytes: number | null;
   readonly gpus: number;
+  /** Its other generic resources, as `--gres` takes them, such as `nic:1`. */
+  readonly otherGres?: readonly string[];
 }
 
 export interface Allocation {
@@ -48,9 +50,9 @@ function nodesOf(record: string): AllocatedNode[] {
   return lines.flatMap((line) => {
     const cpus = expandRanges(field(line, "CPU_IDs") ?? "").length;
     const memoryBytes = Number(field(line, "Mem")) * 2 ** 20 || null;
-    const gpus = countGpus(field(line, "GRES") ?? "");
+    const gres = genericResources(field(line, "GRES") ?? "");
     const names = expandHostList(field(line, "Nodes") ?? "");
-    return names.map((name) => ({ name, jobId, component, cpus, memoryBytes, gpus }));
+    return names.map((name) => ({ name, jobId, component, cpus, memoryBytes, ...gres }));
   });
 }
 
@@ -81,10 +83,22 @@ export function withNodeMemory(nodes: readonly AllocatedNode[], sizes: string): 
   });
 }
 
-/** Of a list such as `gpu:a100:2(IDX:0,2),nic:1`. */
-function countGpus(gres: string): number {
-  const items = gres.replace(/\([^)]*\)/g, "").split(",");
-  return items.reduce((sum, item) => sum + Number(/^gpu:(?:.*:)?(\d+)$/.exec(item)?.[1] ?? 0), 0);
+/** Of a list such as `gpu:a100:2(IDX:0,2),nic:1,scratch(CNT:500)`. */
+function genericResources(list: string): Pick<AllocatedNode, "gpus" | "otherGres"> {
+  const items = list
+    .replace(/\(CNT:(\d+)\)/g, ":$1")
+    .replace(/\([^)]*\)/g, "")
+    .split(",");
+  const counts = new Map<string, number>();
+  for (const item of items) {
+    const [, name, count] = /^([^:]+):(?:.*:)?(\d+)$/.exec(item) ?? [];
+    if (name !== undefined) counts.set(name, (counts.get(name) ?? 0) + Number(count));
+  }
+  const gpus = counts.get("gpu") ?? 0;
+  // A whole node comes with its GPUs and with their shares, but a step may ask for only one of the two.
+  for (const name of gpus > 0 ? ["gpu", "mps", "shard"] : []) counts.delete(name);
+  const otherGres = [...counts].flatMap(([name, count]) => (count > 0 ? `${name}:${count}` : []));
+  return { gpus, ...(otherGres.length > 0 && { otherGres }) };
 }
 
 /** The names in a list such as `gpu7,rack[1-2]n[08-10,12]`. */

@@ -1,7 +1,8 @@
 // From SLURM's description of an allocation to the workers of each node.
 import { expect, it } from "vitest";
 import { expandHostList, parseAllocation, withNodeMemory } from "./nodes.js";
-import { placeWorkers } from "./placement.js";
+import { fewerWorkersWarning, placeWorkers } from "./placement.js";
+import { stepCommand, stepEnvironment } from "./step-command.js";
 
 const MiB = 2 ** 20;
 
@@ -26,7 +27,15 @@ const placed = (wish: Parameters<typeof placeWorkers>[1]) =>
 it("reads what the allocation has on each node", () => {
   expect(state).toBe("RUNNING");
   expect(nodes).toEqual([
-    { name: "gpu7", jobId: "7", component: null, cpus: 8, memoryBytes: 4000 * MiB, gpus: 3 },
+    {
+      name: "gpu7",
+      jobId: "7",
+      component: null,
+      cpus: 8,
+      memoryBytes: 4000 * MiB,
+      gpus: 3,
+      otherGres: ["nic:1"],
+    },
     { name: "n09", jobId: "7", component: null, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
     { name: "n10", jobId: "7", component: null, cpus: 4, memoryBytes: 8000 * MiB, gpus: 0 },
   ]);
@@ -76,4 +85,40 @@ it("refuses a call that fits no node, and says what the nodes have", () => {
   expect(() => placed({ needs: { cpus: 9, gpus: 1 } })).toThrow(
     "need 9 CPUs, 1 GPU on one node, and the allocation's nodes have 8 CPUs, 3 GPUs; or 4 CPUs, 0 GPUs",
   );
+});
+
+it("names the largest request of a call whose worker's memory costs no room", () => {
+  const call = (mib: number) =>
+    ({ needs: { memoryBytes: (mib + 200) * MiB }, advice: "shell" }) as const;
+  const node = nodes.slice(1, 2);
+  expect(fewerWorkersWarning(node, call(2000))).toMatch(
+    /3 calls at once instead of 4.* 1800MiB or less/,
+  );
+  expect(fewerWorkersWarning(node, call(1800))).toBeUndefined();
+  expect(fewerWorkersWarning(node, { ...call(2000), workers: 3 })).toBeUndefined();
+  expect(() => placeWorkers(node, call(8000))).toThrow("--mem-per-call 7800MiB or less fits");
+});
+
+it("asks each step for exactly the generic resources of its node", () => {
+  const gresOf = (listed: string) => {
+    const allocation = parseAllocation(output.replace(/GRES=\n$/, `GRES=${listed}\n`), "7", {});
+    const commands = placeWorkers(allocation.nodes, {}).map((one) => stepCommand(one, "fit", []));
+    return commands.map(({ argv }) => argv.find((word) => word.startsWith("--gres")));
+  };
+  expect(gresOf("")).toEqual(["--gres=gpu:3,nic:1", "--gres=none", "--gres=none"]);
+  expect(gresOf("gpu:2(IDX:0-1),shard:8(4/4,4/4),tmp(CNT:500)")[1]).toBe("--gres=gpu:2,tmp:500");
+});
+
+it("gives a step the user's array index but not the job's sizes, and lets it survive a call's OOM kill", () => {
+  const [command] = placeWorkers(nodes, {}).map((one) => stepCommand(one, "fit", []));
+  const own = {
+    SLURM_JOB_ID: "7",
+    SLURM_GPUS: "4",
+    SLURM_ARRAY_TASK_ID: "1",
+    SLURM_OOM_KILL_STEP: "1",
+  };
+  expect(command && stepEnvironment(command, own)).toEqual({
+    SLURM_ARRAY_TASK_ID: "1",
+    SLURM_OOM_KILL_STEP: "0",
+  });
 });

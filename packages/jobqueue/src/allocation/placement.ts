@@ -3,7 +3,8 @@
 import { localResources, mapLimits, type ProvideOptions } from "@acme/client";
 import { counted, formatBytes } from "@acme/runtime/text";
 import { AllocationError } from "../errors.js";
-import { mib, parseMemory } from "../sites/memory-request.js";
+import { callMemoryOf } from "../sites/map-jobs.js";
+import { atMostText, mib, parseMemory } from "../sites/memory-request.js";
 import type { AllocatedNode } from "./nodes.js";
 
 /** The workers of one node. All amounts are those of one worker. */
@@ -24,7 +25,10 @@ interface Size {
   readonly gpus: number;
 }
 
-type Wish = Pick<ProvideOptions, "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer">;
+type Wish = Pick<
+  ProvideOptions,
+  "needs" | "workers" | "calls" | "memPerWorker" | "callsDiffer" | "advice"
+>;
 
 /**
  * One worker for each call that fits, as far as `workers` and the number of calls allow. Nodes that
@@ -43,7 +47,8 @@ export function placeWorkers(nodes: readonly AllocatedNode[], wish: Wish): NodeW
   const total = Math.max(1, Math.min(workers, calls));
   if (wish.callsDiffer && ownLimit === 0) return wholeNodes(nodes, size, total);
   const room = nodes.map((node) => roomOn(node, size));
-  if (room.every((count) => count === 0)) throw new AllocationError(tooLargeText(nodes, size));
+  if (room.every((count) => count === 0))
+    throw new AllocationError(tooLargeText(nodes, size) + fittingText(nodes, wish));
   const counts = dealOut(total, room);
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;
@@ -83,6 +88,49 @@ function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number):
     const resources = { [localResources.memory]: Math.max(0, free), [localResources.calls]: calls };
     return { node, count: 1, cpus, memoryBytes, gpus: most.gpus && node.gpus, resources };
   });
+}
+
+/**
+ * Where the memory that workers add to that of their calls leaves room for fewer calls at once.
+ *
+ * @returns undefined if it makes no difference
+ */
+export function fewerWorkersWarning(
+  nodes: readonly AllocatedNode[],
+  wish: Wish,
+): string | undefined {
+  const loss = overheadLoss(nodes, wish);
+  if (loss === undefined) return undefined;
+  return (
+    `the allocation has room for ${counted(loss.workers, "call")} at once instead of ${loss.without}, because ` +
+    `each worker needs ${mapLimits.workerBytes / mib} MiB besides its call; ${loss.atMost} avoids that`
+  );
+}
+
+function fittingText(nodes: readonly AllocatedNode[], wish: Wish): string {
+  const loss = overheadLoss(nodes, wish);
+  return loss === undefined ? "" : ` (${loss.atMost} fits)`;
+}
+
+function overheadLoss(nodes: readonly AllocatedNode[], wish: Wish) {
+  const { needs = {}, workers: limit = Infinity, calls = Infinity } = wish;
+  const call = callMemoryOf(wish);
+  if (call === undefined || wish.callsDiffer) return undefined;
+  const roomWith = (memoryBytes: number) => {
+    const size = { cpus: needs.cpus ?? 1, memoryBytes, gpus: needs.gpus ?? 0 };
+    return Math.min(
+      limit,
+      calls,
+      nodes.reduce((sum, node) => sum + roomOn(node, size), 0),
+    );
+  };
+  const workers = roomWith(needs.memoryBytes as number);
+  const without = roomWith(call.memoryMib * mib);
+  // With this much, a call and its worker take what the call alone has asked for.
+  let mostMib = call.memoryMib - mapLimits.workerBytes / mib;
+  if (workers === without || mostMib <= 0) return undefined;
+  while (roomWith((mostMib + 1) * mib + mapLimits.workerBytes) === without) mostMib += 1;
+  return { workers, without, atMost: atMostText(mostMib, call.spell) };
 }
 
 function roomOn({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {

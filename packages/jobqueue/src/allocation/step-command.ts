@@ -1,7 +1,10 @@
 // The `srun` command that starts the workers of one node, and the script that it runs there.
 // Only text: starts nothing.
 import { shellQuote } from "@acme/runtime/text";
+import { enclosingArrayVariables } from "../array-variables.js";
 import type { Command } from "../drivers/driver.js";
+import { environmentOf } from "../shell/command-environment.js";
+import type { AllocatedNode, Environment } from "./nodes.js";
 import type { NodeWorkers } from "./placement.js";
 
 /** @param script - the command that runs a script which begins with {@link stepLines} */
@@ -17,6 +20,7 @@ export function stepCommand(
       ...(node.component === null ? [] : [`--het-group=${node.component}`]),
       // One task with everything that the allocation has on this node.
       ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
+      `--gres=${gresOf(node)}`,
       // The steps that calls start with srun would otherwise wait for this one to end.
       "--overlap",
       // `sbatch --export=NONE` would apply to this step too.
@@ -29,9 +33,26 @@ export function stepCommand(
   };
 }
 
-/** With these, MPI libraries take a program for a rank that srun has started, and srun binds it to CPUs. */
+/** The environment of that command, given that of this process. */
+export const stepEnvironment = (command: Command, own: Environment): Environment => ({
+  ...environmentOf(command, own),
+  ...enclosingArrayVariables(own),
+  // With `OOMKillStep`, one call that exceeds its memory would end all workers of the node. Unlike the
+  // option `--oom-kill-step`, the variable is harmless for releases that do not know it.
+  SLURM_OOM_KILL_STEP: "0",
+});
+
+/**
+ * `--whole` covers only CPUs. Without a request of its own, a step repeats that of the job, such as `--gpus=4`
+ * for two nodes together or `--gpus-per-task=1`, and it gets none of the GPUs that came with `--exclusive`.
+ */
+function gresOf({ gpus, otherGres = [] }: AllocatedNode): string {
+  return [...(gpus === 0 ? [] : [`gpu:${gpus}`]), ...otherGres].join(",") || "none";
+}
+
+/** With these, MPI libraries take a program for a rank that srun has started, and srun takes them for options. */
 const ofStep =
-  "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS)";
+  "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS|OOM_KILL_STEP)";
 
 /** What the script does before the prologue. */
 export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): string[] {

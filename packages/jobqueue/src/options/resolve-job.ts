@@ -226,6 +226,7 @@ export function configuredJob(system: BatchSystem, config: Config) {
     directives: readDirectives(find("jobExtraDirectives")),
     skip: readLines(find("jobDirectivesSkip")),
     jobName: optionalText(find("jobName")),
+    account: optionalText(find("account")) ?? optionalText(find("project")),
     memoryBytes: readBytes(find("memory")),
     /** The request is written out, so that nothing can be added to it. */
     isMemoryFixed: (find("jobMemory").value ?? find("resourceSpec").value) !== null,

@@ -14,6 +14,7 @@ import {
   withCoordinator,
 } from "./memory-request.js";
 import { meeting, type SlurmNode } from "./nodes.js";
+import { requestWarnings } from "./request-warnings.js";
 import { memoryOptions, type Setup } from "./setup-options.js";
 import { type Demand, fillNodes } from "./whole-nodes.js";
 
@@ -38,7 +39,8 @@ export function sizeJobs(setup: Setup, facts: SizeFacts): JobSize {
   const { warnings } = request;
   const { demand, cluster } = setup;
   if (demand === undefined || facts.wholeNodes.length === 0) {
-    return { ...asDescribed(setup, request, facts), warnings };
+    const described = asDescribed(setup, request, facts);
+    return { ...described, warnings: [...warnings, ...described.warnings] };
   }
   // Nothing says how many calls may share GPUs that only a directive requests.
   const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
@@ -66,9 +68,11 @@ function asDescribed(setup: Setup, request: JobRequest, facts: SizeFacts) {
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
   const each = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
+  const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: isOwn ? memoryMib : null };
   return {
     options: { ...memoryOptions(memoryMib, jobMib), ...slots, processes, nWorkers },
     text: `${counted(nWorkers, "worker")} in ${facts.partition.name}: ${each}`,
+    warnings: requestWarnings(setup, job, facts),
   };
 }
 

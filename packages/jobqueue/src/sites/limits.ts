@@ -8,6 +8,8 @@ export const siteLimits = Object.freeze({
   nodesUnasked: 10,
   /** A whole node is not divided among more workers than leaves each this much memory. */
   leastWorkerMib: 250,
+  /** Jobs are submitted without knowing the limits of the accounting if its database takes longer to answer. */
+  accountingAnswerMs: 5_000,
   /** Older releases of PBS refuse longer names of jobs. */
   pbsNameLength: 15,
   nameLength: 64,

@@ -1,14 +1,15 @@
 // What all clusters have in common that a map starts by itself: how many jobs there are, what they ask
 // for besides cores and memory, and the wait for the first one.
-import type { ProvideOptions } from "@acme/client";
+import { mapLimits, type ProvideOptions } from "@acme/client";
 import { loadConfig } from "@acme/config";
+import { spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import type { BatchSystem } from "../drivers/driver.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { awaitWorkers } from "./await-workers.js";
 import { siteLimits } from "./limits.js";
-import { mib } from "./memory-request.js";
+import { type CallMemory, mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
 
 /** Until it is said that it goes on with those that are there. */
@@ -24,6 +25,15 @@ export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolea
 
 export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
   Math.ceil(coordinatorBytes / mib);
+
+/** Undefined unless the calls have said how much memory they need. */
+export function callMemoryOf({
+  needs,
+  advice,
+}: Pick<ProvideOptions, "needs" | "advice">): CallMemory | undefined {
+  const bytes = (needs?.memoryBytes ?? 0) - mapLimits.workerBytes;
+  return bytes > 0 ? { memoryMib: Math.ceil(bytes / mib), spell: spellingFor(advice) } : undefined;
+}
 
 /** A name that the batch system takes, and that is safe in the names of log files; undefined if none is left. */
 function jobNameFor(system: BatchSystem, name = ""): string | undefined {
@@ -53,8 +63,8 @@ export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
   const scheduler = kept && ({ in: "process", kept } as const);
   const jobName = configured.jobName === null ? jobNameFor(system, wish.jobName) : undefined;
   const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  const sharesQuota = wish.isOneOfSeveral;
-  return { options: definedOnly({ ...options, sharesQuota }), configured };
+  const { isOneOfSeveral: sharesQuota, delayedStart } = wish;
+  return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
 }
 
 /** @throws WorkersNotStartedError, the signal's reason; the cluster is closed then */

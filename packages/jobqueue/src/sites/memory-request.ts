@@ -2,12 +2,26 @@
 // limits, and a good share where nothing is wished. Must not know where the limits come from.
 
 import { parseBytes } from "@acme/config";
-import { counted } from "@acme/runtime/text";
+import { counted, type Spelling } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { parseOption } from "../options/settings.js";
+import type { AccountingLimits } from "./accounting-limits.js";
 import type { Partition } from "./partitions.js";
 
 export const mib = 1024 ** 2;
+
+/** The user's own request for the memory of a call, without what its worker needs. */
+export interface CallMemory {
+  readonly memoryMib: number;
+  /** For advice that names the option. */
+  readonly spell: Spelling;
+}
+
+/** Such as `--mem-per-call 1700MiB or less`. */
+export function atMostText(callMib: number, spell: Spelling): string {
+  const size = `${callMib}MiB`;
+  return `${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)} or less`;
+}
 
 export interface RequestWish {
   /** `"auto"`: as much as the partition has for a worker. */
@@ -16,6 +30,8 @@ export interface RequestWish {
   readonly coresPerWorker: number | null;
   /** The memory is what one call needs: the job gets more cores for it, and never less of it. */
   readonly isForOneCall?: boolean;
+  /** Of a map whose calls have said how much memory they need. */
+  readonly call?: CallMemory | undefined;
   /** What is left of a limit for all that is not the worker itself. */
   readonly cushionMib: number;
   /** The site means the limit of a partition's quality of service as the size of a job. */
@@ -34,6 +50,15 @@ export interface JobRequest {
 export interface PartitionLimits {
   readonly partition: Partition;
   readonly qosMemoryMib: number | null;
+  /** `MaxMemPerCPU` of the whole cluster, which counts for partitions without a memory limit of their own. */
+  readonly clusterMemPerCpuMib?: number | null;
+  readonly accounting?: AccountingLimits;
+}
+
+/** The memory per core above which SLURM gives a job more cores; null if there is no such limit. */
+export function memoryPerCoreLimit(limits: PartitionLimits): number | null {
+  const { maxMemPerCpuMib, maxMemPerNodeMib } = limits.partition;
+  return maxMemPerCpuMib ?? (maxMemPerNodeMib === null ? limits.clusterMemPerCpuMib : null) ?? null;
 }
 
 /** Less per core is a default that nobody has thought about. */
@@ -42,7 +67,7 @@ const leastMemPerCpuMib = 1000;
 /** @throws JobOptionError */
 export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobRequest {
   const wished = parseMemory(wish.memPerWorker);
-  const memoryMib = wished ?? shareOf(wish, limits);
+  const memoryMib = wished ?? withinAccounting(shareOf(wish, limits), limits);
   const forced =
     wish.isForOneCall && wished !== null ? forcedCores(wished + wish.cushionMib, limits) : 1;
   const cores = Math.max(forced, wish.coresPerWorker ?? coresFor(memoryMib, limits));
@@ -54,14 +79,17 @@ export function resolveRequest(wish: RequestWish, limits: PartitionLimits): JobR
   const where = `partition ${limits.partition.name}`;
   if (wish.isForOneCall && wished !== null) {
     const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
-    throw new JobOptionError("partition", `${why}: ask for less, or name another partition`);
+    const { call } = wish;
+    const mostForCall = most - memoryMib + (call?.memoryMib ?? 0);
+    const less = call && mostForCall > 0 ? ` (${atMostText(mostForCall, call.spell)} fits)` : "";
+    throw new JobOptionError("partition", `${why}: ask for less, or name another partition${less}`);
   }
   const warning = `${where} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
   return { memoryMib: most, cores, warnings: wished === null ? [] : [warning] };
 }
 
 /**
- * The request with room for the coordinator of a detached run, as far as the partition allows it without
+ * The request with room for the coordinator of a detached run, as far as the limits allow it without
  * more cores.
  *
  * @returns `jobMib` null: no memory is asked for
@@ -71,10 +99,14 @@ export function withCoordinator(
   coordinatorMib: number,
   limits: PartitionLimits,
 ): { readonly jobMib: number | null; readonly addedMib: number } {
-  const { defMemPerNodeMib, maxMemPerCpuMib } = limits.partition;
-  const baseMib = memoryMib ?? defMemPerNodeMib;
+  const baseMib = memoryMib ?? limits.partition.defMemPerNodeMib;
   if (baseMib === null) return { jobMib: null, addedMib: 0 };
-  const most = Math.min(limitFor(cores, limits) ?? Infinity, (maxMemPerCpuMib ?? Infinity) * cores);
+  const perCore = memoryPerCoreLimit(limits) ?? Infinity;
+  const most = Math.min(
+    limitFor(cores, limits) ?? Infinity,
+    perCore * Math.max(cores, Math.ceil(baseMib / perCore)),
+    limits.accounting?.memoryMib?.amount ?? Infinity,
+  );
   const addedMib = Math.max(0, Math.min(coordinatorMib, most - baseMib));
   return { jobMib: addedMib === 0 ? memoryMib : baseMib + addedMib, addedMib };
 }
@@ -115,6 +147,10 @@ function shareOf(wish: RequestWish, { partition, qosMemoryMib }: PartitionLimits
   const share = ofSite ?? (perCore === null ? null : Math.floor(perCore * cores));
   return share === null ? null : Math.max(1, share - wish.cushionMib);
 }
+
+/** A share that nobody has asked for must not be the reason why a job is refused. */
+const withinAccounting = (shareMib: number | null, { accounting }: PartitionLimits) =>
+  shareMib && Math.min(shareMib, accounting?.memoryMib?.amount ?? Infinity);
 
 function perCoreMib({ defMemPerCpuMib, nodeMemoryMib, nodeCpus }: Partition): number | null {
   if (defMemPerCpuMib !== null) return Math.max(leastMemPerCpuMib, defMemPerCpuMib);

@@ -9,7 +9,7 @@ import { JobOptionError } from "../errors.js";
 import { type OutputChoice, takeOutput } from "../options/output-directive.js";
 import { jobSettings, namesInSetups } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
-import { mib, parseMemory } from "./memory-request.js";
+import { type CallMemory, mib, parseMemory } from "./memory-request.js";
 import { plainSite, type Site } from "./site.js";
 import type { Demand } from "./whole-nodes.js";
 
@@ -51,6 +51,8 @@ export interface Setup {
   readonly coresPerWorker: number | null;
   /** Cores and memory are what one call needs. */
   readonly isForOneCall?: boolean;
+  /** What the user has requested of that memory. */
+  readonly call?: CallMemory | undefined;
   /** Memory to request besides the workers', for the coordinator of a detached run. */
   readonly coordinatorMib?: number;
   /** The jobs are described, but none is submitted yet. */

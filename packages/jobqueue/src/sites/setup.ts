@@ -16,14 +16,21 @@ import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
 import { counted } from "@acme/runtime/text";
 import { SLURMCluster } from "../batch-clusters.js";
+import { lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
 import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
 import { choosePartition } from "./choose-partition.js";
-import { sizeJobs } from "./job-size.js";
-import { limitsOf, listPartitions, wholeNodesOf } from "./list-partitions.js";
+import { type SizeFacts, sizeJobs } from "./job-size.js";
+import {
+  accountingLimitsOf,
+  clusterSettings,
+  limitsOf,
+  listPartitions,
+  wholeNodesOf,
+} from "./list-partitions.js";
 import { parseMemory } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
 import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
@@ -137,13 +144,8 @@ async function startOn(
     sizeInName: site.sizeInName ?? null,
     cushionMib: setup.cushionMib,
   });
-  const { jobExtraDirectives = [], jobDirectivesSkip } = setup.cluster;
-  const { options, text, warnings } = sizeJobs(setup, {
-    ...(await limitsOf(partition, commands)),
-    wholeNodes: setup.demand ? await wholeNodesOf(partition, jobExtraDirectives, commands) : [],
-    memFromQos: site.memFromQos,
-    skipsMemory: isSkipped("--mem", jobDirectivesSkip ?? configuredJob("slurm", loadConfig()).skip),
-  });
+  const facts = await sizeFacts(setup, partition, commands);
+  const { options, text, warnings } = sizeJobs(setup, { ...facts, memFromQos: site.memFromQos });
   for (const warning of warnings) line.say(`warning: ${warning}`);
   if (!setup.asksForNone) line.say(`asking for ${text}`);
   return SLURMCluster.start({
@@ -155,6 +157,32 @@ async function startOn(
     // It is said by this line instead.
     logLevel: "silent",
   });
+}
+
+async function sizeFacts(
+  setup: Setup,
+  partition: Partition,
+  commands: Commands,
+): Promise<SizeFacts> {
+  const configured = configuredJob("slurm", loadConfig());
+  const { jobExtraDirectives: directives = [], jobDirectivesSkip = configured.skip } =
+    setup.cluster;
+  const { SBATCH_ACCOUNT, SBATCH_QOS } = process.env;
+  const account = lastValue(directives, ["--account", "-A"]) ?? setup.cluster.account;
+  const charge = {
+    partition: partition.name,
+    partitionQos: partition.qos,
+    account: account ?? configured.account ?? SBATCH_ACCOUNT,
+    qos: lastValue(directives, ["--qos", "-q"]) ?? SBATCH_QOS,
+  };
+  const settings = await clusterSettings(commands);
+  return {
+    ...(await limitsOf(partition, commands)),
+    clusterMemPerCpuMib: Number(settings.get("MaxMemPerCPU")) || null,
+    accounting: await accountingLimitsOf(charge, settings, commands),
+    wholeNodes: setup.demand ? await wholeNodesOf(partition, directives, settings, commands) : [],
+    skipsMemory: isSkipped("--mem", jobDirectivesSkip),
+  };
 }
 
 const defaultOf = (partitions: readonly Partition[]): string =>

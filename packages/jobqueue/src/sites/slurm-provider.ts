@@ -10,7 +10,13 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { asksForNone, coordinatorMibOf, jobOptionsFor, workersFor } from "./map-jobs.js";
+import {
+  asksForNone,
+  callMemoryOf,
+  coordinatorMibOf,
+  jobOptionsFor,
+  workersFor,
+} from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { knownSites, plainSite, type Site } from "./site.js";
@@ -65,6 +71,7 @@ export const slurmProvider: ClusterProvider = {
     const setup = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: wish.needs !== undefined,
+      call: callMemoryOf(wish),
       coordinatorMib: coordinatorMibOf(wish),
       asksForNone: asksForNone(wish),
       demand: { workers: wish.mostWorkers ?? (wish.workers || undefined), calls: wish.calls },

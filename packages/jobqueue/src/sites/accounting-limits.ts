@@ -1,0 +1,98 @@
+// The limits that SLURM's accounting sets on a single job of this user, read from the output of `sacctmgr`.
+// They only shape what acme adds to a request, and its warnings: SLURM decides whether a job may run.
+import { parseQosMemory } from "./partitions.js";
+
+export interface AccountingLimit {
+  /** CPUs, GPUs, or MiB of memory. */
+  readonly amount: number;
+  /** Who sets it, such as `the quality of service short`. */
+  readonly owner: string;
+  /** What it applies to, such as `per user`. */
+  readonly scope: string;
+}
+
+/** The strictest limit on each resource; undefined where there is none. */
+export type AccountingLimits = Readonly<
+  Partial<Record<"cpus" | "gpus" | "memoryMib", AccountingLimit | undefined>>
+>;
+
+/** Where a job is charged. An undefined account or quality of service stands for the user's default. */
+export interface Charge {
+  readonly cluster: string;
+  readonly partition: string;
+  readonly partitionQos: string | null;
+  readonly account: string | undefined;
+  readonly qos: string | undefined;
+}
+
+/** The last columns of both formats, in this order. Associations have no limit per user. */
+const scopes = ["per job", "per node", "for all its jobs together", "per user"] as const;
+const limitColumns = "MaxTRES,MaxTRESPerNode,GrpTRES";
+
+/** For `sacctmgr --parsable2 --noheader show user NAME withassoc`. */
+export const associationFormat = `Cluster,DefaultAccount,Account,Partition,DefaultQOS,QOS,${limitColumns}`;
+/** For `sacctmgr --parsable2 --noheader show qos`. */
+export const qosFormat = `Name,Flags,${limitColumns},MaxTRESPerUser`;
+
+interface LimitSource {
+  readonly owner: string;
+  /** A list such as `cpu=2,mem=1G` for each of the scopes. */
+  readonly lists: readonly string[];
+}
+
+const rowsOf = (output: string): string[][] => output.split("\n").map((line) => line.split("|"));
+
+export function parseAccountingLimits(
+  output: { readonly associations: string; readonly qos: string },
+  charge: Charge,
+): AccountingLimits {
+  const sources = sourcesOf(output, charge);
+  const count = (name: string) => (list: string) =>
+    Number(new RegExp(`(?:^|,)${name}=(\\d+)(?:,|$)`).exec(list)?.[1]) || null;
+  return {
+    cpus: strictest(sources, count("cpu")),
+    gpus: strictest(sources, count("gres/gpu")),
+    memoryMib: strictest(sources, parseQosMemory),
+  };
+}
+
+/** In SLURM's order of precedence: the first that sets a limit overrides the others, even with a higher one. */
+function sourcesOf(
+  output: { readonly associations: string; readonly qos: string },
+  charge: Charge,
+): LimitSource[] {
+  const ofAccount = rowsOf(output.associations).filter(
+    ([cluster, byDefault, account]) =>
+      cluster === charge.cluster && account === (charge.account?.toLowerCase() ?? byDefault),
+  );
+  const inPartition = (name: string) => ofAccount.find(([, , , partition]) => partition === name);
+  const association = inPartition(charge.partition) ?? inPartition("");
+  if (association === undefined) return [];
+  const [, , account, , defaultQos, allowedQos = "", ...lists] = association;
+  const onlyQos = allowedQos.includes(",") ? "" : allowedQos;
+  const qosRow = (name: string | null) =>
+    rowsOf(output.qos).find(([each]) => each === name?.toLowerCase());
+  const ofJob = qosRow(charge.qos ?? (defaultQos || onlyQos || "normal"));
+  const ofPartition = qosRow(charge.partitionQos);
+  const rows = /OverPartQOS/i.test(ofJob?.[1] ?? "") ? [ofJob, ofPartition] : [ofPartition, ofJob];
+  return [
+    ...rows.flatMap((row) =>
+      row === undefined ? [] : { owner: `the quality of service ${row[0]}`, lists: row.slice(2) },
+    ),
+    { owner: `your account ${account}`, lists },
+  ];
+}
+
+function strictest(
+  sources: readonly LimitSource[],
+  amountIn: (list: string) => number | null,
+): AccountingLimit | undefined {
+  const limits = scopes.flatMap((scope, at) => {
+    const set = sources.flatMap(({ owner, lists }) => {
+      const amount = amountIn(lists[at] ?? "");
+      return amount === null ? [] : { amount, owner, scope };
+    });
+    return set.slice(0, 1);
+  });
+  return limits.sort((a, b) => a.amount - b.amount)[0];
+}

@@ -1,0 +1,78 @@
+// Warns of jobs that cost more cores than the calls have asked for, or that a limit will never let start.
+// Where the memory that acme adds to a call's own is the cause, it names the largest request that avoids it.
+import { counted } from "@acme/runtime/text";
+import type { AccountingLimit } from "./accounting-limits.js";
+import { atMostText, memoryPerCoreLimit, type PartitionLimits } from "./memory-request.js";
+import type { Setup } from "./setup-options.js";
+
+/** What one job asks for. */
+interface AskedJob {
+  readonly cores: number;
+  readonly gpus: number;
+  /** Of its worker; null if no memory is requested. */
+  readonly memoryMib: number | null;
+}
+
+export function requestWarnings(setup: Setup, job: AskedJob, limits: PartitionLimits): string[] {
+  const { cpus, gpus, memoryMib } = limits.accounting ?? {};
+  const perCoreMib = memoryPerCoreLimit(limits) ?? Infinity;
+  // SLURM adds cores until the memory per core is within its limit.
+  const cores = Math.max(job.cores, Math.ceil((job.memoryMib ?? 0) / perCoreMib));
+  // The margin counts only where acme has added the cores itself.
+  const marginMib = job.cores > (setup.coresPerWorker ?? 1) ? setup.cushionMib : 0;
+  return [
+    addedCoreWarning(setup, { ...job, cores }, perCoreMib, marginMib),
+    addedMemoryWarning(setup, job, memoryMib) ??
+      neverStarts(job.memoryMib ?? 0, memoryMib, (mib) => `${mib} MiB`),
+    neverStarts(cores, cpus, (count) => counted(count, "core")),
+    neverStarts(job.gpus, gpus, (count) => counted(count, "GPU")),
+  ].filter((text) => text !== undefined);
+}
+
+function addedCoreWarning(
+  setup: Setup,
+  job: AskedJob,
+  perCoreMib: number,
+  marginMib: number,
+): string | undefined {
+  const { call, coresPerWorker } = setup;
+  if (call === undefined || job.memoryMib === null || perCoreMib === Infinity) return undefined;
+  const ownCores = Math.max(coresPerWorker ?? 1, Math.ceil(call.memoryMib / perCoreMib));
+  if (job.cores <= ownCores) return undefined;
+  const addedMib = job.memoryMib - call.memoryMib + marginMib;
+  const mostMib = ownCores * perCoreMib - addedMib;
+  const advice = mostMib > 0 ? `; ${atMostText(mostMib, call.spell)} avoids that` : "";
+  return (
+    `each job takes ${counted(job.cores, "core")} instead of ${ownCores}, because SLURM allows ` +
+    `${perCoreMib} MiB per core here (MaxMemPerCPU), and acme needs ${addedMib} MiB ` +
+    `besides the call's ${call.memoryMib} MiB${advice}`
+  );
+}
+
+function addedMemoryWarning(
+  { call }: Setup,
+  { memoryMib }: AskedJob,
+  limit: AccountingLimit | undefined,
+): string | undefined {
+  if (call === undefined || memoryMib === null || limit === undefined) return undefined;
+  if (memoryMib <= limit.amount || call.memoryMib > limit.amount) return undefined;
+  const addedMib = memoryMib - call.memoryMib;
+  const mostMib = limit.amount - addedMib;
+  const advice = mostMib > 0 ? `; ${atMostText(mostMib, call.spell)} fits` : "";
+  return (
+    `${limit.owner} allows ${limit.amount} MiB ${limit.scope}, and a job needs ${memoryMib} MiB, ` +
+    `because acme adds ${addedMib} MiB for the worker to the call's ${call.memoryMib} MiB${advice}`
+  );
+}
+
+function neverStarts(
+  asked: number,
+  limit: AccountingLimit | undefined,
+  textOf: (amount: number) => string,
+): string | undefined {
+  if (limit === undefined || asked <= limit.amount) return undefined;
+  return (
+    `each job needs ${textOf(asked)}, and ${limit.owner} allows ${textOf(limit.amount)} ${limit.scope}: ` +
+    "no job can start under this limit, so ask for less"
+  );
+}
