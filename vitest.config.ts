@@ -97,7 +97,7 @@ const soak = [
 
 /** What everybody does on SLURM, the demo's job, and one try of each other batch system. */
 const onSlurm = [
-  "e2e/src/slurm/{allocation,cluster,connectome,doctor,setup}.test.ts",
+  "e2e/src/slurm/{allocation,cluster,connectome,doctor,setup,takeover}.test.ts",
   "e2e/src/queues/**/*.test.ts",
 ];
 

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
-# Runs inside a node's new namespaces: gives it its name, its own /tmp, /dev/shm and host table, and
-# starts its slurmd there.
-# usage: boot-node.sh NAME FARM_FOLDER SHARED_FOLDER...
+# Runs inside a node's new namespaces: gives it its name, its own /tmp, /dev/shm, host table and
+# mounts of the shared folders, and starts its slurmd there.
+# usage: boot-node.sh NAME
 set -euo pipefail
-name=$1 farm_dir=$2
-shift
+here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd -P)
+. "$here/settings.sh"
+. "$here/mounts.sh"
+name=$1
 hostname "$name" 2>/dev/null || echo "$name" >/proc/sys/kernel/hostname
 
 own=$farm_dir/nodes/$name/tmp
 mkdir -p "$own"
 chmod 1777 "$own"
-for folder in "$@"; do
+for folder in "${shared_folders[@]}"; do
   [[ $folder == /tmp/* ]] || continue
   mkdir -p "$own/${folder#/tmp/}"
   mount --bind "$folder" "$own/${folder#/tmp/}"
@@ -19,4 +21,5 @@ mount --rbind "$own" /tmp
 mount -t tmpfs -o mode=1777 shm /dev/shm
 mount --bind "$farm_dir/hosts" /etc/hosts
 cd /
-exec slurmd -f "$farm_dir/slurm.conf" -N "$name"
+mount_shared_folders
+exec slurmd -f "$config_file" -N "$name"

@@ -11,7 +11,7 @@ start_node() {
     (cd / && exec "${marked[@]}" slurmd -f "$config_file" -N "$name")
   else
     "${marked[@]}" nsenter --net="/run/netns/$(namespace_of "$name")" unshare --mount --uts \
-      "$here/boot-node.sh" "$name" "${shared_folders[@]}"
+      "$here/boot-node.sh" "$name"
   fi >>"$farm_dir/log/$name.start" 2>&1 </dev/null
 }
 

@@ -25,10 +25,15 @@ readonly launch_s=${ACME_FARM_LAUNCH_S:-5}              # for a node to say that
 readonly max_array_size=${ACME_FARM_MAX_ARRAY_SIZE:-1001}
 readonly enforces_memory=${ACME_FARM_ENFORCE_MEMORY:-0} # 1: jobs over their memory are killed
 
-# Folders that all nodes see at the same place although they lie in the temporary folder, of which
-# each node has its own; what jobs and their submitters share belongs into `shared`.
+# What jobs and their submitters share belongs into `shared`.
 readonly shared_dir=$farm_dir/shared
+# Each node sees these through a caching mount of its own.
+readonly cached_folders=("$shared_dir" ${ACME_FARM_SHARE:-})
+# All nodes see these at the same place, even below /tmp, of which each node has its own. The
+# repository is not cached: jobs only read it, and FUSE would slow down the start of every process.
 readonly shared_folders=("$farm_dir" "$repository" ${ACME_FARM_SHARE:-})
+readonly nfs_export=${ACME_FARM_NFS:-} # HOST:PATH
+readonly nfs_options=${ACME_FARM_NFS_OPTIONS:-defaults}
 
 readonly config_file=$farm_dir/slurm.conf
 readonly munge_socket=$farm_dir/run/munge.socket

@@ -53,11 +53,14 @@ export class SlurmFarm {
   readonly hostAddress: string;
   /** Whether nodes have addresses, host names and `/tmp` of their own. */
   readonly hasOwnNetworks: boolean;
+  /** Whether each node sees the shared folder through a caching mount of its own. */
+  readonly hasOwnMounts: boolean;
 
   constructor(environment: Readonly<Record<string, string>>) {
     this.shared = environment.ACME_FARM_SHARED as string;
     this.hostAddress = environment.ACME_FARM_HOST as string;
     this.hasOwnNetworks = environment.ACME_FARM_MODE === "namespaces";
+    this.hasOwnMounts = environment.ACME_FARM_FILE_SYSTEM !== "local";
     this.env = { ...environment, ACME_HOME: `${this.shared}/home` };
   }
 

@@ -92,7 +92,7 @@ async function lose(farm: SlurmFarm, loss: Loss, node: string): Promise<void> {
     case "slurmstepd, worker later":
       await kill(farm, node, /^slurmstepd/);
       await sleep(laterMs);
-      await kill(farm, node, /^(?!slurmd)/);
+      await kill(farm, node, /^(?!slurmd|bindfs)/);
   }
 }
 
