@@ -7,8 +7,11 @@ import { BaseSequencer } from "vitest/node";
 const conditions = ["@acme/source"];
 const fromSource = { resolve: { conditions }, ssr: { resolve: { conditions } } };
 
+/** The soak checks bounds on time, which work beside a test would spoil. */
+const isSoak = process.env.ACME_TEST_SOAK === "1";
+
 /** Tests with processes wait for them a third of the time, so three keep two cores busy. */
-const sideBySide = 3;
+const sideBySide = isSoak ? 1 : 3;
 
 const compareBytes = "packages/protocol/src/fixtures/compare-bytes.ts";
 
@@ -35,28 +38,23 @@ const unit = {
     setupFiles: ["packages/protocol/src/fixtures/seed-properties.ts", compareBytes],
     // Ends what hangs; a slow machine takes ten times as long as a fast one that has nothing else to do.
     testTimeout: 60_000,
-    maxWorkers: Math.max(2, availableParallelism() - 1),
+    hookTimeout: 60_000,
+    maxWorkers: isSoak ? 1 : Math.max(2, availableParallelism() - 1),
     sequence: { groupOrder: 1 },
   },
 };
 
-/** They measure time or memory, which work beside them would spoil: first, and one by one. */
-const measuring = [
-  "e2e/src/map/many-calls.test.ts",
-  "e2e/src/memory/**/*.test.ts",
-  "e2e/src/resilience/{busy-loop,kill}.test.ts",
-];
-
 /** Thorough rather than quick: many programs, many histories, other surroundings, real timeouts. */
 const long = [
-  "e2e/src/{commands,fuzz,pack,reference,rerun,sim}/**/*.test.ts",
+  "e2e/src/{commands,fuzz,memory,pack,reference,rerun,sim}/**/*.test.ts",
   "e2e/src/client/{large-maps,new-scheduler}.test.ts",
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
-  "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
+  "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,many-calls,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
+  "e2e/src/resilience/{busy-loop,kill}.test.ts",
   "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/tidy/linters.test.ts",
@@ -87,6 +85,9 @@ const longUnits = [
   "packages/worker/src/exec/profile/sampler.test.ts",
   "packages/worker/src/scenarios/random.test.ts",
 ];
+
+/** Unit tests with bounds on wall-clock time, which only the soak runs. */
+const speed = ["packages/*/src/**/*.speed.test.ts"];
 
 /** Gigabytes of data, and minutes of kills or of load. Smaller tests of the same promises are among the long ones. */
 const soak = [
@@ -153,34 +154,36 @@ export default defineConfig({
     reporters: report ? ["default", ["json", { outputFile: report }]] : ["default"],
     projects: [
       {
-        test: {
-          ...endToEnd,
-          name: "measuring",
-          include: measuring,
-          maxWorkers: 1,
-          sequence: { groupOrder: 0 },
-        },
-      },
-      {
         ...unit,
         test: {
           ...unit.test,
           name: "unit",
           include: ["packages/*/src/**/*.test.ts"],
-          exclude: [...inFreshProcess, ...longUnits],
+          exclude: [...inFreshProcess, ...longUnits, ...speed],
           // Loading the same source again for each file took longer than the tests.
           isolate: false,
         },
       },
       { ...unit, test: { ...unit.test, name: "unit-fresh", include: inFreshProcess } },
-      { ...unit, test: { ...unit.test, name: "unit-long", include: longUnits } },
+      { ...unit, test: { ...unit.test, name: "speed", include: speed } },
+      {
+        ...unit,
+        test: {
+          ...unit.test,
+          name: "unit-long",
+          include: longUnits,
+          // In one group with `e2e-long`, so that no core idles between the two.
+          maxWorkers: sideBySide,
+          sequence: { groupOrder: 2 },
+        },
+      },
       {
         test: {
           ...endToEnd,
           name: "e2e",
           include: ["e2e/{src,bench,conformance}/**/*.test.ts", "examples/*/src/**/*.test.ts"],
           // No folder is left out as a whole: a file that nobody has named runs here.
-          exclude: [...measuring, ...long, ...soak, ...onSlurm, ...ofSystems],
+          exclude: [...long, ...soak, ...onSlurm, ...ofSystems],
           maxWorkers: sideBySide,
           sequence: { groupOrder: 2 },
         },

@@ -39,23 +39,21 @@ function farmId() {
   return 220 + (byte % 34);
 }
 
-/**
- * @param alone - runs first, since anything beside it would spoil what it measures
- * @param beside - runs beside the projects, since it waits for SLURM most of the time
- */
-async function runSet(name, { alone, projects, beside }) {
+/** @param beside - runs beside the projects, since it waits for SLURM most of the time */
+async function runSet(name, { projects, beside }) {
   // Where it cannot, the tests that need them say so.
   const { error } = spawnSync(join(root, ".ci/tools"), [name], { stdio: "inherit" });
   if (error)
     console.error(`The programs that some tests need were not installed: ${error.message}`);
   const report = process.env.ACME_TEST_REPORT;
-  const reportOf = (project) => report && { ACME_TEST_REPORT: `${report}.${project}` };
-  const ended = [];
-  if (alone) ended.push(await run(["--project", alone], { env: reportOf(alone) }));
+  if (name === "soak") environment.ACME_TEST_SOAK = "1";
   const running = [run(projects.flatMap((project) => ["--project", project]))];
-  const env = { ACME_FARM_ID: String(farmId()), ...reportOf(beside) };
+  const env = {
+    ACME_FARM_ID: String(farmId()),
+    ...(report && { ACME_TEST_REPORT: `${report}.${beside}` }),
+  };
   if (beside) running.push(run(["--project", beside], { env, keepsOutput: true }));
-  ended.push(...(await Promise.all(running)));
+  const ended = await Promise.all(running);
   for (const { printed } of ended) process.stdout.write(printed);
   return ended.find(({ code }) => code !== 0)?.code ?? 0;
 }

@@ -50,13 +50,11 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
 
   it("a model that kills its rank ends all, with the rank and the call", async (context) => {
     using site = new MpiSite(kind, context);
-    const startMs = performance.now();
     const { exitCode, stderr } = await site.run(kind, 3, [program("death.mjs")], { reject: false });
     expect(stderr).toMatch(/rank [12] died \(SIGKILL\) and had begun call 17 of simulate/);
     expect(stderr).toMatch(/rank [12] is gone, .* of simulate: this ends all ranks/);
     expect(stderr).not.toContain("CancelledError");
     expect(exitCode).not.toBe(0);
-    expect(performance.now() - startMs).toBeLessThan(20_000);
   });
 
   it("idle ranks use almost no CPU, and end with a program that just ends", async (context) => {

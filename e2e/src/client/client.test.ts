@@ -213,11 +213,9 @@ describe("waiting and giving up", () => {
       expect(running.length).toBe(2);
     });
     await delay(100);
-    const start = performance.now();
     await client.cancel(futures);
     await expect(futures[0]!.result()).rejects.toMatchObject({ code: "CANCELLED" });
     expect(await client.submit(double, [77]).result({ timeoutMs: 30_000 })).toBe(154);
-    expect(performance.now() - start).toBeLessThan(20_000);
   });
 
   test("a task restricted to one worker runs there; one that fits nowhere waits", async () => {

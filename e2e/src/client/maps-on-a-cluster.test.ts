@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { each, MapError, ParallelMap, range, shared } from "@acme/client";
 import { expect, test } from "vitest";
 import { mapSite, temporaryFolder } from "../map/fixtures/map-site.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 
 const site = mapSite();
 
@@ -107,7 +108,8 @@ test("a signal ends a map at once, and the container says what was done", async 
     return ms;
   };
   const stop = new AbortController();
-  const run = new ParallelMap(wait, [0, 60_000, 60_000]).compute({
+  // These calls would outlast the test.
+  const run = new ParallelMap(wait, [0, 600_000, 600_000]).compute({
     ...here(),
     outputDir,
     signal: stop.signal,
@@ -115,9 +117,7 @@ test("a signal ends a map at once, and the container says what was done", async 
       if (done === 1) stop.abort(new Error("enough"));
     },
   });
-  const started = performance.now();
   await expect(run).rejects.toThrow("enough");
-  expect(performance.now() - started).toBeLessThan(20_000);
   expect(readdirSync(join(outputDir, "wait_payload"))).toEqual(["wait_0.h5"]);
   const after = new ParallelMap(wait, [1, 2]).compute({ ...here(), output: "memory" });
   expect(await after).toEqual([1, 2]);
@@ -182,7 +182,7 @@ console.log(JSON.stringify({ paths, container: pmap.resultsContainer, ended: Dat
   const afterMs = Date.now();
   expect(status).toBe(0);
   const { paths, container, ended } = JSON.parse(stdout);
-  expect(afterMs - ended).toBeLessThan(2_000);
+  expectFasterInSoak(afterMs - ended, 2_000);
   expect(stderr).toContain("acme: x: one per call (4) · y: same for all calls");
   expect(stderr).toContain("4/4");
   expect(container).toMatch(/ACME_\d{8}-\d{6}-\d{6}\/f\.h5$/);

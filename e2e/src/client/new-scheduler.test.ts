@@ -6,6 +6,7 @@ import { Client, Event, Lock, ParallelMap, python, Queue, Semaphore, Variable } 
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 import { ChaosSite } from "../map/chaos-site.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 
 let site: ChaosSite;
 let client: Client;
@@ -154,7 +155,7 @@ test("the time of a wait does not begin again with a new scheduler", async () =>
   await new Event("there again", client).set();
   const againMs = performance.now();
   expect(await waiting).toBe(false);
-  expect(performance.now() - againMs).toBeLessThan(timeoutMs - 1_000);
+  expectFasterInSoak(performance.now() - againMs, timeoutMs - 1_000);
 });
 
 test("what stands in variables and queues is gone, and they can be used again", async () => {

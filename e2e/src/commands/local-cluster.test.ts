@@ -13,6 +13,7 @@ import { Client, LocalCluster } from "@acme/client";
 import { execa } from "execa";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { ask, processesWith, TestFolder } from "./processes.js";
 
 beforeEach(needsProc);
@@ -46,7 +47,7 @@ it("can be closed before its last worker has started", async () => {
     const pids = cluster.workerPids;
     wasEarly = pids.length < nWorkers;
     await cluster.close();
-    expect(performance.now() - startedMs).toBeLessThan(5_000);
+    expectFasterInSoak(performance.now() - startedMs, 5_000);
     expect([...pids, ...cluster.workerPids].filter(alive)).toEqual([]);
   }
 });

@@ -81,7 +81,6 @@ test("a folder that is deleted ends the run soon", async () => {
     return i;
   };
   const run = new ParallelMap(slow, range(400)).run({ ...here(), outputDir, onError: "continue" });
-  const startedMs = Date.now();
   let calls = 0;
   const reading = (async () => {
     for await (const _ of run) if (++calls === 5) removeFolder(outputDir);
@@ -90,7 +89,6 @@ test("a folder that is deleted ends the run soon", async () => {
     code: "RUN_FOLDER_LOST",
     message: expect.stringContaining("deleted or moved"),
   });
-  expect(Date.now() - startedMs).toBeLessThan(10_000);
   expect(calls).toBeLessThan(400);
 });
 

@@ -3,6 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
+import { expectFasterInSoak, isSoak } from "../soak-mode.js";
 
 const slots = 2;
 const nominalMs = 500;
@@ -18,26 +19,24 @@ it("keeps heartbeats and other clients alive, and frees the slot of a cancelled 
   await client.waitForWorkers(slots);
   const stuck = client.map(forever, [[1, 2]], { pure: false });
   await sleep(1000);
-  const gapsMs = await heartbeatGaps(other, 8_000);
+  const gapsMs = await heartbeatGaps(other, isSoak ? 32 : 6);
   const p99 = gapsMs.toSorted((a, b) => a - b)[Math.ceil(gapsMs.length * 0.99) - 1] as number;
   console.info(`${gapsMs.length} heartbeat gaps, p99 ${p99.toFixed(0)} ms (nominal ${nominalMs})`);
-  expect(gapsMs.length).toBeGreaterThanOrEqual(20);
-  expect(p99).toBeLessThanOrEqual(2 * nominalMs);
+  expectFasterInSoak(p99, 2 * nominalMs);
 
   const started = performance.now();
   await client.cancel(stuck, { force: true });
   expect(await other.submit((x: number) => x * 2, [21]).result()).toBe(42);
   const freedMs = performance.now() - started;
   console.info(`a cancelled busy loop gave its slot back after ${freedMs.toFixed(0)} ms`);
-  expect(freedMs).toBeLessThan(2000);
+  expectFasterInSoak(freedMs, 2000);
 });
 
-/** Time between heartbeats of each worker as the scheduler saw them. */
-async function heartbeatGaps(client: Client, watchMs: number): Promise<number[]> {
+/** Waits for this many gaps between the heartbeats of a worker, as the scheduler saw them. */
+async function heartbeatGaps(client: Client, count: number): Promise<number[]> {
   const last = new Map<string, number>();
   const gapsMs: number[] = [];
-  const untilMs = performance.now() + watchMs;
-  while (performance.now() < untilMs) {
+  while (gapsMs.length < count) {
     const { workers } = await client.schedulerInfo();
     for (const [address, worker] of Object.entries(workers)) {
       const seenMs = Number(worker.last_seen) * 1000;

@@ -16,6 +16,7 @@ import {
 } from "../commands/processes.js";
 import { pythonSite } from "../python/site.js";
 import { needsProc } from "../skip-with-reason.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 
 beforeEach(needsProc);
 
@@ -69,7 +70,7 @@ it("is started again where it was, and its client and workers go on", async () =
   const tookMs = Math.round(performance.now() - killedMs);
   console.info(`a result ${tookMs} ms after the scheduler was killed`);
   // One second on a machine that does nothing else.
-  expect(tookMs).toBeLessThan(10_000);
+  expectFasterInSoak(tookMs, 10_000);
   const { address, pid: told } = contactOf("killed") ?? {};
   expect([address, told]).toEqual([before?.address, pid]);
   watcher.kill("SIGTERM");

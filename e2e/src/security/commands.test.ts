@@ -12,6 +12,7 @@ import {
 import { execa } from "execa";
 import { describe, expect, it } from "vitest";
 import { command, TestFolder } from "../commands/processes.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { ClusterSite } from "./cluster-site.js";
 
 const hourMs = 3_600_000;
@@ -151,12 +152,12 @@ describe("credentials that do not fit", () => {
     await expect.poll(() => site.said).toMatch(/closed the connection, .* another cluster/);
   });
 
-  it("nobody comes in plaintext, and everybody is told within a second", async () => {
+  it("nobody comes in plaintext, and everybody is told why", async () => {
     await using site = await ClusterSite.start("secret", "--port", "0");
     const plain = site.directory.contact()!.address.replace("tls", "tcp");
     const { stdout } = await program(`"${plain}"`);
     expect(stdout).toMatch(/^TLS_REQUIRED .*it expects TLS: write tls:\/\//);
-    expect(Number(stdout.split(" ").at(-1))).toBeLessThan(1000);
+    expectFasterInSoak(Number(stdout.split(" ").at(-1)), 1000);
     const worker = await command("worker", [plain, "--nthreads", "1"]);
     expect([worker.exitCode, worker.stderr]).toEqual([78, expect.stringMatching(/write tls:/)]);
     expect(site.said).toMatch(/it speaks no TLS; it must connect with tls:\/\//);

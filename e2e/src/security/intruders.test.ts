@@ -3,6 +3,7 @@
 // question with the credentials, which must be answered.
 import { nannyRequest, schedulerRequest, type WireMap, workerRequest } from "@acme/protocol";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { ClusterSite, type Port } from "./cluster-site.js";
 import { approaches, intrude } from "./intruder.js";
 
@@ -39,7 +40,7 @@ it.each(Object.entries(approaches))("lets nobody in %s", async (_, tls) => {
   for (const { address } of ports) {
     const { received, tookMs } = await intrude(address, tls, ops);
     expect(received, address).toEqual(tls === undefined ? alert : Buffer.alloc(0));
-    expect(tookMs).toBeLessThan(5_000);
+    expectFasterInSoak(tookMs, 5_000);
   }
 });
 

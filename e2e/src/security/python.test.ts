@@ -6,6 +6,7 @@ import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 import { pythonFor } from "../python/site.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { ClusterSite } from "./cluster-site.js";
 
 const program = `
@@ -56,6 +57,6 @@ it("shakes hands with Python's dask, and turns it away in plaintext", async (con
   ];
   expect([type, itsAddress]).toEqual(["Scheduler", address]);
   expect(refusal).not.toBe("none");
-  expect(seconds).toBeLessThan(1);
+  expectFasterInSoak(seconds * 1_000, 1_000);
   expect(site.said).toMatch(/it speaks no TLS; it must connect with tls:\/\//);
 });

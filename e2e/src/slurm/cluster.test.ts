@@ -6,6 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ParallelMap } from "@acme/client";
 import { type JobQueueOptions, SLURMCluster } from "@acme/jobqueue";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 
 let farm: SlurmFarm;
@@ -135,7 +136,7 @@ it("says soon that a request can never run, and why", async () => {
     code: "WORKERS_NOT_STARTED",
     message: expect.stringContaining("PartitionConfig"),
   });
-  expect(performance.now() - beginMs).toBeLessThan(10_000);
+  expectFasterInSoak(performance.now() - beginMs, 10_000);
   // Whoever is connected to its scheduler waits for the same workers.
   const said: string[] = [];
   const client = await Client.connect(jobs, { onLog: ({ message }) => void said.push(message) });

@@ -1,6 +1,7 @@
 // One line that starts workers on a real SLURM, as users write it: in a program of its own, with its
 // own output.
 import { beforeEach, expect, it } from "vitest";
+import { expectFasterInSoak } from "../soak-mode.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { queued, runUserProgram } from "./user-program.js";
 
@@ -48,7 +49,7 @@ it("ends with its program, and its jobs with it, when nobody closes the client",
   const endedMs = Date.now();
   const [values, answeredMs] = stdout.split("\n");
   expect([values, exitCode], stderr).toEqual(["[ 1, 4, 9, 16 ]", 0]);
-  expect(endedMs - Number(answeredMs)).toBeLessThan(10_000);
+  expectFasterInSoak(endedMs - Number(answeredMs), 10_000);
   expect(await queued(farm)).toEqual([]);
 });
 

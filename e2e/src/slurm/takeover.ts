@@ -24,7 +24,8 @@ export async function expectTakeover(shell: LoginShell): Promise<void> {
   const folder = new UserFolder(shell);
   await writeProgram(folder);
   await folder.run(`touch holds/{0..${calls - 1}}`);
-  const map = `acme map ${programMap} --input 0:${calls} --workers 2`;
+  // Each job has a node of its own, and so another cache of the run folder.
+  const map = `acme map ${programMap} --input 0:${calls} --workers 2 --job-option=--exclusive`;
   await folder.run(`${map} --detach --then 'cat > then'`);
   await expect.poll(() => attempts(folder), patiently).toHaveLength(2);
 

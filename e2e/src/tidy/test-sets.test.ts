@@ -1,4 +1,4 @@
-// Every test runs under exactly one documented command: `pnpm test`, `pnpm test:long`,
+// Every test runs under a documented command: `pnpm test`, `pnpm test:long`,
 // `pnpm test:systems` or `pnpm soak`.
 import { relative } from "node:path";
 import { execa } from "execa";
@@ -16,5 +16,7 @@ it("every test file is in one project, and every project is run by a command", a
 
   const sets: Record<string, object> = JSON.parse(readSource("scripts/test-sets.json").text);
   const run = ["systems", ...Object.values(sets).flatMap((set) => Object.values(set).flat())];
-  expect([...new Set(listed.map(({ projectName }) => projectName))].sort()).toEqual(run.sort());
+  expect([...new Set(listed.map(({ projectName }) => projectName))].sort()).toEqual(
+    [...new Set(run)].sort(),
+  );
 });

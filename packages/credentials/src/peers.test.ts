@@ -14,8 +14,11 @@ const early = makeCertificates("early", {
   untilMs: nowMs + 9 * hourMs,
 });
 
+/** A client that retried after the refusal would outlast the test. */
+const patient = { retry: true, timeoutMs: 600_000 };
+
 /** Connects with retries, as clients do, and gives what each side says. */
-async function meet(scheme: string, server: Certificates, client: Certificates) {
+async function meet(scheme: string, server: Certificates, client: Certificates, retries = patient) {
   const log: CommLogEntry[] = [];
   const listener = await listen(`${scheme}://127.0.0.1:0`, {
     security: server,
@@ -23,14 +26,13 @@ async function meet(scheme: string, server: Certificates, client: Certificates) 
     onLog: (entry) => log.push(entry),
   });
   onTestFinished(() => listener.close());
-  const sinceMs = performance.now();
-  const connecting = connect(listener.address, { security: client, retry: true, timeoutMs: 1500 });
+  const connecting = connect(listener.address, { security: client, ...retries });
   const error = await connecting.then(
     (connection) => connection.abort(),
     (reason: unknown) => reason,
   );
   await expect.poll(() => log.length).toBeGreaterThan(0);
-  return { error: error as Error, said: log[0]?.message, tookMs: performance.now() - sinceMs };
+  return { error: error as Error, said: log[0]?.message };
 }
 
 describe.each(["tls", "wss"])("over %s", (scheme) => {
@@ -42,7 +44,6 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     const met = await meet(scheme, server, client);
     expect(isAcmeError(met.error, "TLS_FAILED")).toBe(true);
     expect(met.error.message).toMatch(said);
-    expect(met.tookMs).toBeLessThan(1000);
     expect(met.said).toMatch(/closed the connection|rejected our/);
   });
 
@@ -56,7 +57,9 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     ["expired", { ...expired, ca: good.ca }, /has expired/, /expired at/],
     ["not valid for two hours", { ...early, ca: good.ca }, /not valid yet/, /valid from/],
   ])("certificate of the peer: %s", async (_, client, serverSays, clientSays) => {
-    const { error, said } = await meet(scheme, { ...good, ca: client.ca }, client);
+    // A client of another cluster only sees the connection close, so it retries until its time is up.
+    const brief = { retry: true, timeoutMs: 1_500 };
+    const { error, said } = await meet(scheme, { ...good, ca: client.ca }, client, brief);
     expect(said).toMatch(serverSays);
     expect(error.message).toMatch(clientSays);
   });
@@ -76,7 +79,7 @@ it("does not mind a clock that is an hour behind", async () => {
 it.each([
   ["tcp", "tls", /write tls:\/\//],
   ["ws", "wss", /write wss:\/\//],
-])("tells a client that comes with %s to %s within a second", async (plain, scheme, said) => {
+])("tells a client that comes with %s to %s at once", async (plain, scheme, said) => {
   const log: CommLogEntry[] = [];
   const listener = await listen(`${scheme}://127.0.0.1:0`, {
     security: good,
@@ -84,9 +87,7 @@ it.each([
     onLog: (entry) => log.push(entry),
   });
   onTestFinished(() => listener.close());
-  const sinceMs = performance.now();
   const address = listener.address.replace(scheme, plain);
-  await expect(connect(address, { retry: true, timeoutMs: 20_000 })).rejects.toThrow(said);
-  expect(performance.now() - sinceMs).toBeLessThan(1000);
+  await expect(connect(address, patient)).rejects.toThrow(said);
   expect(log.map(({ event }) => event)).toEqual(["plaintext-on-tls"]);
 });

@@ -128,7 +128,7 @@ test.each([33, 371, 372, 10_000])(
 );
 
 test.for([10_000, 80_000])(
-  "h5py finds 1000 of %d links in well under a second, in creation order",
+  "h5py finds 1000 of %d links in under a second of CPU time, in creation order",
   async (count, context) => {
     const path = join(temporaryFolder(), "many.h5");
     const members = Object.fromEntries(
@@ -139,10 +139,10 @@ test.for([10_000, 80_000])(
     const code = `
 import time
 f = h5py.File(${JSON.stringify(path)})
-before = time.time()
+before = time.process_time()
 names = [f.get("comp_%d" % (${step} * i), getlink=True).filename for i in range(1000)]
 found = all(name == "p/f_%d.h5" % (${step} * i) for i, name in enumerate(names))
-result = [time.time() - before, found, list(f["/"])[9:12], len(f), "comp_x" in f]`;
+result = [time.process_time() - before, found, list(f["/"])[9:12], len(f), "comp_x" in f]`;
     const [seconds, ...rest] = runH5py(context, code) as [number, ...unknown[]];
     expect(rest).toEqual([true, ["comp_9", "comp_10", "comp_11"], count, false]);
     expect(seconds).toBeLessThan(1);

@@ -213,12 +213,10 @@ it("a program that is not there is named with host and PATH", async () => {
 
 it("what takes too long is ended with all that it has started", async () => {
   const folder = temporaryFolder();
-  const slow = script('echo $$ > "$1"; echo waiting >&2; sleep 60 & sleep 60', {
+  const slow = script('echo $$ > "$1"; echo waiting >&2; sleep 600 & sleep 600', {
     timeLimitMs: 300,
   });
-  const startMs = performance.now();
   const error = await failure(slow(join(folder, "pid")));
-  expect(performance.now() - startMs).toBeLessThan(4_000);
   expect(error).toMatchObject({ code: "COMMAND_TIMEOUT", timeLimitMs: 300 });
   expect(error.message).toMatch(/took longer than 300 ms[\s\S]*waiting$/);
   const pid = Number(readFileSync(join(folder, "pid"), "utf8"));

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { programStarter } from "./posix-spawn.js";
 import { type ProgramStart, startByNode } from "./start-program.js";
@@ -81,13 +82,14 @@ describe.each(ways)("by $way", ({ startProgram }) => {
 
   it("tells the end of one that has closed its streams before, or left them to others", async () => {
     expect(await shell("exec >&- 2>&-; sleep 0.3; exit 4")).toMatchObject({ exitCode: 4 });
-    const beforeMs = performance.now();
-    const { ended, closed } = await start("sh", ["-c", "sleep 1 & exit 5"]);
-    const atMs = performance.now();
+    // The helper keeps the streams open until the test removes this folder.
+    const hold = temporaryFolder();
+    const helper = `while [ -d ${hold} ]; do sleep 0.05; done`;
+    const { ended, closed } = await start("sh", ["-c", `${helper} & exit 5`]);
     expect(await ended).toMatchObject({ exitCode: 5 });
-    expect(performance.now() - atMs).toBeLessThan(700);
+    expect(await Promise.race([closed, sleep(100, "still open")])).toBe("still open");
+    rmSync(hold, { recursive: true });
     await closed;
-    expect(performance.now() - beforeMs).toBeGreaterThan(900);
   });
 
   it("finds programs as the system does", async () => {

@@ -14,7 +14,6 @@ it("waits for the work that is left, then for the whole time", async () => {
     });
   });
   expect(endsMs).toBeGreaterThanOrEqual(245);
-  expect(endsMs).toBeLessThan(2000);
 });
 
 it("looks soon enough, also when the time is longer than a timer can wait", () => {

@@ -346,9 +346,10 @@ test("100,000 rows of one number", async () => {
   const rows = Array.from({ length: 100_000 }, (_, index) => [index]);
   let best = Infinity;
   for (let round = 0; round < 3; round++) {
-    const start = performance.now();
+    const before = process.cpuUsage();
     const encoded = await encodeItems(rows);
-    best = Math.min(best, performance.now() - start);
+    // CPU time, since other programs run beside tests.
+    best = Math.min(best, process.cpuUsage(before).user / 1_000);
     expect(encoded).toHaveLength(rows.length);
   }
   console.log(`encodeItems: ${(best / 100).toFixed(3)} us per row (${best.toFixed(0)} ms)`);

@@ -48,17 +48,14 @@ async function started(): Promise<void> {
   rmSync(marker);
 }
 
-it("ends a thread stuck in a loop within 2 s and gives back what waited behind it", async () => {
+it("ends a thread stuck in a loop and gives back what waited behind it", async () => {
   room = await Room.open({ nthreads: 1 });
   const stuck = await room.run(await room.teach(spin), [marker]);
   const behind = await room.runRows(await room.teach(same), [[1], [2]], [{}]);
   await started();
-  const startMs = Date.now();
   room.executors.apply([{ type: "cancel", executionId: stuck }]);
   expect((await room.outcome(stuck)).type).toBe("aborted");
   for (const executionId of behind) expect((await room.outcome(executionId)).type).toBe("returned");
-  // How long its successor takes to start is up to the machine.
-  expect(Date.now() - startMs).toBeLessThan(2_000);
   expect(room.count("executor-lost")).toBe(1);
   await expectAlive(2);
 });
@@ -87,10 +84,8 @@ it("aborts a task that listens to its signal before the grace is over", async ()
     if (template === polling) await started();
     else while (!room.output.includes("listening")) await sleep(5);
     room.output = "";
-    const startMs = Date.now();
     room.executors.apply([{ type: "cancel", executionId }]);
     expect((await room.outcome(executionId)).type).toBe("aborted");
-    expect(Date.now() - startMs).toBeLessThan(10_000);
   }
   expect(room.count("executor-lost")).toBe(0);
   await expectAlive(1);

@@ -47,12 +47,14 @@ it("gives each retracted execution back or tells that it was claimed, never both
 
 it("reports what ended before a long task without waiting for it", async () => {
   room = await Room.open({ nthreads: 1 });
-  const template = await room.teach(busy);
-  await room.ok(await room.run(template, [0]));
-  const startMs = performance.now();
-  const instructions = await room.runRows(template, [[0], [0], [0], [1_500]], [{}]);
+  const hold = mkdtempSync(join(tmpdir(), "acme-hold-"));
+  const template = await room.teach((path: string) => {
+    while (existsSync(path));
+  });
+  await room.ok(await room.run(template, [""]));
+  const instructions = await room.runRows(template, [[""], [""], [""], [hold]], [{}]);
   for (const executionId of instructions.slice(0, 3)) await room.ok(executionId);
-  expect(performance.now() - startMs).toBeLessThan(1_000);
+  rmSync(hold, { recursive: true });
   await room.ok(instructions[3] as number);
 });
 
