@@ -1,5 +1,6 @@
 // What a SLURM allocation has on each of its nodes, from the output of `scontrol --details show job`.
 // The environment alone would not do: it names neither the memory nor the GPUs of each node.
+import { groupBy } from "@acme/runtime/values";
 import { BatchOutputError } from "../errors.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
@@ -16,6 +17,8 @@ export interface AllocatedNode {
   readonly gpus: number;
   /** Its other generic resources, as `--gres` takes them, such as `nic:1`. */
   readonly otherGres?: readonly string[];
+  /** Host list of the nodes on which the allocation has other generic resources than here, if any. */
+  readonly unlikeNodes?: string;
 }
 
 export interface Allocation {
@@ -47,10 +50,14 @@ function nodesOf(record: string): AllocatedNode[] {
   const jobId = field(record, "HetJobId") ?? field(record, "JobId") ?? "";
   const component = field(record, "HetJobOffset") ?? null;
   const lines = record.split("\n").filter((line) => /^\s+Nodes=\S+ CPU_IDs=/.test(line));
+  const gresOf = (line: string) => genericResources(field(line, "GRES") ?? "");
+  const byGres = groupBy(lines, (line) => JSON.stringify(gresOf(line)));
   return lines.flatMap((line) => {
     const cpus = expandRanges(field(line, "CPU_IDs") ?? "").length;
     const memoryBytes = Number(field(line, "Mem")) * 2 ** 20 || null;
-    const gres = genericResources(field(line, "GRES") ?? "");
+    const unlike = [...byGres.values()].filter((alike) => !alike.includes(line)).flat();
+    const unlikeNodes = unlike.map((other) => field(other, "Nodes")).join(",");
+    const gres = { ...gresOf(line), ...(unlikeNodes !== "" && { unlikeNodes }) };
     const names = expandHostList(field(line, "Nodes") ?? "");
     return names.map((name) => ({ name, jobId, component, cpus, memoryBytes, ...gres }));
   });

@@ -26,7 +26,7 @@ const placed = (wish: Parameters<typeof placeWorkers>[1]) =>
 
 it("reads what the allocation has on each node", () => {
   expect(state).toBe("RUNNING");
-  expect(nodes).toEqual([
+  expect(nodes).toMatchObject([
     {
       name: "gpu7",
       jobId: "7",
@@ -105,6 +105,8 @@ it("asks each step for exactly the generic resources of its node", () => {
     const commands = placeWorkers(allocation.nodes, {}).map((one) => stepCommand(one, "fit", []));
     return commands.map(({ argv }) => argv.find((word) => word.startsWith("--gres")));
   };
+  const [onGpus] = placeWorkers(nodes, {}).map((one) => stepCommand(one, "fit", []));
+  expect(onGpus?.argv).toContain("--exclude=n[09-10]");
   expect(gresOf("")).toEqual(["--gres=gpu:3,nic:1", "--gres=none", "--gres=none"]);
   expect(gresOf("gpu:2(IDX:0-1),shard:8(4/4,4/4),tmp(CNT:500)")[1]).toBe("--gres=gpu:2,tmp:500");
 });

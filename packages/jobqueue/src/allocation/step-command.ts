@@ -21,6 +21,8 @@ export function stepCommand(
       // One task with everything that the allocation has on this node.
       ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
       `--gres=${gresOf(node)}`,
+      // SLURM 22.05 refuses that request if any node that is not excluded lacks these resources.
+      ...(node.unlikeNodes === undefined ? [] : [`--exclude=${node.unlikeNodes}`]),
       // The steps that calls start with srun would otherwise wait for this one to end.
       "--overlap",
       // `sbatch --export=NONE` would apply to this step too.
