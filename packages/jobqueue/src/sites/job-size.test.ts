@@ -12,7 +12,12 @@ const node = (cores: number, more = "") =>
   `NodeName=n CoresPerSocket=${cores} Sockets=1 CPUTot=${cores} RealMemory=${cores * 2000} Partitions=q,p ${more}`;
 const gib = 1024 ** 3;
 
-function sized(wish: ProvideOptions, nodes: readonly string[], coordinatorMib = 0) {
+function sized(
+  wish: ProvideOptions,
+  nodes: readonly string[],
+  coordinatorMib = 0,
+  endsJobsOnOom = false,
+) {
   const [partition] = parsePartitions("PartitionName=p", "p|up|128|256000") as [Partition];
   const setup = readSetup(setupFor(wish), plainSite);
   return sizeJobs(
@@ -22,6 +27,7 @@ function sized(wish: ProvideOptions, nodes: readonly string[], coordinatorMib = 
       qosMemoryMib: null,
       wholeNodes: parseNodes(nodes.join("\n"), "p"),
       skipsMemory: false,
+      endsJobsOnOom,
     },
   );
 }
@@ -88,4 +94,12 @@ it("holds a worker to the memory that a directive requests, and adds nothing to 
   const { options, text } = sized(wish, [], 300);
   expect(options.memory).toBe(6 * gib);
   expect(text).toMatch(/6144 MiB each; the coordinator's 300 MiB could not be added$/);
+});
+
+it("keeps one call's OOM kill from ending a whole node, where SLURM is set to do that", () => {
+  const directivesWith = (endsJobsOnOom: boolean) =>
+    sized({ calls: 9, jobOptions: "--qos=long" }, [node(4)], 0, endsJobsOnOom).options
+      .jobExtraDirectives;
+  expect(directivesWith(true)).toEqual(["--oom-kill-step=0", "--qos=long"]);
+  expect(directivesWith(false)).toBeUndefined();
 });

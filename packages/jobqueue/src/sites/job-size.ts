@@ -31,6 +31,8 @@ export interface SizeFacts extends PartitionLimits {
   readonly memFromQos?: boolean | undefined;
   /** The site's configuration leaves `--mem` out of scripts. */
   readonly skipsMemory: boolean;
+  /** SLURM ends a whole job when one of its processes runs out of memory (`OOMKillStep`). */
+  readonly endsJobsOnOom?: boolean;
 }
 
 /** @throws JobOptionError */
@@ -102,6 +104,8 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, facts: 
     jobCpu: Math.max(workers * cores, forcedCores(jobMib, facts)),
     allocatedCpus: smallest.cpus,
     ...(gpus > 0 && { gpus: workers * gpus }),
+    // One call must not end all workers of its node. Releases without that setting refuse the option.
+    ...(facts.endsJobsOnOom && { jobExtraDirectives: ["--oom-kill-step=0", ...directives] }),
     processes: workers,
     nWorkers: filling.nodes * workers,
   };

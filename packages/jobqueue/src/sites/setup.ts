@@ -182,6 +182,7 @@ async function sizeFacts(
     accounting: await accountingLimitsOf(charge, settings, commands),
     wholeNodes: setup.demand ? await wholeNodesOf(partition, directives, settings, commands) : [],
     skipsMemory: isSkipped("--mem", jobDirectivesSkip),
+    endsJobsOnOom: /OOMKillStep/i.test(settings.get("TaskPluginParam") ?? ""),
   };
 }
 
