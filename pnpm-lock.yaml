@@ -165,6 +165,9 @@ importers:
       '@acme/python':
         specifier: workspace:^
         version: link:../packages/python
+      '@acme/runtime':
+        specifier: workspace:^
+        version: link:../packages/runtime
       '@acme/scheduler':
         specifier: workspace:^
         version: link:../packages/scheduler

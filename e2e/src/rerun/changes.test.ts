@@ -4,6 +4,7 @@ import {
   cpSync,
   existsSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   truncateSync,
@@ -248,4 +249,43 @@ test("a refused update changes nothing, and warnings stay with the run until the
   expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
   expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
   expect(await resultsOf(project)).toEqual([2]);
+});
+
+test("a folder among the fixed words of a command is input, unless the calls fill it", async () => {
+  const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';
+  const scans = { "study/sub-1/scan.txt": "1", "study/sub-2/scan.txt": "2" };
+  const project = new Project({ ...scans, "prepare.sh": prepare, "made/notes.txt": "" });
+  const map = [
+    "map",
+    "-c",
+    "sh prepare.sh study made {0}",
+    "--reads",
+    "numbers",
+    "-i",
+    "1,2",
+    "-o",
+    "out",
+    "--update",
+  ];
+  await project.succeeds(...map);
+  expect(await project.plan(...map)).toMatchObject({ kept: 2, warnings: [] });
+  project.write({ "study/sub-1/scan.txt": "10" });
+  expect(await project.succeeds(...map)).toContain("study/sub-1/scan.txt changed");
+  expect(await resultsOf(project)).toEqual([10, 2]);
+});
+
+test("a plan says that it has found no code to watch", async () => {
+  const plan = await new Project().plan("map", "-c", "seq {0}", "-i", "1,2", "-o", "out");
+  expect(plan.watched).toEqual(["arguments", "the command line"]);
+  expect(plan.notWatched[0]).toContain("no script or program file was found");
+});
+
+test("a needed file that changes during a detached run is reported by results and --then", async () => {
+  // The second call corrects the file that the first one has read.
+  const project = new Project({ ...data, "fit.sh": "cat $1.dat; [ $1 = a ] || echo 100 > a.dat" });
+  const more = ["--needs", "{0}.dat", "--detach", "--then", "cat > summary"];
+  await project.succeeds(...mapOf("a,b", ...more));
+  const warning = "some results are outdated (a.dat changed: call 0)";
+  expect(await project.succeeds("results", "out", "--wait")).toContain(warning);
+  expect(readFileSync(project.path("summary"), "utf8")).toContain(warning);
 });

@@ -57,6 +57,9 @@ test.each([
   ["a group per call", {}],
   ["one array, calls first", { resultShape: [null, "inf"] }],
   ["one file, calls last", { resultShape: ["inf", null], output: "single" }],
+  ["packs", { output: "packed" }],
+  ["a Python function", { python: "python3" }],
+  ["a Python function with packs", { python: "python3", output: "packed" }],
 ])(
   "an update gives the results of a fresh run: %s",
   async (name, options) => {

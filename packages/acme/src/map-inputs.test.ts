@@ -90,6 +90,19 @@ it("reads files as editors, Excel and Windows save them", () => {
   );
 });
 
+it.each([
+  ["1-3,7", true],
+  ["0-9:2,20", true],
+  ["1-99%4", true],
+  ["1,2,3", false],
+  ["2024-01,2024-02", false],
+  ["sub-1,sub-2", false],
+])("warns that %s may be sbatch's list of indices: %s", (text, warns) => {
+  const told: string[] = [];
+  list(text, true, (message) => void told.push(message));
+  expect(told).toEqual(warns ? [expect.stringContaining("sbatch's form is not read")] : []);
+});
+
 it("tells of a file that is given by its name alone", () => {
   const told: string[] = [];
   const file = fileWith("subjects.txt", "a\nb\n");

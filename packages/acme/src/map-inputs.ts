@@ -3,7 +3,7 @@
 
 import { existsSync } from "node:fs";
 import { each, grid, range, shared } from "@acme/client";
-import { shortenMiddle } from "@acme/runtime/text";
+import { counted, shortenMiddle } from "@acme/runtime/text";
 import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import { contentOf, matchesFile, matchFiles } from "./input-files.js";
@@ -152,11 +152,27 @@ function readList(text: string, rules: RowRules): List {
   const words = text.replace(/,$/, "").split(/\s*,\s*|\n/);
   const hint = words.length === 1 ? hintFor(text) : undefined;
   if (hint !== undefined) rules.warn(`--input ${text} makes one call, with that ${hint}`);
+  else if (isArrayIndices(text)) rules.warn(arrayIndicesText(text, words.length));
   return wordValues(
     words.map((word) => word.trim()),
     rules,
   );
 }
+
+/** `1-3,7`, `0-20:2` or `1-99%4`, as sbatch takes them. Months such as `2024-01` are no rising range. */
+function isArrayIndices(text: string): boolean {
+  const parts = text
+    .replace(/%\d+$/, "")
+    .replace(/,$/, "")
+    .split(/\s*,\s*/);
+  const ranges = parts.map((part) => /^(\d+)(?:-(\d+)(?::\d+)?)?$/.exec(part));
+  const isRising = (range: RegExpExecArray | null) => Number(range?.[1]) < Number(range?.[2]);
+  return !ranges.includes(null) && ranges.some(isRising);
+}
+
+const arrayIndicesText = (text: string, calls: number): string =>
+  `--input ${text} makes ${counted(calls, "call")}, with ranges as text: sbatch's form is not read. ` +
+  "Write 1:4 for the numbers from 1 to 3, 0:21:2 for steps, or list the numbers as in 1,2,3,7";
 
 /** For a single value that was probably meant as several. */
 function hintFor(text: string): string | undefined {

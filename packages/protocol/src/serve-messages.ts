@@ -12,6 +12,8 @@ export interface PickledFunction {
   readonly positional: readonly string[];
   /** Folders with the user's modules; relative ones begin in the working directory. */
   readonly path: readonly string[];
+  /** The texts in its code that look like names of environment variables. */
+  readonly variableNames?: readonly string[] | undefined;
 }
 
 /** One argument of all calls: an entry per call, or a single one if they share it. */

@@ -41,6 +41,8 @@ class Fingerprints:
         #: The modules that workers have to import, and the files of the code that travels.
         self.modules: set[str] = set()
         self.sources: set[str] = set()
+        #: The texts in that code that look like names of environment variables.
+        self.variable_names: set[str] = set()
         #: By the name of a captured variable.
         self.sizes: dict[str, int] = {}
         self.generators: set[str] = set()
@@ -156,6 +158,8 @@ class _Walk:
                 yield self._variable(step.argval, scope, scope[step.argval])
             elif step.opname == "IMPORT_NAME":
                 self._shared.modules.add(step.argval)
+            elif step.opname == "LOAD_CONST" and _is_variable_name(step.argval):
+                self._shared.variable_names.add(step.argval)
         for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
             # A cell is empty until its variable is set.
             with contextlib.suppress(ValueError):
@@ -230,6 +234,10 @@ def place_of(value: Any) -> tuple[str, str] | None:
 def _column(values: Any) -> list[Any]:
     is_plain = isinstance(values.dtype, numpy.dtype)
     return [values.to_numpy()] if is_plain else [values.dtype, values.tolist()]
+
+
+def _is_variable_name(constant: object) -> bool:
+    return isinstance(constant, str) and constant.isidentifier() and constant.isupper()
 
 
 def _all_instructions(code: types.CodeType) -> Iterator[dis.Instruction]:

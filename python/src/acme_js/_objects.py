@@ -130,7 +130,9 @@ class PickledMap:
                 entries.writestr("sources", json.dumps(sources))
 
         _publish(os.path.join(folder, archive), write_archive, syncs)
-        self.request["pickled"] = {**self._pickled, "folder": folder, "files": list(files)}
+        names = sorted(self._fingerprints.variable_names)
+        place = {"folder": folder, "files": list(files)}
+        self.request["pickled"] = {**self._pickled, **place, "variableNames": names}
 
 
 class _Pickler(cloudpickle.Pickler):

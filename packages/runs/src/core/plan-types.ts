@@ -47,6 +47,8 @@ export interface PlanMap {
   readonly acceptsNewCode: boolean;
   /** Every changed file stops a plain resume, also those that otherwise only cause a warning. */
   readonly isStrict?: boolean;
+  /** The calls have been made, so there is nothing to refuse: every change causes a warning. */
+  readonly isReview?: boolean;
   /** The numbers of calls to make again. */
   readonly redo: ReadonlySet<number>;
   /** A path as messages show it. */

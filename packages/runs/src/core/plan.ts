@@ -148,7 +148,7 @@ class Planner {
 
   #noteKept(id: number, { of, unheeded, reason }: Staleness): void {
     if (unheeded === "silent" || (of === "code" && this.#map.acceptsNewCode)) return;
-    if (unheeded === "warns") addTo(this.#doubtful, reason, id);
+    if (unheeded === "warns" || this.#map.isReview) addTo(this.#doubtful, reason, id);
     else if (of === "code") this.#blockingCode.add(reason);
     else addTo(this.#blocking, reason, id);
   }

@@ -1,5 +1,13 @@
 // An owner that was suspended may wake up after another has taken its run over, and must then write nothing.
-import { mkdtempSync, readFileSync, renameSync, rmSync, utimesSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -71,4 +79,29 @@ it("tells a folder that was moved from one that was taken over", async () => {
   renameSync(folder, `${folder}-moved`);
   folder = `${folder}-moved`;
   expect(token.check()).toBe("gone");
+});
+
+it("does not take the token of a new run in the same place for its own", async () => {
+  const old = await claim(undefined);
+  rmSync(folder, { recursive: true });
+  mkdirSync(folder);
+  const fresh = await claim(undefined);
+  expect([old.check(), fresh.check()]).toEqual(["gone", "held"]);
+  await expect(old.refresh()).rejects.toThrow(/holds another run/);
+  await expect(old.release()).rejects.toThrow(/holds another run/);
+  await expect(claim(undefined)).rejects.toMatchObject({ code: "RUN_IN_USE" });
+});
+
+it("goes by the heartbeat of an owner in another PID namespace, whose process it cannot see", async () => {
+  const first = await claim(undefined);
+  const path = join(folder, "owner-1.json");
+  // No process of Linux has this id.
+  const inContainer = { pid: 2 ** 22 + 1, pidNamespace: "pid:[1]" };
+  writeFileSync(
+    path,
+    JSON.stringify({ ...JSON.parse(readFileSync(path, "utf8")), ...inContainer }),
+  );
+  await expect(claim(undefined)).rejects.toMatchObject({ code: "RUN_IN_USE" });
+  await fallSilent(first);
+  expect((await claim(undefined)).hasDisplaced).toBe(true);
 });

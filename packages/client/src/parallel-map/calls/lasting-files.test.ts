@@ -46,6 +46,13 @@ test("a cached file of a subject counts for the later calls of that subject only
   expect(call({ subject: "ann", rate: 2 })).toEqual({ reads: ["ann.txt"], lasting: [] });
 });
 
+test("a cached file counts for a pair that has its subject in any place", () => {
+  const call = newProcess();
+  call({ a: "ann", b: "bob" }, "ann.txt", "bob.txt");
+  expect(call({ a: "bob", b: "dan" }, "dan.txt").reads).toEqual(["dan.txt", "bob.txt"]);
+  expect(call(["cid", "eve", "ann"], "cid.txt", "eve.txt").reads).toContain("ann.txt");
+});
+
 test("a name is a coincidence if the next call has no such file of its own", () => {
   const call = newProcess();
   expect(call(0, "weights_0.npy", "data/0.txt").lasting).toEqual([]);

@@ -5,21 +5,21 @@ import { extname } from "node:path";
 import { type FileRead, rerunLimits } from "@acme/runs/write";
 import { addTo, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 
-/** The values that tell a call from the others, as texts, by the input or field that they are of. */
-type InputTexts = ReadonlyMap<string, string>;
+/** The values that tell a call from the others, as texts. */
+type InputTexts = ReadonlySet<string>;
 
 function inputTexts(own: readonly unknown[]): InputTexts {
-  const texts = new Map<string, string>();
-  const add = (name: string, value: unknown, depth: number): void => {
+  const texts = new Set<string>();
+  const add = (value: unknown, depth: number): void => {
     const isNumber = typeof value === "number" || typeof value === "bigint" || isWholeFloat(value);
     const isShortText = typeof value === "string" && value.length <= rerunLimits.pathChars;
-    if (isNumber || (isShortText && value !== "")) texts.set(name, String(value));
+    if (isNumber || (isShortText && value !== "")) texts.add(String(value));
     else if (depth < rerunLimits.argumentDepth && (Array.isArray(value) || isPlainObject(value))) {
       const keys = Array.isArray(value) ? value.slice(0, rerunLimits.entriesWithoutFile) : value;
-      for (const [key, inner] of Object.entries(keys)) add(`${name}.${key}`, inner, depth + 1);
+      for (const inner of Object.values(keys)) add(inner, depth + 1);
     }
   };
-  for (const [at, value] of own.entries()) add(String(at), value, 0);
+  for (const value of own) add(value, 0);
   return texts;
 }
 
@@ -39,12 +39,12 @@ function names(path: string, text: string): boolean {
 /** A file whose path names values of the call that opened it. */
 interface NamedFile {
   readonly read: FileRead;
-  /** Each of those values, with the inputs that had it. */
-  readonly values: readonly (readonly [text: string, inputs: string[]])[];
+  readonly values: readonly string[];
 }
 
+/** Any argument may have a value: a function of a pair loads both of its subjects through one cache. */
 const fits = ({ values }: NamedFile, texts: InputTexts): boolean =>
-  values.every(([text, inputs]) => inputs.some((input) => texts.get(input) === text));
+  values.every((text) => texts.has(text));
 
 /** What one call depends on, besides the lasting files of earlier calls. */
 interface CountedFiles {
@@ -84,7 +84,7 @@ export class LastingFiles {
     const texts = inputTexts(own);
     const files = opened.map((read) => this.#namedFile(read, texts));
     const paths = new Set(opened.map(([path]) => path));
-    const earlier = [...new Set(texts.values())]
+    const earlier = [...texts]
       .flatMap((text) => this.#named.get(text) ?? [])
       .filter((file) => fits(file, texts));
     const inherited = earlier.filter(({ read: [path] }) => !paths.has(path));
@@ -104,13 +104,12 @@ export class LastingFiles {
   #namedFile(read: FileRead, texts: InputTexts): NamedFile {
     const [path] = read;
     const near = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
-    const values = new Map<string, string[]>();
-    for (const [input, text] of texts) {
+    const values = [...texts].filter((text) => {
       // The digit of `.h5` or `.mp3` is no input.
       const place = text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
-      if (names(text.startsWith("/") ? path : place, text)) addTo(values, text, input);
-    }
-    return { read, values: [...values] };
+      return names(text.startsWith("/") ? path : place, text);
+    });
+    return { read, values };
   }
 
   /** `weights_0.npy` is not the file of input 0 if the call with input 1 has no file of its own like it. */
@@ -126,7 +125,7 @@ export class LastingFiles {
   /** @returns false if it names no value, or only those that many files name */
   #remember(file: NamedFile): boolean {
     const sizeOf = (text: string) => this.#named.get(text)?.length ?? 0;
-    const [text] = file.values.map(([one]) => one).sort((a, b) => sizeOf(a) - sizeOf(b));
+    const [text] = file.values.toSorted((a, b) => sizeOf(a) - sizeOf(b));
     if (text === undefined || sizeOf(text) >= rerunLimits.filesPerValue) return false;
     addTo(this.#named, text, file);
     return true;

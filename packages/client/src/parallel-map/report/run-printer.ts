@@ -4,14 +4,14 @@
 import { join } from "node:path";
 import { inspect } from "node:util";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
-import { type ContainerFields, firstOf, type RunPaths } from "@acme/runs";
+import { type ContainerFields, firstOf, type LinkReason, type RunPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { counted, type Reader } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { existingText, howToSee, inputsText } from "./advice.js";
+import { existingText, howToSee, inputsText, linksText } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import type { LogFile, LogLevel } from "./log-file.js";
 import { ProgressBar } from "./progress-bar.js";
@@ -38,6 +38,8 @@ interface FinishedFolder {
     /** Rows and columns of a result that may have been meant as a matrix. */
     readonly rows: readonly [number, number] | undefined;
     readonly fields: ContainerFields | undefined;
+    readonly linkedBecause: LinkReason | undefined;
+    readonly lacksView: boolean;
   };
   readonly paths: RunPaths;
   readonly nameInFolder: string | undefined;
@@ -169,6 +171,15 @@ export class RunPrinter {
     this.say(`results are in ${container.path ?? paths.folder}`);
     this.#sayWhatIsApart(finished, reader);
     if (done > 0) this.say(howToSee(paths.folder, reader, nameInFolder));
+  }
+
+  /** Says that the container has only links, before somebody copies it home alone and deletes its folder. */
+  links({ container: { linkedBecause, lacksView }, paths }: FinishedFolder): void {
+    if (linkedBecause === undefined) return;
+    const text = linksText(paths, linkedBecause, lacksView);
+    this.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
+    // Too large is documented and foreseeable; a full disk is reported even without progress messages.
+    if (linkedBecause === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
   }
 
   /** Which results are not in the container, or not in the form that may have been meant. */

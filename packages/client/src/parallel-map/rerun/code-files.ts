@@ -20,22 +20,31 @@ export interface CodeFiles {
   readonly rewritten?: readonly string[];
   /** Other files that the code names. Calls may write these, as they do a log. */
   readonly data: readonly string[];
+  /** Folders that the fixed words of a command name. Their files are input of all calls, and no code. */
+  readonly folders: readonly string[];
   /** The files whose texts are stored, so that calls run what was submitted. */
   readonly modules: readonly string[];
 }
 
-export const noCodeFiles: CodeFiles = { scripts: [], sourced: [], data: [], modules: [] };
+export const noCodeFiles: CodeFiles = {
+  scripts: [],
+  sourced: [],
+  data: [],
+  folders: [],
+  modules: [],
+};
 
 type Frames = readonly Uint8Array[];
 
 /**
- * @param frames - the packed function
+ * @param frames - the packed function; without it, the modules of a JavaScript function are not found
  * @param inputs - the packed arguments, among which there may be functions and classes
  */
-export function codeFiles(fn: AnyFunction, frames: Frames, inputs?: Frames): CodeFiles {
+export function codeFiles(fn: AnyFunction, frames?: Frames, inputs?: Frames): CodeFiles {
   if (commandSpec(fn) !== undefined) return commandFilesOf(fn);
   const target = pythonFacts(fn)?.target;
   if (target !== undefined) return { ...noCodeFiles, ...pythonCodeFiles(target) };
+  if (frames === undefined) return noCodeFiles;
   const modules = (inputs ? [frames, inputs] : [frames]).flatMap(moduleFilesOf);
   return { ...noCodeFiles, data: loadedJson(frames), modules: modules.filter(isStorableModule) };
 }

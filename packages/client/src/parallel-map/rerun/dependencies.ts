@@ -26,15 +26,18 @@ import { type FilePattern, filesOf } from "../../command/declared-files.js";
 import { filesNamedBy } from "../calls/call-paths.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
+import type { CodeFiles } from "./code-files.js";
+
+/** The mode of a folder in which everybody may create files, and delete only their own. */
+const openToAll = 0o1002;
 
 /** Where the files are looked up and noted. */
 interface Looking {
   readonly record: FileRecord;
   readonly survey: FileSurvey;
   readonly observations: Observations;
-  /** They count as code, also where a call names them. */
-  readonly scripts: readonly string[];
-  readonly codeData: readonly string[];
+  /** Scripts and data count as code, also where a call names them. */
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
 }
 
 export class Dependencies {
@@ -42,6 +45,8 @@ export class Dependencies {
   readonly products = new Map<number, readonly FilePattern[]>();
   /** Folders that are not watched, because they have too many files. */
   readonly largeFolders = new Set<string>();
+  /** Folders such as `/tmp`, in which the files of other programs come and go. */
+  readonly temporaryFolders = new Set<string>();
   /** Each group, and how many calls have it. */
   readonly uses = new Map<FileGroup, number>();
   readonly #map: MapPlan & { readonly cwd: string };
@@ -59,7 +64,7 @@ export class Dependencies {
   constructor(map: MapPlan & { readonly cwd: string }, looking: Looking) {
     this.#map = map;
     this.#looking = looking;
-    this.#ofCode = new Set([...looking.scripts, ...looking.codeData]);
+    this.#ofCode = new Set([...looking.code.scripts, ...looking.code.data]);
   }
 
   /**
@@ -72,7 +77,8 @@ export class Dependencies {
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
     // A command gets only what its words use.
-    const values = commandSpec(fn) === undefined && count > 0 ? inputs.shared : [];
+    const shared = commandSpec(fn) === undefined ? inputs.shared : this.#looking.code.folders;
+    const values = count > 0 ? shared : [];
     this.#shared = this.#sharedGroups(
       this.#named({ values, folder: cwd, log: undefined, makes: [] }),
     );
@@ -99,10 +105,10 @@ export class Dependencies {
 
   /** The single files become one group, which is compared once for all calls. */
   #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
-    const { survey, codeData } = this.#looking;
+    const { survey, code } = this.#looking;
     const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
     const groups: FileGroup[] = [
-      { kind: "code", files: codeData.filter((path) => survey.lookAtNamed(path)) },
+      { kind: "code", files: code.data.filter((path) => survey.lookAtNamed(path)) },
       { kind: "named", files },
     ];
     const folders = named.filter(({ kind }) => kind === "folder");
@@ -136,6 +142,10 @@ export class Dependencies {
     // `.` and `/` hold the whole project, with the logs and notes that change all the time.
     const holdsProject = `${this.#map.cwd}/`.startsWith(join(folder, "/"));
     if (holdsProject || observations.appeared.has(folder) || statOf(join(folder, ".acme"))) {
+      return undefined;
+    }
+    if (((statOf(folder)?.mode ?? 0) & openToAll) === openToAll) {
+      this.temporaryFolders.add(folder);
       return undefined;
     }
     const names = filesInFolder(folder);

@@ -3,14 +3,16 @@
 
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { stampOf, statOf } from "@acme/runs";
+import { stampOf } from "@acme/runs";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { scriptLimits } from "../../limits.js";
+import { MatlabPath } from "./matlab-path.js";
 import { languages, mentionsIn } from "./script-languages.js";
 import {
   computed,
   isFile,
+  isFolder,
   isInstalled,
   type LanguageName,
   type Mention,
@@ -39,6 +41,7 @@ export class ScriptFollower {
   readonly #libraries: readonly string[];
   readonly #follows: (mention: Mention) => boolean;
   readonly #unread: Scope[] = [];
+  readonly #matlab = new MatlabPath();
 
   /** @param libraries - where Python looks for modules */
   constructor(cwd: string, libraries: readonly string[], follows = (_: Mention) => true) {
@@ -56,7 +59,15 @@ export class ScriptFollower {
     for (const path of files) this.#add(path, { ...start, language: "python" }, undefined);
     for (const text of commands) this.#read(text, start);
     // Breadth first, so that the limit leaves out the farthest.
-    for (const scope of this.#unread) this.#read(textOf(scope.path as string), scope);
+    do {
+      for (let scope = this.#unread.shift(); scope; scope = this.#unread.shift()) {
+        this.#read(textOf(scope.path as string), scope);
+      }
+      // Only now, since any script may have added to the one search path that MATLAB has.
+      for (const path of this.#matlab.calledFiles()) {
+        if (this.#hasRoom && !isInstalled(path, this.#cwd)) this.#add(path, start, "matlab");
+      }
+    } while (this.#unread.length > 0);
     return this;
   }
 
@@ -77,8 +88,11 @@ export class ScriptFollower {
       if (mention.does === "evaluates") {
         this.#read(mention.text, { ...scope, language: mention.language });
       } else if (mention.does === "imports") this.#import(mention, scope);
-      else if (mention.does === "enters") {
+      else if (mention.does === "calls") {
+        this.#matlab.addCalls(mention.names, [...scope.folders, this.#folderOf(scope)]);
+      } else if (mention.does === "enters") {
         const entered = this.#pathsOf(mention.name, scope).filter(isFolder).slice(0, 1);
+        if (mention.withSubfolders) for (const folder of entered) this.#matlab.addTree(folder);
         const [folders, libraries] = [scope.folders, scope.libraries].map((others) => [
           ...new Set([...entered, ...others]),
         ]) as [string[], string[]];
@@ -128,8 +142,6 @@ export class ScriptFollower {
   }
 }
 
-const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
-
 /** Where R's `here()` begins: the nearest folder that is marked as a project. */
 function projectRoots(cwd: string): string[] {
   const marks = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
@@ -140,7 +152,7 @@ function projectRoots(cwd: string): string[] {
 }
 
 /** Whoever runs an unreadable file will say so. */
-function textOf(path: string): string {
+export function textOf(path: string): string {
   const isSmall = (stampOf(path)?.bytes ?? 0) <= scriptLimits.readBytes;
   return isSmall ? orElse(() => readFileSync(path, "utf8"), "") : "";
 }

@@ -4,6 +4,7 @@ import { type FileGroup, firstOf, isOlderRevision, planText, type RunFile } from
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pythonFacts } from "../../python/python-function.js";
+import { batchHabitWarnings } from "./batch-habits.js";
 import { shownPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import type { MapInFolder } from "./run-files.js";
@@ -20,7 +21,7 @@ export interface UpdatePlan {
   readonly unfinished: number;
   /** Number of calls that are no longer among the inputs. */
   readonly removed: number;
-  /** What makes the results that stay doubtful. */
+  /** What makes the results that stay, or those to come, doubtful. */
   readonly warnings: readonly string[];
   /** The kinds of things whose changes are noticed, in words. */
   readonly watched: readonly string[];
@@ -36,7 +37,9 @@ export interface PlanReport {
 
 /** @param run - with the patterns that are to be ignored */
 export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
-  const { kept, added, outdated, unfinished, removed, warnings } = compared.plan;
+  const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
+  const habits = pending.length === 0 ? [] : batchHabitWarnings(map, compared.codeFiles);
+  const warnings = [...compared.plan.warnings, ...habits];
   const watched = watchedBy(map, compared);
   const notWatched = notWatchedBy(map, compared, run);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
@@ -72,10 +75,11 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   const { scripts, data, modules } = codeFiles;
   const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
   const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
+  const ownCode = commandSpec(map.fn) === undefined ? "code" : "the command line";
   const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
   return [
     "arguments",
-    ofCode === 0 ? "code" : `code with ${counted(ofCode, "file")}`,
+    ofCode === 0 ? ownCode : `code with ${counted(ofCode, "file")}`,
     ...some(filesOf("named"), "input file"),
     ...some(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
     ...some(filesOf("needed"), "needed file"),
@@ -83,17 +87,25 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   ];
 }
 
-function notWatchedBy(map: MapInFolder, { files, plan }: Comparison, run: RunFile): string[] {
+function notWatchedBy(map: MapInFolder, compared: Comparison, run: RunFile): string[] {
+  const { files, plan, codeFiles } = compared;
   const { ignore = [] } = run;
   const hasOlder = [...plan.keptRevisions].some((revision) => isOlderRevision(run, revision));
-  const reader = commandSpec(map.fn) === undefined ? "the function" : "the program";
-  const large = [...files.dependencies.largeFolders].map((path) => shownPath(path, map.cwd));
+  const isProgram = commandSpec(map.fn) !== undefined;
+  const reader = isProgram ? "the program" : "the function";
+  const shown = (folders: ReadonlySet<string>) =>
+    [...folders].map((one) => shownPath(one, map.cwd));
+  const large = shown(files.dependencies.largeFolders);
+  const temporary = shown(files.dependencies.temporaryFolders);
+  const lacksCode = isProgram && codeFiles.scripts.length === 0;
   return [
+    ...(lacksCode ? ["the program's code (no script or program file was found to watch)"] : []),
     isObserved(map)
       ? "files that other programs or most compiled libraries open"
       : `other files that ${reader} opens`,
     ...(hasOlder && isObserved(map) ? ["files opened for the results of an earlier version"] : []),
     ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
+    ...(temporary.length === 0 ? [] : [`temporary folders (${firstOf(temporary, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
     "installed packages",
     "environment variables",

@@ -33,6 +33,19 @@ test("the files that a command's fixed words name, but not what it writes", () =
   expect(filesOf(["sort"], files)).toEqual(only([]));
 });
 
+test("the functions that MATLAB finds by their names", () => {
+  const files = {
+    "score.m": "setup; y = helper(x) + pkg.fit(x); m = Model(); feval('named'); % unused(x)",
+    "setup.m": "addpath(genpath('lib'), 'extra')",
+    "helper.m": "hidden(deep(more(1)))",
+    ...empty("private/hidden.m lib/a/deep.m extra/more.m +pkg/fit.m @Model/Model.m named.m"),
+    ...empty("unused.m +pkg/other.m lib/a/other.m elsewhere/helper.m"),
+  };
+  const called = Object.keys(files).slice(0, -4).sort();
+  expect(filesOf(["matlab", "-batch", "score({0})"], files).sourced).toEqual(called);
+  expect(filesOf(["octave", "--eval", "named", "{0}"], files).sourced).toEqual(["named.m"]);
+});
+
 test("the modules that a Python script imports count as the script does", () => {
   const files = {
     "src/study.py": "import os, helper as h  # import unused\nfrom lab import (\n  filters,\n)\n",

@@ -6,10 +6,10 @@ import type { CommandSpec } from "../../command/program-result.js";
 import type { Template } from "../../command/template.js";
 import { pathsIn } from "../calls/call-paths.js";
 import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
-import { computed, isFile, moduleFiles } from "./script-places.js";
+import { computed, isFile, isFolder, isInstalled, moduleFiles } from "./script-places.js";
 
 export function programFiles(spec: CommandSpec) {
-  const { folder, named, libraries, shellTexts } = commandFiles(spec);
+  const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
   // Runs have always been refused after an edit of these; of the others a plain resume only warns.
   const imports = new ScriptFollower(folder, libraries, ({ does }) => does === "imports");
@@ -24,6 +24,7 @@ export function programFiles(spec: CommandSpec) {
     sourced,
     rewritten: code.filter((path) => written.has(path)),
     data: named.filter((path) => !code.includes(path)),
+    folders: namedFolders,
     modules: [],
   };
 }
@@ -39,10 +40,16 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
   const folder = resolve(defaultCwd, cwd !== null && isFixed(cwd) ? cwd.join("") : "");
   const isOwnFolder = cwd !== null && !isFixed(cwd);
   const words = [...args, ...env.map(([, value]) => value)].map(fixed);
-  const files = pathsIn(fixed(program), words)
-    .filter((path) => !isOwnFolder || path[0] === "/")
-    .map((path) => resolve(folder, path))
-    .filter((path) => isFile(path) && path !== resolve(folder, fixed(log ?? [])));
+  const pathsOf = (all: readonly string[]) =>
+    pathsIn(fixed(program), all)
+      .filter((path) => !isOwnFolder || path[0] === "/")
+      .map((path) => resolve(folder, path));
+  const logPath = resolve(folder, fixed(log ?? []));
+  const files = pathsOf(words).filter((path) => isFile(path) && path !== logPath);
+  // Each call looks at the folders in its other words. Variables name those of libraries and scratch files.
+  const namedFolders = pathsOf(args.filter(isFixed).map(fixed)).filter(
+    (path) => isFolder(path) && !isInstalled(`${path}/`, folder),
+  );
   const variable = env.find(([name]) => name === "PYTHONPATH")?.[1];
   const pythonPath = variable === undefined ? (process.env.PYTHONPATH ?? "") : fixed(variable);
   const folders = ["", ...pythonPath.split(delimiter)].map((one) => resolve(folder, one));
@@ -52,6 +59,7 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
   const line = [name, ...args.map(fixed)].map((word) => `'${word.replaceAll("'", `'"'"'`)}'`);
   return {
     folder,
+    namedFolders: [...new Set(namedFolders)],
     named: [...new Set([...files, ...module])],
     libraries: [...files.filter((path) => path.endsWith(".py")).map(dirname), ...folders],
     shellTexts: isOwnFolder ? [] : [line.join(" ")],

@@ -50,7 +50,7 @@ interface FilesRequest {
   readonly results: ReadonlyMap<number, ResultFacts>;
   readonly record: FileRecord;
   readonly observations: Observations;
-  readonly code: Pick<CodeFiles, "scripts" | "data">;
+  readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
   /** When a call of the run may last have been running. */
   readonly activeUntilMs: number;
   /** Calls have run since the files that none of them looks at were last compared. */
@@ -73,7 +73,7 @@ export interface RunFiles {
 export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
   const { map, known, calls, results, record, observations, code, activeUntilMs } = request;
   const survey = new FileSurvey(record.table);
-  const looking = { record, survey, observations, scripts: code.scripts, codeData: code.data };
+  const looking = { record, survey, observations, code };
   const dependencies = new Dependencies(map, looking);
   const needed = await dependencies.look(known, calls);
   const unrecorded = request.hasUnwatchedCalls ? unwatchedLines(request, dependencies) : [];

@@ -108,6 +108,24 @@ const pythonImports: Rule = (text) =>
     return modules.map((name) => ({ does: "imports", name, dots: dots.length }) as const);
   });
 
+/** `addpath("a", genpath("b"))`, or as a command: `addpath a b`. */
+const matlabPath: Rule = (text) => [
+  ...callsOf(/addpath\s*\(/, text)
+    .flat()
+    .map((one): Mention => {
+      const name = /\bpwd\s*\)*$/.test(one) ? "." : nameOf(one);
+      return { does: "enters", name, withSubfolders: /\bgenpath\b/.test(one) };
+    }),
+  ...Array.from(text.matchAll(/(?:^|[;,])[ \t]*addpath[ \t]+([^(;,\n][^;,\n]*)/gm))
+    .flatMap(([, words = ""]) => words.replaceAll(/["']/g, "").trim().split(/\s+/))
+    .map((name): Mention => ({ does: "enters", name })),
+];
+
+/** Names in strings count too, since `feval` and `arrayfun` take them so. */
+const matlabCalls: Rule = (text) => [
+  { does: "calls", names: [...new Set(text.match(/(?<![\w./])[A-Za-z]\w*(?:\.[A-Za-z]\w*)*/g))] },
+];
+
 export const languages: Readonly<Record<LanguageName, Language>> = {
   shell: { extension: /\.(?:sh|bash|zsh|ksh)$/i, comment: /(?<!\S)#.*/, rules: [shellMentions] },
   r: {
@@ -143,7 +161,9 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     comment: /^[ \t]*[%#]\{[\s\S]*?^[ \t]*[%#]\}|[%#].*/,
     endings: [".m"],
     rules: [
-      naming("enters", /(?:cd|addpath)\s*\(/),
+      naming("enters", /cd\s*\(/),
+      matlabPath,
+      matlabCalls,
       naming("loads", /(?:run|source)\s*\(/),
       matching(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loads),
       running(/system\s*\(/),

@@ -2,7 +2,7 @@
 // Nothing is run, so whatever is computed is taken for the folder of the script.
 import { homedir } from "node:os";
 import { basename, dirname, isAbsolute, join, resolve } from "node:path";
-import { stampOf } from "@acme/runs";
+import { stampOf, statOf } from "@acme/runs";
 
 /** Stands for a part of a name that is only known when the script runs. No path has a zero. */
 export const computed = "\0";
@@ -19,7 +19,9 @@ export type Mention =
       readonly language?: LanguageName | undefined;
     }
   /** It changes to that folder, or looks for libraries there. */
-  | { readonly does: "enters"; readonly name: string }
+  | { readonly does: "enters"; readonly name: string; readonly withSubfolders?: boolean }
+  /** MATLAB finds a function or script by its bare name, so each name may be that of a file. */
+  | { readonly does: "calls"; readonly names: readonly string[] }
   /** A Python module; `dots` are those of a relative import. */
   | { readonly does: "imports"; readonly name: string; readonly dots: number }
   /** Text in another language, as that of `system()` or `Rscript -e`. */
@@ -40,6 +42,8 @@ export function pathsOf(name: string, { folder, folders }: Places): string[] {
   if (isAbsolute(rest) && !isBeside) return [resolve(rest)];
   return (isBeside ? [folder, ...folders] : [...folders, folder]).map((one) => join(one, rest));
 }
+
+export const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;
 
 export const isFile = (path: string): boolean => stampOf(path) !== undefined;
 

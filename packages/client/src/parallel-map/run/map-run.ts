@@ -33,7 +33,6 @@ import {
   howToDebug,
   howToGoOn,
   howToSee,
-  linksText,
   storedFunctionText,
   uncomparedText,
 } from "../report/advice.js";
@@ -43,6 +42,7 @@ import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
 import { type MapReport, RunningReport } from "../report/run-report.js";
 import { inWordsOfMap } from "../report/value-path.js";
+import { batchHabitWarnings } from "../rerun/batch-habits.js";
 import { refuseMissingNeeds } from "../rerun/call-files.js";
 import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
 import { runsAsStored } from "../rerun/stored-code.js";
@@ -342,6 +342,8 @@ export class MapRun<R, O extends Output = "files">
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const known = this.#folder?.found ?? 0;
     this.#showWarnings();
+    const habits = this.#folder === undefined ? batchHabitWarnings(this.#plan) : [];
+    for (const text of habits) this.#printer.say(text, "WARNING");
     for (const line of this.#folder?.planLines ?? []) this.#printer.say(line);
     if (inputs.isLazy && known > 0) {
       this.#printer.say(uncomparedText(known, options.advice), "WARNING");
@@ -446,7 +448,7 @@ export class MapRun<R, O extends Output = "files">
   #conclude(unfinished: Unfinished): void {
     const advice = this.#calls?.advice;
     if (advice !== undefined) this.#printer.say(advice);
-    this.#tellOfLinks();
+    if (this.#folder !== undefined) this.#printer.links(this.#folder);
     this.#showWarnings();
     if (this.#report.failed > 0) {
       const run = {
@@ -462,17 +464,6 @@ export class MapRun<R, O extends Output = "files">
     }
     if (unfinished !== undefined) throw unfinished.error;
     if (this.#folder !== undefined) this.#printer.results(this.#folder, this.#plan.options.advice);
-  }
-
-  /** Said before the container is copied home alone, and its folder deleted. */
-  #tellOfLinks(): void {
-    if (this.#folder?.container.linkedBecause === undefined) return;
-    const { linkedBecause, lacksView } = this.#folder.container;
-    const text = linksText(this.#folder.paths, linkedBecause, lacksView);
-    this.#printer.say(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
-    // Too large is documented and foreseeable; a full disk is told even to who wants no progress.
-    if (linkedBecause === "disk-full" && this.#plan.options.progress === false)
-      standardError.write(`acme: ${text}\n`);
   }
 
   /** @param withReport - nothing is printed later that would lead to the report */

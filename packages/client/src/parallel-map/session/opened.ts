@@ -10,6 +10,7 @@ import {
   type TakenEntries,
 } from "@acme/runs";
 import { namesIn } from "@acme/runtime/files";
+import { batchHabitWarnings } from "../rerun/batch-habits.js";
 import type { OpenRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
@@ -21,6 +22,8 @@ export interface Opened {
   readonly run: OpenRun;
   readonly files: SessionFiles;
   readonly warnings: RunWarning[];
+  /** Warnings about the text of the code, which are shown while there are calls to make and not stored. */
+  readonly habits: readonly string[];
   readonly start: SessionStart;
   readonly attributes: Attributes;
   readonly errorFiles: readonly string[];
@@ -46,5 +49,8 @@ export async function gatherOpened(
   const taken = await readTaken(paths);
   const files = await SessionFiles.of(map, run);
   const warnings = await warningsOfPlan(map, run);
-  return { map, run, files, warnings, start, attributes, errorFiles, taken };
+  const { codeFiles } = run.planned?.compared ?? {};
+  const habits =
+    codeFiles && run.kept.size < map.inputs.count ? batchHabitWarnings(map, codeFiles) : [];
+  return { map, run, files, warnings, habits, start, attributes, errorFiles, taken };
 }

@@ -195,7 +195,12 @@ export class RunFolder {
   /** What makes the results doubtful, and what was wrong with their files; each only once. */
   takeWarnings(): string[] {
     const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#opened.map, this.#run)];
-    const all = [...warningsOf(this.#stored.run), ...notes, ...this.#run.sizeNotes];
+    const all = [
+      ...warningsOf(this.#stored.run),
+      ...notes,
+      ...this.#run.sizeNotes,
+      ...this.#opened.habits,
+    ];
     return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
   }
 

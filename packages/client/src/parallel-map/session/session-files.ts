@@ -182,7 +182,9 @@ export class SessionFiles {
     { waits }: { readonly waits: boolean },
   ): Promise<readonly string[] | undefined> {
     const { known } = this.#run;
-    if (this.#hashing === undefined || isOlderRun(known.run)) return undefined;
+    // A coordinator may find that its predecessors have made all calls.
+    const hadCalls = this.#hashing !== undefined || this.#run.planned === undefined;
+    if (!hadCalls || isOlderRun(known.run)) return undefined;
     if (waits) await this.#hashing;
     const observations = await observationsOf(known, this.#map.cwd);
     const files = await this.#lookAgain(results, observations, undefined);
@@ -216,6 +218,7 @@ export class SessionFiles {
         code: { version, change: undefined, doubt },
         update: false,
         acceptsNewCode: false,
+        isReview: true,
         redo: new Set(),
       },
     );

@@ -1,0 +1,84 @@
+// Which texts of scripts and functions get a warning about a habit from batch scripts, and which do not.
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { command } from "../../command/command.js";
+import { pythonFromText } from "../../python/python-function.js";
+import { temporaryFolder } from "../fixtures/temporary-folder.js";
+import { zipInputs } from "../inputs/inputs.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { batchHabitWarnings } from "./batch-habits.js";
+
+const warningsOf = (fn: MapPlan["fn"], cwd = process.cwd(), local = false) =>
+  batchHabitWarnings({
+    fn,
+    inputs: zipInputs(fn, [[1, 2]]),
+    options: { advice: "shell", local },
+    cwd,
+  });
+
+function ofScript(name: string, text: string, { env = {}, local = false } = {}) {
+  const cwd = temporaryFolder();
+  writeFileSync(join(cwd, name), text);
+  writeFileSync(join(cwd, "inner.R"), 'i <- Sys.getenv("SGE_TASK_ID")');
+  return warningsOf(command(`./${name}`, ["{0}"], { cwd, env }), cwd, local);
+}
+
+test.each([
+  [
+    "job.sh",
+    "sed -n $SLURM_ARRAY_TASK_ID list",
+    /^job.sh reads SLURM_ARRAY_TASK_ID.*--env SLURM_ARRAY_TASK_ID=\{0\}$/,
+  ],
+  ["job.sh", "SLURM_ARRAY_TASK_ID=$SLURM_ARRAY_TASK_ID ./fit", /reads SLURM_ARRAY_TASK_ID/],
+  ["job.sh", "Rscript inner.R", /^inner.R reads SGE_TASK_ID/],
+  ["job.py", "i = int(os.environ.get('PBS_ARRAY_INDEX', 0))", /reads PBS_ARRAY_INDEX/],
+  ["job.sh", "mkdir /scratch/$SLURM_JOB_ID", /reads SLURM_JOB_ID, but calls share jobs/],
+  ["job.sh", "echo 1 > out.$PBS_JOBID", /reads PBS_JOBID/],
+  [
+    "job.sh",
+    "#!/bin/sh\n#SBATCH --mem=4G",
+    /^the #SBATCH lines of job.sh are not read.*--mem-per-call/,
+  ],
+  ["job.sh", "#$ -l h_vmem=4G", /^the #\$ lines/],
+])("%s with %j", (name, text, warning) => {
+  expect(ofScript(name, text)).toEqual([expect.stringMatching(warning)]);
+});
+
+test.each([
+  "# was $SLURM_ARRAY_TASK_ID\n##SBATCH --mem=4G",
+  "SLURM_ARRAY_TASK_ID=$1\nfit $SLURM_ARRAY_TASK_ID",
+  'echo "job $SLURM_JOB_ID has started"',
+  "JOB_ID=$1; fit $JOB_ID",
+])("no warning for %j", (text) => {
+  expect(ofScript("job.sh", text)).toEqual([]);
+});
+
+test("no warning for an index that the user provides", () => {
+  const text = "fit $SLURM_ARRAY_TASK_ID";
+  expect(ofScript("job.sh", text, { env: { SLURM_ARRAY_TASK_ID: "{0}" } })).toEqual([]);
+  vi.stubEnv("SLURM_ARRAY_TASK_ID", "3");
+  onTestFinished(() => void vi.unstubAllEnvs());
+  expect(ofScript("job.sh", text, { local: true })).toEqual([]);
+  expect(ofScript("job.sh", text)).toHaveLength(1);
+});
+
+test("functions and command lines are searched too", () => {
+  const source = { text: 'os.environ["LSB_JOBINDEX"]', filename: "f.py", name: "f" };
+  const pickled = {
+    parts: {},
+    folder: "",
+    files: [],
+    positional: [],
+    path: [],
+    variableNames: ["LSB_JOBINDEX"],
+  };
+  for (const fn of [
+    (x: number) => x + Number(process.env.LSB_JOBINDEX),
+    pythonFromText(source),
+    pythonFromText({ ...source, text: "", pickled }),
+    command("sh", ["-c", "fit {0} $LSB_JOBINDEX"]),
+  ]) {
+    expect(warningsOf(fn)).toEqual([expect.stringContaining("reads LSB_JOBINDEX")]);
+  }
+});

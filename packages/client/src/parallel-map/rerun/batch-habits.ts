@@ -1,0 +1,128 @@
+// Warns of habits from batch scripts that give wrong results in a map, where a job makes many calls: reading the
+// array index, naming files after the job, and `#SBATCH` lines. It searches the text of the watched code.
+import { type Reader, spellingFor } from "@acme/runtime/text";
+import { commandSpec } from "../../command/command.js";
+import type { Template } from "../../command/template.js";
+import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import type { MapPlan } from "../options/compute-options.js";
+import { shownPath } from "./call-files.js";
+import { type CodeFiles, codeFiles } from "./code-files.js";
+import { textOf } from "./follow-scripts.js";
+
+const indexVariables = [
+  ...["SLURM_ARRAY_TASK_ID", "PBS_ARRAY_INDEX", "PBS_ARRAYID", "SGE_TASK_ID", "LSB_JOBINDEX"],
+  ...["MOAB_JOBARRAYINDEX", "OAR_ARRAY_INDEX", "OAR_ARRAYINDEX"],
+];
+const jobVariables = [
+  ...["SLURM_JOB_ID", "SLURM_JOBID", "SLURM_TMPDIR", "PBS_JOBID", "JOB_ID", "LSB_JOBID"],
+  ...["OAR_JOB_ID", "OAR_JOBID"],
+];
+
+/** A directive of SLURM, PBS, Grid Engine, LSF, Moab or OAR. */
+const directive = /^#(?:SBATCH|PBS|\$|BSUB|MSUB|OAR)(?=[ \t]+-)/m;
+const commentLine = /^\s*(?:#|\/\/|%|\*)/;
+/** Nearly every job script prints its job's id, which does no harm. */
+const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*$/;
+
+interface CodeText {
+  /** What messages call it. */
+  readonly name: string;
+  readonly text: string;
+}
+
+/** @param known - the files of the code, if a plan has found them already */
+export function batchHabitWarnings(plan: MapPlan, known?: CodeFiles): string[] {
+  const { fn, inputs, options } = plan;
+  const texts = codeTexts(plan, known ?? codeFiles(fn));
+  const spec = commandSpec(fn);
+  const given = spec?.env.map(([name]) => name) ?? [];
+  // With these options, calls inherit the index of the user's own array job.
+  const inherited = options.local || options.allocation ? Object.keys(process.env) : [];
+  const index = firstUse(texts, indexVariables, [...given, ...inherited]);
+  const job = inputs.count > 1 ? firstUse(texts, jobVariables, given, printingLine) : undefined;
+  const isProgram = spec !== undefined;
+  return [
+    ...(index ? [indexWarning(index, isProgram, options.advice)] : []),
+    ...(job ? [jobWarning(job, isProgram)] : []),
+    ...(isProgram ? directiveWarnings(texts, options.advice) : []),
+  ];
+}
+
+function codeTexts({ fn, cwd = process.cwd() }: MapPlan, files: CodeFiles): CodeText[] {
+  const paths = new Set([...files.scripts, ...files.modules]);
+  const ofFiles = [...paths].map((path) => ({ name: shownPath(path, cwd), text: textOf(path) }));
+  // The variables that a compiled program names are mostly those of its libraries.
+  return [...ofFiles.filter(({ text }) => !text.includes("\0")), ownText(fn)];
+}
+
+function ownText(fn: MapPlan["fn"]): CodeText {
+  const spec = commandSpec(fn);
+  if (spec !== undefined) {
+    const fixed = (word: Template) => word.filter((part) => typeof part === "string").join("");
+    return { name: "the command", text: spec.args.map(fixed).join("\n") };
+  }
+  const target = pythonFacts(fn)?.target;
+  const source = target?.type === "source" ? target.source.text : "";
+  const ofPython =
+    pickledOf(fn)
+      ?.variableNames?.map((name) => `"${name}"`)
+      .join("\n") ?? source;
+  return { name: "the function", text: target === undefined ? String(fn) : ofPython };
+}
+
+interface Use {
+  readonly name: string;
+  readonly variable: string;
+}
+
+/** The first of the environment variables that the code reads, and that neither it nor the user sets. */
+function firstUse(
+  texts: readonly CodeText[],
+  variables: readonly string[],
+  given: readonly string[],
+  harmless?: RegExp,
+): Use | undefined {
+  for (const variable of variables.filter((one) => !given.includes(one))) {
+    const mentioning = texts.filter(({ text }) => text.includes(variable));
+    const assignment = new RegExp(`(?:^|[\\s;(])${variable}=(?!["']?\\$\\{?${variable})`, "m");
+    if (mentioning.some(({ text }) => assignment.test(text))) continue;
+    const reading = new RegExp(`(?:\\$\\{?|["'{]|\\benv\\.|[{,] *)${variable}\\b`);
+    const reads = (line: string) =>
+      reading.test(line) && !commentLine.test(line) && !harmless?.test(line);
+    const found = mentioning.find(({ text }) => text.split("\n").some(reads));
+    if (found !== undefined) return { name: found.name, variable };
+  }
+  return undefined;
+}
+
+function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Reader): string {
+  const option = spellingFor(reader)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
+  const remedy = isProgram
+    ? `set it from an input with ${option}`
+    : "pass the index as an argument";
+  return `${name} reads ${variable}, which does not number the calls of a map, so all of them may compute the same case: ${remedy}`;
+}
+
+function jobWarning({ name, variable }: Use, isProgram: boolean): string {
+  const own = isProgram ? "pass {taskId} to the program and add it" : "add the call's input";
+  return (
+    `${name} reads ${variable}, but calls share jobs, also at the same time: if it names a file or a ` +
+    `scratch folder, ${own} to that name`
+  );
+}
+
+function directiveWarnings(texts: readonly CodeText[], reader: Reader): string[] {
+  const script = texts.find(({ text }) => directive.test(text));
+  if (script === undefined) return [];
+  const spell = spellingFor(reader);
+  const options = [
+    spell("cpusPerCall"),
+    spell("memPerCall"),
+    spell("walltime"),
+    spell("jobOptions", "--job-option"),
+  ];
+  const word = directive.exec(script.text)?.[0];
+  return [
+    `the ${word} lines of ${script.name} are not read: ask for resources with ${options.join(", ")}`,
+  ];
+}

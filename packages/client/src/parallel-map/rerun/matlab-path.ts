@@ -1,0 +1,53 @@
+// Finds the files of the functions that MATLAB or Octave code calls by name: in the working directory, beside
+// the scripts, and in the folders that `addpath` names. Each folder is listed once, since most names in a
+// script are variables or built-in functions.
+import { dirname, join } from "node:path";
+import { filesInFolder } from "@acme/runs";
+import { namesInSync } from "@acme/runtime/files";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+
+export class MatlabPath {
+  readonly #folders = new Set<string>();
+  readonly #names = new Set<string>();
+  readonly #listings = new Map<string, ReadonlySet<string>>();
+
+  /** @param names - `pkg.fn` may be a function of a package, or the field of a variable */
+  addCalls(names: readonly string[], folders: readonly string[]): void {
+    for (const name of names) this.#names.add(name);
+    for (const folder of folders) this.#folders.add(folder).add(join(folder, "private"));
+  }
+
+  /** A folder with its subfolders, as `genpath` gives them. */
+  addTree(folder: string): void {
+    const scripts = filesInFolder(folder)?.filter((name) => name.endsWith(".m")) ?? [];
+    for (const name of scripts) this.#folders.add(dirname(join(folder, name)));
+  }
+
+  /** Of several files with one name, all count: which of them runs depends on the order of the path. */
+  calledFiles(): string[] {
+    const calls = [...this.#names].map((name) => name.split("."));
+    return [...this.#folders].flatMap((folder) =>
+      calls.flatMap((parts) => this.#filesOf(parts, folder)),
+    );
+  }
+
+  #filesOf([name, ...rest]: readonly string[], folder: string): string[] {
+    const listing = this.#list(folder);
+    if (listing.has(`${name}.m`)) return [join(folder, `${name}.m`)];
+    if (listing.has(`@${name}`)) {
+      const ofClass = join(folder, `@${name}`);
+      const methods = [...this.#list(ofClass)].filter((file) => file.endsWith(".m"));
+      return methods.map((file) => join(ofClass, file));
+    }
+    const isPackage = rest.length > 0 && listing.has(`+${name}`);
+    return isPackage ? this.#filesOf(rest, join(folder, `+${name}`)) : [];
+  }
+
+  #list(folder: string): ReadonlySet<string> {
+    return getOrInsert(
+      this.#listings,
+      folder,
+      () => new Set(orElse(() => namesInSync(folder), [])),
+    );
+  }
+}
