@@ -150,11 +150,28 @@ it("goes on without a suspended coordinator, which then writes nothing", {
   const log = () => acme.lines("out/.acme/coordinator.log");
   const soon = { timeout: 30_000, interval: 500 };
   await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), soon).toHaveLength(2);
+  // The other job finishes its call and the two that had not begun.
+  for (const call of [0, 1]) rmSync(join(acme.cwd, `holds.${call}`));
+  await expect.poll(async () => (await acme.describe("out")).done, long).toBeGreaterThan(1);
   await farm.run("scontrol", ["resume", job]);
   await expect.poll(() => log().join("\n"), soon).toMatch(/another has taken over/);
+  await expectFinished(4);
+  expect(acme.lines("began").sort()).toEqual(["0", "1", "2", "3"]);
+});
+
+it("hands over at the warning of the time limit, and lets the running call finish", async () => {
+  for (const call of [0, 1]) put(`holds.${call}`);
+  await submitAndLogOut(...map(4, 0), "-w", "2");
+  await expect.poll(() => acme.lines("began"), long).toHaveLength(2);
+  const worked = await jobs("R");
+  await farm.run("scancel", ["--batch", "--signal=URG", coordinator().job]);
+  await expect.poll(() => starts().length, long).toBe(2);
+  const log = () => acme.lines("out/.acme/coordinator.log");
+  await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), long).toHaveLength(2);
   for (const call of [0, 1]) rmSync(join(acme.cwd, `holds.${call}`));
   await expectFinished(4);
-  expect([starts().length, acme.lines("began").length <= 5]).toEqual([2, true]);
+  expect(acme.lines("began").sort()).toEqual(["0", "1", "2", "3"]);
+  expect(await jobs("CD")).toEqual(expect.arrayContaining(worked));
 });
 
 it("holds no job only to coordinate, and so no GPU", async (test) => {

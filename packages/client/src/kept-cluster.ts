@@ -22,8 +22,14 @@ export interface JobKeeper {
   readonly coordinatorBytes?: number | undefined;
   /** The job that it runs in; undefined on the submitting machine. */
   readonly ownJob?: { readonly name: string; readonly hasWorker: boolean } | undefined;
-  /** The coordinator before it, if there was one. The worker of its job is not waited for. */
-  readonly predecessor?: { readonly job: string | undefined } | undefined;
+  /** The coordinator before it, if there was one. `hasWorker`: it left while the worker of its job went on. */
+  readonly predecessor?:
+    | { readonly job: string | undefined; readonly hasWorker?: boolean | undefined }
+    | undefined;
+  /** The `quota` in the last demand that an earlier process has recorded for a cluster. */
+  earlierQuota?(cluster: string): number | undefined;
+  /** Whether the run's background process is alive. */
+  isSupervised?(): boolean;
   /** How many calls of the run have ended. */
   endedCalls(): number;
   /** Ends this process if another one has taken the run over. */
@@ -40,6 +46,8 @@ export interface JobDemand {
   readonly live: number;
   readonly working: number;
   readonly obstacle: SubmitObstacle | null;
+  /** How many jobs it had when a full quota last refused one more. */
+  readonly quota?: number | undefined;
 }
 
 /** @internal Why no job is being submitted. */
@@ -62,6 +70,10 @@ export interface RunJob {
   readonly state: "pending" | "held" | "running" | "ended";
   /** It waits for something that will not come. */
   readonly isHopeless: boolean;
+  /** It cannot start under the current limits or permissions, which an administrator may restore. */
+  readonly isBlocked?: boolean | undefined;
+  /** It has ended, and the queue names no other cause than its time limit. */
+  readonly mayHaveTimedOut?: boolean | undefined;
   /** The job whose end it waits for. */
   readonly after: string | undefined;
   /** Undefined unless it was cancelled. */

@@ -151,14 +151,16 @@ export const mapLimits = Object.freeze({
   /** Jobs of one larger size for calls that were killed, unless the map says how many workers it has. */
   largerJobs: 100,
   /** A call has had all the time of its job if it began within this time plus this share of the limit. */
-  jobStartMs: 10_000,
-  jobStartShare: 0.1,
-  /** A job's replacement may have been running for this long when the job is killed. */
-  replacementLeadMs: 150_000,
+  jobStartMs: 15_000,
+  jobStartShare: 0.01,
+  /** The same share for a call that was cut off before, and the part of a job that counts as its end. */
+  jobEdgeShare: 0.1,
+  /** From the third cut on, a job may also have taken this long to start its worker. */
+  slowStartMs: 120_000,
   /** A coordinator checks this often which calls are running at the end of their jobs. */
   jobEndPollMs: 5_000,
-  /** A call may still finish this long after the time limit, since batch systems enforce it late. */
-  jobOverrunMs: 30_000,
+  /** Between two questions whether a job that is past its end time has ended. */
+  jobOverrunMs: 15_000,
   /** What a worker and its nanny take beside the memory of a call. */
   workerBytes: 200 * 1024 ** 2,
   /** Less memory for a call is a size whose unit was forgotten. */
@@ -305,6 +307,10 @@ export const detachLimits = Object.freeze({
   silentMs: 30_000,
   /** Each job waits a random time longer, up to this for every job of the run, so that few ask at once. */
   spreadPerJobMs: 500,
+  /** A coordinator that is warned of its time limit hands over to a job that has at least this much time left. */
+  successorMs: 90_000,
+  /** Between two attempts of the background process to exceed a full quota, at most, while the run has jobs. */
+  fullQuotaMs: 900_000,
   /** A job is held at most this long by a coordinator without workers. */
   idleCoordinatorMs: 30_000,
   /** Outright refusals in a row after which a run without jobs is given up, and the longest pause between two. */

@@ -36,8 +36,14 @@ export interface ClusterHandle {
   close(): Promise<unknown>;
 }
 
-/** @internal When a batch job started, and its time limit. */
-export type JobTime = { readonly startMs: number; readonly walltimeMs: number };
+/** @internal The times of a batch job, as the queue last reported them. */
+export interface JobTime {
+  readonly job: string;
+  readonly startMs: number;
+  /** Later than the start plus the time limit if the job was suspended. */
+  readonly endMs: number;
+  readonly walltimeMs: number;
+}
 
 /** @internal Why a batch job was killed. */
 export type JobEnd = { readonly limit: "memory" } | ({ readonly limit: "time" } & JobTime);
@@ -58,6 +64,10 @@ export interface BatchJobs {
   endOf(worker: string): Promise<JobEnd | undefined>;
   /** Of a connected worker's job; undefined if the queue has not reported it. */
   timeOf(worker: string): JobTime | undefined;
+  /** Jobs from the time of an earlier coordinator that may be running calls, and whose workers have not returned. */
+  readonly withoutWorkers: readonly string[];
+  /** Keeps these tasks from starting elsewhere until that job has ended or its worker has returned. */
+  reserve(job: string, keys: readonly string[]): Promise<void>;
   /** Reads a time limit as this batch system does. */
   walltimeMs(limit: string | number): number;
 }

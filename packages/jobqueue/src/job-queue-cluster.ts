@@ -95,7 +95,6 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const { driver, job, commands, scheduler, options } = parts;
     this.#feed = new WorkerFeed(() => scheduler.address, parts.security);
     this.#watchdog = parts.watchdog;
-    this.batchJobs = new JobsOfMap(this, parts);
     const { startTimeoutMs: startMs, drainTimeoutMs: drainMs } = options;
     this.#reconciler = new Reconciler({
       driver,
@@ -106,6 +105,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       others: scheduler.ref === null ? [] : [slotName(scheduler.ref)],
       commands,
       feed: this.#feed,
+      hostsScheduler: scheduler.place === "process",
       watchdog: this.#watchdog,
       kept: parts.kept,
       limits: {
@@ -124,6 +124,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onNotification: (notification) => this.#tell({ ...notification, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
     });
+    this.batchJobs = new JobsOfMap(this, parts, this.#reconciler);
     scheduler.onSubmitted = (ref) => this.#reconciler.leaveAlone(ref);
     const found = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
     if (found !== undefined) this.#reconciler.adopt(found, parts.adopted?.wantedJobs);
@@ -366,7 +367,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     new Timer(() => late.abort(), drain ? drainMs : closeMs).unref();
     // Workers that have just come have something to finish too.
     if (drain) await this.#reconciler.weigh(0);
-    const gone = this.#reconciler.ask({ type: "close", drain }, late.signal);
+    const stopsWorkers = this.#parts.scheduler.place !== "elsewhere";
+    const gone = this.#reconciler.ask({ type: "close", drain, stopsWorkers }, late.signal);
     const isGone = gone.then(
       () => true,
       () => false,

@@ -10,6 +10,7 @@ import { readWalltime } from "./options/walltime.js";
 import type { ClusterEvent } from "./shell/event-queue.js";
 import { readTail } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
+import type { Reconciler } from "./shell/reconciler.js";
 
 /** SLURM calls a job that `OverMemoryKill` has ended FAILED; like LSF and PBS, it names the cause in the output. */
 const endedForMemory = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
@@ -45,14 +46,15 @@ interface MapsCluster {
   on(name: "event", listener: (event: ClusterEvent) => void): unknown;
 }
 
+type MapsReconciler = Pick<Reconciler, "serveMap" | "tellRunning">;
+
 export class JobsOfMap implements BatchJobs {
   readonly memoryBytes: number | undefined;
   readonly #failedStart = deferred<string>();
   readonly failedStart = this.#failedStart.promise;
   readonly #cluster: MapsCluster;
   #bounds: AdaptOptions | undefined;
-  /** The queue's default limit. The longest that was seen, since preemption moves a job's end forward. */
-  #defaultMs = 0;
+  readonly #reconciler: MapsReconciler;
   readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
   readonly #jobOfWorker = new Map<string, string>();
   /** Jobs that have lost a call to SIGKILL. */
@@ -62,7 +64,9 @@ export class JobsOfMap implements BatchJobs {
   constructor(
     cluster: MapsCluster,
     parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">,
+    reconciler: MapsReconciler,
   ) {
+    this.#reconciler = reconciler;
     this.#cluster = cluster;
     this.#parts = parts;
     const { memoryBytes, processes } = parts.job;
@@ -86,6 +90,7 @@ export class JobsOfMap implements BatchJobs {
     const { maximum: workers = 0 } = this.#bounds;
     // A job that fills a node is the least that there can be.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
+    this.#reconciler.serveMap();
     try {
       this.#cluster.adapt({ ...whileTasksAreLeft, ...this.#bounds, maximum });
     } catch (error) {
@@ -101,10 +106,20 @@ export class JobsOfMap implements BatchJobs {
 
   timeOf(worker: string): ReturnType<BatchJobs["timeOf"]> {
     const name = this.#jobOfWorker.get(worker);
-    const { startMs, endMs } = this.#cluster.jobs().find((job) => job.name === name) ?? {};
-    if (!startMs || !endMs) return undefined;
-    this.#defaultMs = Math.max(this.#defaultMs, endMs - startMs);
-    return { startMs, walltimeMs: this.#parts.job.walltimeMs ?? this.#defaultMs };
+    const { startMs, endMs, limitMs } = this.#cluster.jobs().find((job) => job.name === name) ?? {};
+    if (name === undefined || !startMs || !endMs || !limitMs) return undefined;
+    return { job: name, startMs, endMs, walltimeMs: limitMs };
+  }
+
+  get withoutWorkers(): string[] {
+    const { job, kept } = this.#parts;
+    const isAway = ({ name, phase, workers }: JobReport) =>
+      phase !== "over" && workers < job.processes && kept?.running.includes(name ?? "");
+    return this.#cluster.jobs().flatMap((one) => (isAway(one) ? (one.name ?? []) : []));
+  }
+
+  reserve(job: string, started: readonly string[]): Promise<void> {
+    return this.#reconciler.tellRunning({ job, started });
   }
 
   noteKill(worker: string): void {
@@ -139,12 +154,13 @@ export class JobsOfMap implements BatchJobs {
     const { driver, job } = this.#parts;
     const { startMs, endMs } = report;
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
-    const limit = limitReached(report, output, this.#afterKill.has(report.name ?? ""));
+    const end = { outcome: report.outcome, ...(report.isTimedOut && { isExpired: true as const }) };
+    const limit = limitReached(end, output, this.#afterKill.has(report.name ?? ""));
     // Of several workers nobody knows which took too much; each has a limit of its own that tells.
     if (limit === "memory" && job.processes === 1) return { limit };
     if (limit !== "time" || startMs === null) return undefined;
-    // Of a job that had the queue's own limit, and was warned shortly before it.
-    const ranMs = Math.round(((endMs ?? report.sinceMs) - startMs) / 60_000) * 60_000;
-    return { limit: "time", startMs, walltimeMs: job.walltimeMs ?? ranMs };
+    const endedMs = endMs ?? report.sinceMs;
+    const walltimeMs = report.limitMs || (job.walltimeMs ?? endedMs - startMs);
+    return { limit: "time", job: report.name ?? "", startMs, endMs: endedMs, walltimeMs };
   }
 }

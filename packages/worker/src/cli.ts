@@ -8,6 +8,7 @@ import { refuseUnlessEncrypted } from "@acme/credentials";
 import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
+import { timeLimitWarning } from "@acme/runtime/values";
 import { CommanderError } from "commander";
 import { command, type Flags } from "./cli-flags.js";
 import { deathTimeoutMs, lifetimeMs, workersOf } from "./cli-options.js";
@@ -96,14 +97,16 @@ async function run(
   );
   const ms = lifetimeMs(flags, Math.random());
   if (ms !== null) new Timer(() => leave.abort("the lifetime is over"), ms).unref();
+  const warned = new AbortController();
+  process.on(timeLimitWarning, () => warned.abort());
   const [first] = workers;
   if (!flags.nanny && first !== undefined) {
     const { gpus } = first.worker;
     if (gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = gpus.join(",");
-    return runAlone(first.worker, leave.signal);
+    return runAlone(first.worker, leave.signal, warned.signal);
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
-  return runWithNannies({ workers, entry, signal: leave.signal });
+  return runWithNannies({ workers, entry, signal: leave.signal, warning: warned.signal });
 }
 
 try {
@@ -118,7 +121,11 @@ try {
 }
 
 /** @returns the exit code */
-async function runAlone(options: WorkerServerOptions, leave: AbortSignal): Promise<number> {
+async function runAlone(
+  options: WorkerServerOptions,
+  leave: AbortSignal,
+  warning: AbortSignal,
+): Promise<number> {
   let worker: WorkerServer;
   try {
     worker = await startWorker(options, { signal: leave });
@@ -132,6 +139,7 @@ async function runAlone(options: WorkerServerOptions, leave: AbortSignal): Promi
   for (const signal of Object.keys(signalExit)) process.on(signal, () => worker.signalled(signal));
   leave.addEventListener("abort", go, { once: true });
   if (leave.aborted) go();
+  warning.addEventListener("abort", () => worker.leave(Number.POSITIVE_INFINITY, timeLimitWarning));
   const { exitCode, message } = await worker.ended;
   process.stderr.write(`Worker ${options.name} ended: ${message}\n`);
   return exitCode;

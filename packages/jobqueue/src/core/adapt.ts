@@ -2,11 +2,14 @@
 // the bounds, and how the queue behaves. Grows at once and shrinks late. What may go is named by
 // the scheduler; a job goes as a whole, after its workers have handed over what they hold.
 
+import { isSuspended } from "../drivers/driver.js";
 import { isOwn } from "./detached.js";
 import { cancel, drain, giveUp } from "./job-ends.js";
 import type { AdaptRules } from "./limits.js";
 import {
   type Adapting,
+  countSlots,
+  isBusyFinishing,
   isLive,
   type ReconcileState,
   type Slot,
@@ -63,7 +66,10 @@ export function wished(turn: Turn, workers: number | null, pythonWorkers = 0): v
   if (wishes.length > rules.waitCount) wishes.shift();
   // What is not submitted any more is not there.
   if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
-  if (wish >= state.wantedJobs) growTo(turn, adapting, wish);
+  // The scheduler's wish leaves out the calls that jobs near their time limit are finishing.
+  const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
+  const total = Math.max(wish, Math.min(jobs + finishing, rules.maximumJobs));
+  if (total >= state.wantedJobs) growTo(turn, adapting, total);
   else shrinkTowards(turn, adapting, wish);
 }
 
@@ -160,7 +166,8 @@ function counts({ state }: Turn): Counts {
   for (const slot of state.slots.values()) {
     if (!isLive(slot) || slot.expiring) continue;
     found.live += 1;
-    if (slot.phase === "up") found.up += 1;
+    // A suspended job keeps its task, so no other job has to stay for that.
+    if (slot.phase === "up" || isSuspended(slot.status)) found.up += 1;
     if (slot.phase !== "queued") continue;
     found.waitingSinceMs = Math.min(found.waitingSinceMs, slot.sinceMs);
   }

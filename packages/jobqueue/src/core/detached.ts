@@ -2,11 +2,13 @@
 // coordinator's job, submissions are repeated instead of failing, and replacing jobs is bounded by rounds.
 import type { JobDemand, SubmitObstacle } from "@acme/client";
 import type { JobMark, SubmitFailure } from "./outbox.js";
+import { noteFullQuota } from "./quota.js";
 import {
   countSlots,
   type Detached,
   hasPlace,
-  isLive,
+  isBusyFinishing,
+  neededJobs,
   type ReconcileState,
   type Slot,
   slotName,
@@ -73,7 +75,7 @@ export function forgetPause(detached: Detached): void {
 export function lacksStandby(state: ReconcileState, detached: Detached): boolean {
   if (!detached.keepsStandby) return false;
   const own = ownSlot(state);
-  if (own !== undefined && !(isLive(own) && !own.expiring)) return false;
+  if (own !== undefined && !hasPlace(own)) return false;
   return !someSlot(state.slots, isWaiting);
 }
 
@@ -83,7 +85,8 @@ const isWaiting = ({ phase, leaving }: Slot): boolean =>
 /** Whether no task would wait longer than in an array if the running jobs began no more. */
 export function hasJobForEachTask({ detached, adapting, slots }: ReconcileState): boolean {
   if (detached === null || adapting === null) return false;
-  return countSlots(slots, hasPlace) >= adapting.unbounded && someSlot(slots, isWaitingForTask);
+  const tasks = adapting.unbounded + countSlots(slots, isBusyFinishing);
+  return countSlots(slots, hasPlace) >= tasks && someSlot(slots, isWaitingForTask);
 }
 
 const isWaitingForTask = (slot: Slot): boolean => isWaiting(slot) && !slot.isStandby;
@@ -96,22 +99,25 @@ export function inTheWay(state: ReconcileState, detached: Detached): Slot[] {
   const standbys = slots.filter((slot) => slot.isStandby && slot.leaving === null);
   // Other jobs have all the work, and one of them will coordinate.
   if (own.leaving === "idle" || own.leaving === "unwanted") return standbys;
-  if (!own.expiring) return [];
-  for (const standby of standbys) standby.isStandby = false;
+  if (!hasPlace(own)) {
+    const places = countSlots(state.slots, hasPlace);
+    if (places > 0 && places >= neededJobs(state)) return standbys;
+    for (const standby of standbys) standby.isStandby = false;
+  }
   // All jobs end together and fill the quota: one must make room for a successor while somebody can submit it.
-  const isLast = detached.obstacle?.kind === "quota" && slots.every((slot) => slot.expiring);
+  // That may cost a call, so it is left to the background process if there is one.
+  if (detached.isSupervised || state.quota === null || slots.length < state.quota) return [];
+  const isLast = slots.every((slot) => slot.expiring || slot.isNearLimit);
   if (!isLast || slots.some(({ phase }) => phase === "cancelling")) return [];
   return slots.filter((slot) => slot !== own).slice(0, 1);
 }
 
-/** A job is over, which makes room in the quota. */
-export function noteSpent({ state, nowMs }: Turn, slot: Slot, story: string): void {
+/** Records a job that is over. */
+export function noteSpent({ state }: Turn, slot: Slot, story: string): void {
   const { detached } = state;
   if (detached === null) return;
   detached.spent = laterMark(detached.spent, slot.mark);
   detached.lastEnd = story;
-  if (detached.obstacle?.kind === "quota")
-    state.submitAfterMs = Math.min(state.submitAfterMs, nowMs);
 }
 
 export function noteAccepted(detached: Detached): void {
@@ -129,8 +135,9 @@ export function retryLater(turn: Turn, detached: Detached, why: SubmitFailure, t
   detached.refusals = isNew ? 1 : detached.refusals + 1;
   const longestMs = kind === "refused" ? limits.refusedPauseMaxMs : limits.retryPauseMaxMs;
   const pauseMs = Math.min(limits.submitBackoffMs * 2 ** (detached.refusals - 1), longestMs);
-  state.submitAfterMs = nowMs + pauseMs;
-  holdUp(turn, detached, { kind, text, retryAtMs: state.submitAfterMs });
+  if (kind !== "quota") state.submitAfterMs = nowMs + pauseMs;
+  const retryAtMs = kind === "quota" ? noteFullQuota(turn) : state.submitAfterMs;
+  holdUp(turn, detached, { kind, text, retryAtMs });
   if (isNew) out.log.push({ level: "warn", text: `a job will be submitted later: ${text}` });
 }
 
@@ -140,10 +147,11 @@ export function tellDemand(turn: Turn, detached: Detached): void {
   const text = state.failures.at(-1)?.text ?? "";
   if (state.isBroken) holdUp(turn, detached, { kind: "given-up", text, retryAtMs: null });
   const demand: JobDemand = {
-    wanted: state.wantedJobs,
+    wanted: neededJobs(state),
     live: countSlots(state.slots, (slot) => hasPlace(slot) || slot.workers.length > 0),
     working: countSlots(state.slots, (slot) => slot.workers.length > 0),
     obstacle: state.closing === null ? detached.obstacle : null,
+    ...(state.quota ? { quota: state.quota } : {}),
   };
   const told = JSON.stringify(demand);
   if (told !== detached.told) out.demand = demand;

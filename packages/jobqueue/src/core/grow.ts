@@ -13,7 +13,18 @@ import {
 } from "./detached.js";
 import { cancel, drain, fail } from "./job-ends.js";
 import type { Phase, ReconcileEvent, Submission } from "./outbox.js";
-import { countSlots, type Detached, enter, hasPlace, isLive, Slot, type Turn } from "./state.js";
+import { noteFullQuota, noteQuotaAccepted, roomInQuota } from "./quota.js";
+import {
+  countSlots,
+  type Detached,
+  enter,
+  hasPlace,
+  isLive,
+  neededJobs,
+  type ReconcileState,
+  Slot,
+  type Turn,
+} from "./state.js";
 
 /** Asks for what is missing, and lets scale requests wait for it. */
 export function grow(turn: Turn): void {
@@ -21,11 +32,9 @@ export function grow(turn: Turn): void {
   const { limits, slots, detached } = state;
   if (detached !== null)
     for (const slot of inTheWay(state, detached)) cancel(turn, slot, "unwanted");
-  const live = countSlots(slots, hasPlace);
-  const room = limits.queuedJobs - slots.size;
-  let missing = Math.min(state.wantedJobs - live, room);
+  let missing = Math.min(missingJobs(state), limits.queuedJobs - slots.size);
   while (missing > 0 && maySubmit(turn)) {
-    const count = Math.min(missing, state.jobsAtOnce);
+    const count = Math.min(missing, state.jobsAtOnce, roomInQuota(turn));
     const mark = detached === null ? null : nextMark(turn, detached);
     if (mark === undefined) break;
     submit(turn, { count, ...(mark && { mark }) });
@@ -48,6 +57,19 @@ export function grow(turn: Turn): void {
   }
 }
 
+function missingJobs(state: ReconcileState): number {
+  const { slots, servesMap, adapting, detached } = state;
+  const missing = neededJobs(state) - countSlots(slots, hasPlace);
+  if (!servesMap) return missing;
+  // A new coordinator does not know how many jobs are needed until it has sent its calls.
+  if (adapting === null) return detached?.ownJob && state.scaling.size === 0 ? 0 : missing;
+  return Math.min(missing, adapting.rules.maximumJobs - countSlots(slots, mayRunCalls));
+}
+
+/** A job that has been asked to leave may be in the middle of a call too. */
+const mayRunCalls = (slot: Slot): boolean =>
+  hasPlace(slot) || (slot.phase === "draining" && slot.workers.length > 0 && !slot.expiring);
+
 function keepStandby(turn: Turn, detached: Detached): void {
   forgetPause(detached);
   if (!lacksStandby(turn.state, detached) || !maySubmit(turn)) return;
@@ -55,11 +77,14 @@ function keepStandby(turn: Turn, detached: Detached): void {
   if (mark !== undefined) submit(turn, { count: 1, mark, isStandby: true });
 }
 
-function maySubmit({ state, nowMs }: Turn): boolean {
+function maySubmit(turn: Turn): boolean {
+  const { state, nowMs } = turn;
+  if (roomInQuota(turn) === 0) return false;
   // What may be there already is not asked for again before the queue has been looked at.
   if (state.isBroken || nowMs < state.submitAfterMs || state.doubtMs !== null) return false;
   // What is allowed is found out by one submission after another.
-  if (state.jobsAtOnce >= state.limits.arraySize && !state.isFull) return true;
+  if (state.jobsAtOnce >= state.limits.arraySize && state.quota === null && !state.isFull)
+    return true;
   return countSlots(state.slots, ({ phase }) => phase === "submitting") === 0;
 }
 
@@ -82,6 +107,7 @@ export function submitted(turn: Turn, submission: number, refs: readonly JobRef[
   const { state, nowMs } = turn;
   const open = slotsOf(turn, submission);
   state.jobsAtOnce = Math.min(2 * state.jobsAtOnce, state.limits.arraySize);
+  noteQuotaAccepted(turn);
   if (state.detached !== null) noteAccepted(state.detached);
   for (const [i, slot] of open.entries()) {
     slot.ref = refs[i] ?? null;
@@ -128,6 +154,12 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
     state.submitAfterMs = nowMs + state.limits.submitBackoffMs;
     return;
   }
+  if (state.servesMap && state.wasPossible) {
+    // A limit was lowered or an account was suspended, perhaps only for a while.
+    out.log.push({ level: "warn", text: `a job will be submitted later: ${message}` });
+    state.submitAfterMs = nowMs + state.limits.refusedPauseMaxMs;
+    return;
+  }
   // The same request will be refused again.
   state.isBroken = true;
   fail(turn, null, message);
@@ -141,10 +173,11 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
 }
 
 /** @returns false if there is no job at all: then something else is wrong with the request */
-function makeDoWithFewer({ state, out, nowMs }: Turn, message: string): boolean {
+function makeDoWithFewer(turn: Turn, message: string): boolean {
+  const { state, out } = turn;
   const live = countSlots(state.slots, hasPlace);
-  if (live === 0 && !state.limits.sharesQuota) return false;
-  state.submitAfterMs = nowMs + state.limits.fullBackoffMs;
+  if (live === 0 && !state.limits.sharesQuota && !state.wasPossible) return false;
+  noteFullQuota(turn);
   if (!state.isFull) {
     const rest = `${live} of ${state.wantedJobs} jobs are in the queue, others follow as they end`;
     out.log.push({ level: "warn", text: `no more jobs are allowed now: ${rest} (${message})` });
@@ -162,14 +195,28 @@ const order: readonly Phase[] = ["submitting", "queued", "starting", "silent", "
 
 export function shrink(turn: Turn): void {
   const { state } = turn;
+  if (state.detached?.coordinates === false) return;
+  cancelAboveMaximum(turn);
   const excess = countSlots(state.slots, hasPlace) - state.wantedJobs;
-  if (excess <= 0 || state.detached?.coordinates === false) return;
+  if (excess <= 0) return;
   const live = [...state.slots.values()].filter((slot) => isLive(slot) && !slot.expiring);
   const ownLast = (a: Slot, b: Slot) => Number(isOwn(state, a)) - Number(isOwn(state, b));
   for (const slot of live.sort((a, b) => ownLast(a, b) || compare(a, b)).slice(0, excess)) {
     if (slot.phase === "up") drain(turn, slot, "unwanted");
     else cancel(turn, slot, "unwanted");
   }
+}
+
+/** A new coordinator may inherit one job too many, such as the standby of its predecessor. It must not start. */
+function cancelAboveMaximum(turn: Turn): void {
+  const { servesMap, adapting, slots } = turn.state;
+  if (!servesMap || adapting === null) return;
+  const excess = countSlots(slots, hasPlace) - adapting.rules.maximumJobs;
+  if (excess <= 0) return;
+  const waiting = [...slots.values()].filter(
+    (slot) => isLive(slot) && slot.phase === "queued" && slot.status !== null,
+  );
+  for (const slot of waiting.sort(compare).slice(0, excess)) cancel(turn, slot, "unwanted");
 }
 
 function compare(a: Slot, b: Slot): number {

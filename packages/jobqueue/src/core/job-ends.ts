@@ -1,9 +1,18 @@
 // How jobs come to their end: asked to leave, cancelled, failed; what that means for the next ones, and what
 // is said of it: two hundred that end in the same way are one line. Must not know who asked the queue.
 import { getOrInsert } from "@acme/runtime/values";
+import { isSuspended } from "../drivers/driver.js";
 import { isOwn } from "./detached.js";
 import type { ErrorCode } from "./outbox.js";
-import { type Ending, enter, type LeaveReason, type Slot, slotName, type Turn } from "./state.js";
+import {
+  type Ending,
+  enter,
+  type LeaveReason,
+  type ReconcileState,
+  type Slot,
+  slotName,
+  type Turn,
+} from "./state.js";
 
 export function noteEnd(turn: Turn, name: string, ending: string, level: Ending["level"]): void {
   getOrInsert(turn.endings, ending, () => ({ level, names: [] })).names.push(name);
@@ -79,6 +88,23 @@ export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
   enter(slot, "cancelling", nowMs);
   slot.deadlineMs = nowMs + state.limits.cancelMs;
   out.cancel.push(slot.ref);
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+}
+
+/** Whether a job will end without being cancelled once the scheduler has closed. */
+export function endsByItself(state: ReconcileState, slot: Slot): boolean {
+  if (isOwn(state, slot) || isSuspended(slot.status)) return false;
+  // The job of the previous coordinator has no worker any more, and is about to exit.
+  if (slot.ref !== null && slotName(slot.ref) === state.detached?.previousJob) return true;
+  return slot.phase === "up" || slot.phase === "silent" || slot.phase === "draining";
+}
+
+/** Gives a job time to exit, so that the accounting shows it as completed and not as cancelled. */
+export function awaitExit({ state, nowMs, touched }: Turn, slot: Slot): void {
+  slot.leaving = "unwanted";
+  enter(slot, "draining", nowMs);
+  slot.deadlineMs = nowMs + state.limits.exitMs;
+  touched.add(slot.id);
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
 }
 

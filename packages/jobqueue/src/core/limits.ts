@@ -20,6 +20,10 @@ export const reconcileLimits = {
   exitMs: 10_000,
   /** A cancelled job is cancelled again after this time. */
   cancelMs: 15_000,
+  /** A job that the queue shows as completing for longer than this is assumed to have no processes left. */
+  endingMs: 600_000,
+  /** A job that ends within this time of its limit, for no reason that the queue names, was ended by the limit. */
+  atLimitMs: 10_000,
   /** A submitted job may be unknown to the batch system for so long. */
   unknownMs: 20_000,
   /** A replacement is asked for so long before a job's time is up. */
@@ -40,9 +44,13 @@ export const reconcileLimits = {
   catchUpMs: 3_000,
   /** Jobs of such a submission may turn up in the queue for so long. */
   strayMs: 600_000,
-  /** Until another job is tried where the batch system takes no more of this user. */
+  /** Until another job is tried when the user's quota is full; doubled with each refusal. */
   fullBackoffMs: 30_000,
-  /** Whether that also applies to a cluster without any job, since other clusters of its map may have them all. */
+  /** The longest such pause while some of our jobs are in the queue. The end of one of them cuts it short. */
+  fullBackoffMaxMs: 900_000,
+  /** A quota that an earlier coordinator has found counts as this many refusals, so that the pauses stay long. */
+  inheritedRefusals: 5,
+  /** Whether waiting for room also applies to a cluster without any job, since other clusters of its map may have them all. */
   sharesQuota: false,
   /**
    * Of a detached run: how long after a job that made no progress its replacement may be submitted, by round.

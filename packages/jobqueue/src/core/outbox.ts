@@ -74,10 +74,13 @@ export type ReconcileEvent =
   /** These jobs were there before us, and so many are wanted. */
   | { type: "adopt"; jobs: number; found: readonly AdoptedJob[] }
   /** So many calls of a detached run have ended. */
-  | { type: "progress"; endedCalls: number }
+  | { type: "progress"; endedCalls: number; isSupervised?: boolean | undefined }
+  /** From now on the jobs belong to one map. */
+  | { type: "serve-map" }
   /** Answered when nothing is under way, so that another process can take over. */
   | { type: "detach"; requestId: RequestId }
-  | { type: "close"; requestId: RequestId; drain: boolean };
+  /** `stopsWorkers`: the scheduler is being closed too, and tells its workers to exit. */
+  | { type: "close"; requestId: RequestId; drain: boolean; stopsWorkers?: boolean };
 
 type Reply =
   | { requestId: RequestId; type: "done" }
@@ -126,6 +129,8 @@ export class ReconcileOutbox {
   whoGoes: number | null = null;
   /** Null: nothing new. */
   forecast: Forecast | null = null;
+  /** The scheduler has to be told of a change in `view.runningJobs`. */
+  tellRunning = false;
   /** Of a detached run; null: nothing new. */
   demand: JobDemand | null = null;
   replies: Reply[] = [];
@@ -179,6 +184,10 @@ export interface JobReport {
   readonly outcome: BatchOutcome | "lost" | null;
   /** Whether the job ended because of its walltime, even if its workers retired before the limit. */
   readonly isExpired?: true;
+  /** @internal The batch system has ended it at its time limit. */
+  readonly isTimedOut?: true;
+  /** @internal Its time limit according to the queue, once it has run. */
+  readonly limitMs?: number;
   /** @internal It waits for the end of the job that coordinates a detached run. */
   readonly isStandby?: true;
   /** Exit code; null if there is none. */

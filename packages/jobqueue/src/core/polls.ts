@@ -4,7 +4,7 @@ import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { noteAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";
 import type { ReconcileEvent } from "./outbox.js";
-import { enter, isUnsettled, Slot, slotName, someSlot, type Turn } from "./state.js";
+import { enter, isUnsettled, runningJobs, Slot, slotName, someSlot, type Turn } from "./state.js";
 import { statusChanged, vanished } from "./watch.js";
 
 type Polled = Extract<ReconcileEvent, { type: "polled" }>;
@@ -28,7 +28,15 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
     } else if (mayBeGone(slot, askedMs, state.limits.unknownMs)) vanished(turn, slot);
   }
   adoptStrays(turn, statuses);
+  tellRunning(turn);
   if (state.doubtMs !== null && askedMs > state.doubtMs) state.doubtMs = null;
+}
+
+/** The scheduler does not start a task again while its first attempt may be running in one of these jobs. */
+function tellRunning({ state, out, nowMs }: Turn): void {
+  const jobs = runningJobs(state, nowMs).join();
+  out.tellRunning ||= jobs !== state.toldRunning;
+  state.toldRunning = jobs;
 }
 
 // The answer may be older than the job, and a busy controller may not know a new one yet. What we

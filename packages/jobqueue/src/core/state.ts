@@ -1,7 +1,7 @@
 // All that is known of one group of equal jobs. Plain data; read from outside through view.ts.
 // Must not know commands, processes or the clock.
 import type { SubmitObstacle } from "@acme/client";
-import type { JobRef, JobStatus } from "../drivers/driver.js";
+import { isSuspended, type JobRef, type JobStatus } from "../drivers/driver.js";
 import { type AdaptRules, type ReconcileLimits, reconcileLimits } from "./limits.js";
 import type {
   Forecast,
@@ -32,6 +32,8 @@ export interface DetachedOptions {
   readonly coordinates: boolean;
   /** Name of the job that it runs in. */
   readonly ownJob: string | null;
+  /** Name of the job of the coordinator before it. */
+  readonly previousJob?: string | undefined;
   /** This cluster has the job that waits for the end of that one. */
   keepsStandby: boolean;
   /** No job of this size was ever accepted, and it is known that this machine may submit. */
@@ -40,6 +42,12 @@ export interface DetachedOptions {
   /** The latest mark among the jobs that are over, and how that job ended. */
   spent: JobMark | null;
   lastEnd: string;
+  /** Some of its jobs were submitted by an earlier process. */
+  readonly hasEarlierJobs?: boolean | undefined;
+  /** The quota as an earlier process has found it; see `ReconcileState.quota`. */
+  readonly quota?: number | undefined;
+  /** The run's background process is alive, and will submit a job if none is left. */
+  isSupervised?: boolean | undefined;
 }
 
 export interface Detached extends DetachedOptions {
@@ -66,6 +74,15 @@ export class ReconcileState {
   others: readonly string[];
   /** After this a job ends, as far as was asked for; null: the queue alone knows. */
   readonly walltimeMs: number | null;
+  /**
+   * The jobs belong to one map. Their number then limits how many calls run at once, so a job is replaced only
+   * after its last call has ended.
+   */
+  servesMap: boolean;
+  /** The batch system has found the request possible before, so a limit that blocks it now may be temporary. */
+  wasPossible: boolean;
+  /** The running jobs that the scheduler was last told of. */
+  toldRunning = "";
   wantedJobs = 0;
   /** How long the shortest of the waiting tasks takes at least. */
   nextTaskMs = 0;
@@ -79,6 +96,11 @@ export class ReconcileState {
   jobsAtOnce: number;
   /** The batch system takes no more jobs of this user, though more are wanted. */
   isFull = false;
+  /** How many of our jobs were in the queue when a full quota refused one more; null: no limit is known. */
+  quota: number | null;
+  /** Such refusals since the queue last took more jobs than that, and when to try for more again. */
+  quotaRefusals = 0;
+  quotaProbeMs: number | null = null;
   /**
    * A submission failed that may have worked all the same: what the queue says after this time tells. Null:
    * there is none.
@@ -122,6 +144,10 @@ export class ReconcileState {
     this.walltimeMs = options.walltimeMs ?? null;
     this.jobsAtOnce = this.limits.arraySize;
     const { detached } = options;
+    this.servesMap = detached !== undefined;
+    this.wasPossible = detached?.hasEarlierJobs === true;
+    this.quota = detached?.quota ?? null;
+    if (this.quota !== null) this.quotaRefusals = this.limits.inheritedRefusals;
     this.detached = detached ? { ...detached, obstacle: null, refusals: 0, told: "" } : null;
   }
 }
@@ -170,6 +196,12 @@ export class Slot {
   leaving: LeaveReason | null = null;
   /** A replacement for it was asked for, because its time is nearly up. */
   expiring = false;
+  /** It will reach its time limit within `replaceLeadMs`. */
+  isNearLimit = false;
+  /** Its time limit and when it reaches it, as last reported while it was running. */
+  limit: { readonly ms: number; readonly atMs: number } | null = null;
+  /** Since when the queue shows it as completing. */
+  endingSinceMs: number | null = null;
   /** Its workers have ended all they had begun, and wait for others to take over what they hold. */
   isDone = false;
   /** Its workers had tasks when they were last seen, and have not retired in good order since. */
@@ -215,6 +247,28 @@ export const isFinishing = (slot: Slot): boolean =>
 export const hasPlace = (slot: Slot): boolean =>
   !slot.expiring && (isLive(slot) || isFinishing(slot));
 
+/** It starts no more tasks, and is still running some. */
+export const isBusyFinishing = (slot: Slot): boolean =>
+  isFinishing(slot) && slot.hasWork && !slot.expiring;
+
+/** How many jobs should have a place now. A map replaces a job only if a call is left for the new one. */
+export function neededJobs({ servesMap, adapting, wantedJobs, slots }: ReconcileState): number {
+  if (!servesMap || adapting === null) return wantedJobs;
+  const { minimumJobs, maximumJobs } = adapting.rules;
+  const forCalls = adapting.unbounded + countSlots(slots, isBusyFinishing);
+  return Math.min(wantedJobs, maximumJobs, Math.max(minimumJobs, forCalls));
+}
+
+/** Names of the jobs in which tasks may be running or suspended, according to the queue. */
+export function runningJobs({ slots, limits }: ReconcileState, nowMs: number): string[] {
+  const mayRun = ({ status, endingSinceMs }: Slot) =>
+    status?.state === "running" ||
+    (endingSinceMs !== null && nowMs < endingSinceMs + limits.endingMs);
+  return [...slots.values()].flatMap((slot) =>
+    slot.ref && mayRun(slot) ? slotName(slot.ref) : [],
+  );
+}
+
 /** The name that its workers begin with, as their scripts make it. */
 export const slotName = ({ jobId, index }: JobRef): string => `${jobId}_${index ?? 0}`;
 
@@ -251,6 +305,7 @@ export function reportOf(slot: Slot): JobReport {
     signal: status?.signal ?? null,
     restarts: status?.restarts ?? 0,
     ...(slot.isStandby && { isStandby: true }),
+    ...(slot.limit !== null && { limitMs: slot.limit.ms }),
   };
 }
 
@@ -276,7 +331,10 @@ export function isExpecting(state: ReconcileState): boolean {
 
 /** It is about to change, so it is worth looking at often. */
 export const isUnsettled = (slot: Slot): boolean =>
-  slot.phase !== "up" && !isFinishing(slot) && !(slot.isStandby && slot.phase === "queued");
+  slot.phase !== "up" &&
+  !isFinishing(slot) &&
+  !isSuspended(slot.status) &&
+  !(slot.isStandby && slot.phase === "queued");
 
 /** Some workers end what they have begun, and can be replaced when they have. */
 export const isAnyFinishing = (state: ReconcileState): boolean =>
@@ -288,7 +346,7 @@ export interface Adapting {
   askAtMs: number;
   /** What it wished lately, in jobs, the newest last. */
   wishes: number[];
-  /** Its last wish before the bounds were applied. */
+  /** Its last wish before the bounds were applied. It leaves out the tasks of workers that are leaving. */
   unbounded: number;
   grewMs: number;
   /** Since then fewer jobs are wished for than there are, and at most so many. */

@@ -62,6 +62,7 @@ describe("where only so many jobs are allowed", () => {
     expect(out.log).toMatchObject([{ text: expect.stringContaining("37 of 100 jobs") }]);
     expect(bench.phases()).toHaveLength(37);
     expect(allow(bench, bench.wait(30_000), 37).log).toEqual([]);
+    expect(bench.wait(30_000).submit).toEqual([]);
     expect(allow(bench, bench.wait(30_000), 60).log).toEqual([]);
     expect(bench.phases()).toHaveLength(60);
     allow(bench, bench.wait(30_000), 1_000);
@@ -356,8 +357,7 @@ describe("requests that can never run", () => {
     const bench = new Bench();
     const refs = bench.submit(bench.do({ type: "scale", requestId: 1, jobs: 2 }));
     const [first, second] = refs as [JobRef, JobRef];
-    for (const ref of refs) bench.say(ref, { reason: "Resources" });
-    const waiting = { coming: 2, why: "In the queue: 2 × PENDING Resources.", never: false };
+    const waiting = { coming: 2, why: "In the queue: 2 × PENDING.", never: false };
     expect(bench.poll().forecast).toEqual(waiting);
     expect(bench.poll().forecast).toBeNull();
     bench.say(first, { reason: "PartitionConfig", isHopeless: true });

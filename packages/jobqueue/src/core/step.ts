@@ -5,12 +5,13 @@ import { assertNever } from "@acme/protocol";
 import { askWish, beginAdapting, whoGoes, wished } from "./adapt.js";
 import { tellDemand } from "./detached.js";
 import { grow, shrink, submitFailed, submitted } from "./grow.js";
-import { cancel, drain, sayEnds, tailed } from "./job-ends.js";
+import { awaitExit, cancel, drain, endsByItself, sayEnds, tailed } from "./job-ends.js";
 import type { AdoptedJob, Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
 import { planPoll, polled, pollFailed, take } from "./polls.js";
 import { type ReconcileState, reportOf, type Turn, want } from "./state.js";
+import { replaceExpiring } from "./time-limits.js";
 import { answerWaiters, forgetRequest, tellForecast } from "./waiters.js";
-import { replaceExpiring, retired, sawWorkers, watchSlots } from "./watch.js";
+import { retired, sawWorkers, watchSlots } from "./watch.js";
 
 export function step(
   state: ReconcileState,
@@ -48,13 +49,7 @@ const affectsForecast = { polled: true, "submit-failed": true, "log-tail": true,
 function handle(turn: Turn, event: ReconcileEvent): void {
   switch (event.type) {
     case "scale":
-      turn.state.adapting = null;
-      want(turn, event.jobs, "scale");
-      turn.state.isBroken = false;
-      turn.state.failures = [];
-      turn.state.submitAfterMs = 0;
-      turn.state.jobsAtOnce = turn.state.limits.arraySize;
-      turn.state.scaling.set(event.requestId, new Set());
+      scale(turn, event.requestId, event.jobs);
       return;
     case "adapt":
       beginAdapting(turn, event.rules);
@@ -105,17 +100,34 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       adopt(turn, event.jobs, event.found);
       return;
     case "progress":
-      if (turn.state.detached !== null) turn.state.detached.endedCalls = event.endedCalls;
+      if (turn.state.detached === null) return;
+      turn.state.detached.endedCalls = event.endedCalls;
+      turn.state.detached.isSupervised = event.isSupervised;
+      return;
+    case "serve-map":
+      turn.state.servesMap = true;
       return;
     case "detach":
       beginDetaching(turn, event.requestId);
       return;
     case "close":
-      closeAll(turn, event.requestId, event.drain);
+      closeAll(turn, event);
       return;
     default:
       assertNever(event);
   }
+}
+
+function scale(turn: Turn, requestId: RequestId, jobs: number): void {
+  const { state } = turn;
+  state.adapting = null;
+  want(turn, jobs, "scale");
+  state.isBroken = false;
+  state.failures = [];
+  state.submitAfterMs = 0;
+  state.jobsAtOnce = state.limits.arraySize;
+  state.quotaProbeMs = turn.nowMs;
+  state.scaling.set(requestId, new Set());
 }
 
 function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
@@ -124,12 +136,15 @@ function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
   for (const { deadlineMs } of state.waiters) next = Math.min(next, deadlineMs);
   if (state.adapting !== null) next = Math.min(next, state.adapting.askAtMs);
   if (state.submitAfterMs > nowMs) next = Math.min(next, state.submitAfterMs);
+  if ((state.quotaProbeMs ?? 0) > nowMs) next = Math.min(next, state.quotaProbeMs as number);
   const retryAtMs = state.detached?.obstacle?.retryAtMs ?? 0;
   if (retryAtMs > nowMs) next = Math.min(next, retryAtMs);
   return Number.isFinite(next) ? Math.max(next, nowMs) : null;
 }
 
-function closeAll(turn: Turn, requestId: RequestId, drains: boolean): void {
+type Close = Extract<ReconcileEvent, { type: "close" }>;
+
+function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close): void {
   const { state, out } = turn;
   const first = state.closing === null;
   if (!first) out.replies.push({ requestId: state.closing as RequestId, type: "done" });
@@ -139,7 +154,9 @@ function closeAll(turn: Turn, requestId: RequestId, drains: boolean): void {
   for (const slot of state.slots.values()) {
     if (slot.phase === "cancelling") continue;
     // Those that leave already may wait for somebody to hand over to.
-    if (drains && (slot.phase === "up" || slot.phase === "draining")) drain(turn, slot, "unwanted");
+    if (drains && slot.workers.length > 0 && (slot.phase === "up" || slot.phase === "draining"))
+      drain(turn, slot, "unwanted");
+    else if (stopsWorkers && endsByItself(state, slot)) awaitExit(turn, slot);
     else cancel(turn, slot, "unwanted");
   }
 }

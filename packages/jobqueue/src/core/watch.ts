@@ -1,27 +1,22 @@
 // Deadlines of single slots: workers that never come, that fall silent, that do not leave; and jobs
 // that do not go away.
 import { assertNever } from "@acme/protocol";
-import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
+import { type BatchOutcome, isBlocked, isSuspended, type JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
-import { hasJobForEachTask, isOwn, noteSpent } from "./detached.js";
+import { isOwn, noteSpent } from "./detached.js";
 import { cancel, drain, fail, nameOf, noteEnd } from "./job-ends.js";
 import type { JobReport, WorkerSight } from "./outbox.js";
-import {
-  enter,
-  isFinishing,
-  isLive,
-  pastJobs,
-  reportOf,
-  type Slot,
-  slotName,
-  type Turn,
-} from "./state.js";
+import { enter, isFinishing, pastJobs, reportOf, type Slot, slotName, type Turn } from "./state.js";
 
 export function watchSlots(turn: Turn): void {
   const seesWorkers = turn.state.detached?.coordinates !== false;
   for (const slot of turn.state.slots.values()) {
     if (!seesWorkers) slot.deadlineMs = Number.POSITIVE_INFINITY;
-    if (turn.nowMs >= slot.deadlineMs) overdue(turn, slot);
+    if (turn.nowMs < slot.deadlineMs) continue;
+    // A suspended job cannot answer. It gets a new deadline when it is resumed.
+    const isExcused = isSuspended(slot.status) && turn.state.closing === null;
+    if (isExcused && slot.phase !== "cancelling") slot.deadlineMs = Number.POSITIVE_INFINITY;
+    else overdue(turn, slot);
   }
 }
 
@@ -48,7 +43,8 @@ function overdue(turn: Turn, slot: Slot): void {
       return;
     case "draining":
       // Its workers may hold what nobody else has: if they are there, they are asked once more.
-      if (slot.leaving === "idle") drain(turn, slot, "idle");
+      if (slot.leaving === "idle" || mayOverrun(turn, slot))
+        drain(turn, slot, slot.leaving ?? "idle");
       else cancel(turn, slot, slot.leaving ?? "unwanted");
       return;
     case "cancelling":
@@ -64,6 +60,12 @@ function overdue(turn: Turn, slot: Slot): void {
   }
 }
 
+/** Tasks in a job near its time limit, and the calls of a map, may run until the batch system ends the job. */
+function mayOverrun({ state }: Turn, slot: Slot): boolean {
+  if (state.closing !== null || state.detaching !== null || slot.workers.length === 0) return false;
+  return slot.leaving === "expired" || (state.servesMap && slot.leaving === "unwanted");
+}
+
 /** The workers have left, or nobody could be asked. */
 export function retired(turn: Turn, id: number, ok: boolean, isLost = false): void {
   const { state, nowMs } = turn;
@@ -76,7 +78,8 @@ export function retired(turn: Turn, id: number, ok: boolean, isLost = false): vo
     return;
   }
   if (!ok) {
-    cancel(turn, slot, slot.leaving ?? "unwanted");
+    if (mayOverrun(turn, slot)) slot.deadlineMs = nowMs + state.limits.exitMs;
+    else cancel(turn, slot, slot.leaving ?? "unwanted");
     return;
   }
   slot.hasWork &&= isLost;
@@ -105,8 +108,9 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
     return;
   }
   const before = slot.status;
-  const status = withEnd(said, turn.state.walltimeMs);
+  const status = withEnd(withPatience(turn, said), turn.state.walltimeMs);
   slot.status = status;
+  noteTimes(turn, slot, before, status);
   if (turn.state.requeues && (status.isPreempted || endsEarlier(before, status))) {
     slot.isPreempted = true;
   }
@@ -132,6 +136,26 @@ export function statusChanged(turn: Turn, slot: Slot, said: JobStatus): void {
   }
 }
 
+/** A request that was possible keeps waiting when a limit is lowered, as a job array would. */
+function withPatience({ state }: Turn, status: JobStatus): JobStatus {
+  if (state.wasPossible && isBlocked(status)) return { ...status, isHopeless: false };
+  // A pending job without a reason has not been examined yet.
+  const isExamined = status.state === "pending" ? status.reason !== "" : status.state === "running";
+  state.wasPossible ||= isExamined && !status.isHopeless;
+  return status;
+}
+
+function noteTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: JobStatus): void {
+  const { state, startMs, endMs, limitMs } = status;
+  slot.endingSinceMs = state === "ending" ? (slot.endingSinceMs ?? turn.nowMs) : null;
+  if (state === "running" && endMs !== null) {
+    slot.limit = { ms: limitMs ?? endMs - (startMs ?? endMs), atMs: endMs };
+  }
+  const isResumed = isSuspended(before) && !isSuspended(status);
+  if (isResumed && slot.phase !== "cancelling")
+    slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
+}
+
 /** Where the queue does not say when a job ends, it is as was asked for. */
 function withEnd(status: JobStatus, walltimeMs: number | null): JobStatus {
   const { state, startMs, endMs } = status;
@@ -141,15 +165,18 @@ function withEnd(status: JobStatus, walltimeMs: number | null): JobStatus {
 }
 
 /** The same where nobody tells: what time it has left is shorter than it was. */
-function endsEarlier(before: JobStatus | null, { startMs, endMs }: JobStatus): boolean {
+function endsEarlier(before: JobStatus | null, { startMs, endMs, limitMs }: JobStatus): boolean {
   if (before === null || endMs === null || before.startMs !== startMs) return false;
+  // A time limit that was lowered is no preemption.
+  if (limitMs !== before.limitMs) return false;
   return before.state === "running" && endMs < (before.endMs ?? Number.POSITIVE_INFINITY);
 }
 
 /** The batch system does not know it any more, or not how it ended. */
 export function vanished(turn: Turn, slot: Slot): void {
   const { status } = slot;
-  const isTimeUp = status?.state === "running" && turn.nowMs >= (status.endMs ?? Infinity);
+  const wasRunning = status?.state === "running" && !isSuspended(status);
+  const isTimeUp = wasRunning && turn.nowMs >= (status.endMs ?? Infinity);
   over(turn, slot, status === null ? null : (status.outcome ?? (isTimeUp ? "timeout" : "lost")));
 }
 
@@ -167,6 +194,13 @@ const atTimeLimit =
   "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
   "needs a longer walltime";
 
+/** Not every batch system names the time limit as the cause. */
+function isTimedOut(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {
+  if (outcome === "timeout") return true;
+  if (slot.leaving !== "expired" || innocent.has(outcome) || slot.limit === null) return false;
+  return turn.nowMs >= slot.limit.atMs - turn.state.limits.atLimitMs;
+}
+
 function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
   const { state, out, nowMs } = turn;
   state.slots.delete(slot.id);
@@ -180,6 +214,7 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
     sinceMs: nowMs,
     outcome,
     ...expired,
+    ...(isTimedOut(turn, slot, outcome) && { isTimedOut: true }),
   };
   out.changed.push(report);
   for (const { address } of slot.workers) {
@@ -197,7 +232,9 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   }
   if (slot.leaving !== null) return;
   const ending = story(slot, outcome);
-  const isDone = slot.phase === "up" && outcome === "completed";
+  // Workers that get the warning signal may exit before they are asked to.
+  const mayExit = slot.phase === "up" || (slot.phase === "silent" && slot.isNearLimit);
+  const isDone = mayExit && outcome === "completed";
   noteEnd(turn, nameOf(slot), ending, isDone ? "info" : "warn");
   if (isDone || isInnocent(slot, outcome)) return;
   fail(turn, slot, `job ${nameOf(slot)} ended: ${ending}`);
@@ -231,7 +268,7 @@ export function sawWorkers(
     slot.workers = workers;
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
-    slot.isDone = isIdle && isFinishing(slot);
+    slot.isDone = isFinishing(slot) && (isIdle || slot.isDone);
     noteWorkers(turn, slot);
   }
 }
@@ -277,70 +314,4 @@ function noteWorkers({ state, nowMs }: Turn, slot: Slot): void {
     default:
       return;
   }
-}
-
-// Jobs whose time is nearly up: another one is asked for first, and then their workers leave in good
-// order, before the batch system ends them; earlier, if there is no time for any task that waits.
-
-export function replaceExpiring(turn: Turn): void {
-  const { state, nowMs } = turn;
-  const { limits } = state;
-  if (state.closing !== null || state.detaching !== null) return;
-  // A task that is cut off loses its work, and may have to wait in the queue again.
-  const margin = hasJobForEachTask(state) ? limits.safeTasks : 1;
-  for (const slot of state.slots.values()) {
-    if (slot.status?.state === "ending") {
-      // Whatever ends it, another one can be on its way, unless it may come back itself.
-      const wasThere = slot.phase === "up" || slot.phase === "silent";
-      slot.expiring = slot.phase === "draining" || (wasThere && !state.requeues);
-      continue;
-    }
-    // It comes back under its own name if its workers stay until they are told.
-    if (slot.isPreempted) continue;
-    const { endMs = null, startMs = null } = slot.status ?? {};
-    const isUp = isLive(slot) && slot.phase === "up";
-    if (endMs === null || !(isUp || isFinishing(slot))) continue;
-    const leads = leadsOf(turn, endMs - (startMs ?? endMs), margin);
-    if ((slot.isDone || nowMs >= endMs - leads.replaceMs) && !slot.expiring) {
-      slot.expiring = true;
-      turn.touched.add(slot.id);
-    }
-    if (!isUp) continue;
-    const lastMs = endMs - leads.drainMs;
-    // Who has just come gets something to do first.
-    const drainMs = Math.min(
-      lastMs,
-      Math.max(lastMs - leads.taskMs, slot.sinceMs + limits.settleMs),
-    );
-    if (nowMs >= drainMs) drain(turn, slot, "expired");
-    else slot.deadlineMs = slot.expiring ? drainMs : Math.min(drainMs, endMs - leads.replaceMs);
-  }
-}
-
-interface Leads {
-  /** Before a job's end another one is asked for. */
-  readonly replaceMs: number;
-  /** Before it its workers leave. */
-  readonly drainMs: number;
-  /** So much earlier, because whatever they would begin then could not be finished. */
-  readonly taskMs: number;
-}
-
-function leadsOf(turn: Turn, totalMs: number, margin: number): Leads {
-  const { limits, nextTaskMs } = turn.state;
-  // Of a very short job the leads may not be all.
-  const replaceMs = Math.min(limits.replaceLeadMs, totalMs / 2);
-  const drainMs = Math.min(limits.drainLeadMs, totalMs / 3);
-  if (nextTaskMs < totalMs - drainMs) return { replaceMs, drainMs, taskMs: margin * nextTaskMs };
-  // What takes longer than any job may run is tried all the same.
-  warnOfLength(turn, totalMs);
-  return { replaceMs, drainMs, taskMs: 0 };
-}
-
-function warnOfLength({ state, out }: Turn, totalMs: number): void {
-  if (state.hasWarnedOfLength) return;
-  state.hasWarnedOfLength = true;
-  const [task, job] = [state.nextTaskMs, totalMs].map((ms) => Math.round(ms / 60_000));
-  const text = `tasks take ${task} min or more, and a job may run for ${job} min: they may never end`;
-  out.log.push({ level: "warn", text: `${text}; ask for a longer walltime` });
 }

@@ -62,7 +62,15 @@ function troubledScenario(seed: number): Scenario {
   const { random, pick } = chooser(seed + 1);
   const { site, callsMs } = busyScenario(seed);
   const mishap = () =>
-    pick<Mishap>("preempted", "node-lost", "all-nodes-lost", "suspended", "crash");
+    pick<Mishap>(
+      "preempted",
+      "node-lost",
+      "all-nodes-lost",
+      "suspended",
+      "others-suspended",
+      "extended",
+      "crash",
+    );
   const fromMs = 1 + random() * 4 * hour;
   const rules = {
     waitMs: pick(2_000, 10 * minute, site.waitMs),
@@ -167,6 +175,55 @@ describe("without its background process", () => {
     expectOrderly(play({ hasSupervisor: false, ...scenario }, site), "done");
   });
 });
+
+describe("when the batch system decides how long jobs run", () => {
+  const expectOnce = (run: SimulatedRun) => {
+    expectOrderly(run, "done");
+    expect(run.started).toEqual(run.callsMs.map(() => 1));
+  };
+  /** Of the jobs that have run, in milliseconds. */
+  const billed = ({ queue }: SimulatedRun) =>
+    [...queue.jobs.values()].reduce(
+      (sum, job) => sum + (job.startMs && job.endedMs - job.startMs),
+      0,
+    );
+
+  it("finishes calls that outlast the walltime in jobs that were extended", () => {
+    expectOnce(play({ callsMs: calls(3, 70 * minute), mishaps: [[20 * minute, "extended"]] }));
+  });
+
+  it.each(["suspended", "others-suspended"] as const)("starts no call twice: %s", (mishap) => {
+    expectOnce(play({ callsMs: calls(5, 20 * minute), mishaps: [[5 * minute, mishap]] }));
+  });
+
+  it.each([2, 6])(
+    "finishes %i calls that end after the warning, at the cost of an array",
+    (count) => {
+      const run = play({ callsMs: calls(count, 170_000), workers: 2 }, { walltimeMs: 3 * minute });
+      expectOnce(run);
+      expect(billed(run)).toBeLessThan(1.1 * count * 170_000);
+    },
+  );
+
+  it.each([false, true])(
+    "waits for a day while the limit is too low (refusing: %s)",
+    (enforcesLimit) => {
+      const run = play({}, { lowered: [minute, 24 * hour], enforcesLimit });
+      expectOnce(run);
+      expect(run.computedMs).toBeGreaterThan(24 * hour);
+    },
+  );
+});
+
+it.each([2_000, hour])(
+  "is rarely refused by a quota of three jobs that wait for %i ms",
+  (waitMs) => {
+    const run = play({ callsMs: calls(9, 20 * minute), workers: 9 }, { maxSubmitted: 3, waitMs });
+    expectOrderly(run, "done");
+    const accepted = new Set([...run.queue.jobs.values()].map(({ ref }) => ref.jobId)).size;
+    expect(run.queue.attempts - accepted).toBeLessThan(10 + run.nowMs / (10 * minute));
+  },
+);
 
 it("waits for hours while other jobs of the user fill the quota", () => {
   expectOrderly(play({}, { closed: [1, 9 * hour, "too-many"] }), "done");

@@ -2,7 +2,7 @@
 // Pure: reads no file and runs no command.
 import type { JobKeeper, RunJob } from "@acme/client";
 import { type AdoptedJob, type DetachedOptions, laterMark, slotName } from "../core/index.js";
-import type { JobStatus } from "../drivers/driver.js";
+import { isBlocked, isSuspended, type JobStatus } from "../drivers/driver.js";
 import type { RecordedJob } from "./job-records.js";
 
 export const workersTag = (cluster: string): string => `acme:${cluster}`;
@@ -16,6 +16,8 @@ export interface Takeover {
   readonly found: readonly AdoptedJob[];
   /** Jobs whose workers may be in the middle of calls, and are looking for the new scheduler. */
   readonly returning: readonly string[];
+  /** Those jobs, and others in which calls may be running: suspended and completing ones, and the predecessor's. */
+  readonly running: readonly string[];
 }
 
 /**
@@ -43,14 +45,25 @@ export function takeoverOf(
   const names = new Set(found.map(({ ref }) => slotName(ref)));
   const over = [...ours].flatMap(([name, { mark }]) => (names.has(name) ? [] : (mark ?? [])));
   const isProven = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
-  const running = (left ?? []).filter(({ state }) => state === "running");
-  const mayReturn = (name: string) => name !== predecessor?.job || name === ownJob?.name;
+  const started = predecessor ? (left ?? []) : [];
+  const running = started.filter(({ state }) => state === "running" || state === "ending");
+  const nameOf = ({ ref }: JobStatus) => slotName(ref);
+  const mayReturn = (status: JobStatus) =>
+    status.state === "running" &&
+    !isSuspended(status) &&
+    (nameOf(status) !== predecessor?.job ||
+      predecessor.hasWorker ||
+      predecessor.job === ownJob?.name);
   return {
     found,
-    returning: predecessor ? running.map(({ ref }) => slotName(ref)).filter(mayReturn) : [],
+    returning: running.filter(mayReturn).map(nameOf),
+    running: running.map(nameOf),
     detached: {
       coordinates,
       ownJob: ownJob?.name ?? null,
+      previousJob: predecessor?.job,
+      hasEarlierJobs: ours.size > 0,
+      quota: keeper.earlierQuota?.(cluster),
       keepsStandby:
         ownJob !== undefined && (ownJob.hasWorker ? names.has(ownJob.name) : cluster === runName),
       isRefusalFinal: isProven && ours.size === 0 && found.length === 0,
@@ -95,8 +108,8 @@ const states = {
   ended: "ended",
 } as const;
 
-/** The words of the batch systems for it; clusters count such jobs as running. */
-const suspended = /SUSP|Susp|^(?:STOPPED|[sST])$/;
+/** Some batch systems report a job that they have killed at its time limit as failed, or give no outcome. */
+const mayBeTimeout: readonly JobStatus["outcome"][] = ["timeout", "failed", null];
 
 /** What is known of a run's jobs besides their states. */
 export interface RunRecords {
@@ -122,9 +135,10 @@ export function runJobOf(
     name,
     cluster: hasWorker ? tag.slice(workersTag("").length) : undefined,
     mayCoordinate: !hasWorker || alike?.mayCoordinate === true,
-    state:
-      status.state === "running" && suspended.test(status.word) ? "held" : states[status.state],
-    isHopeless: status.isHopeless,
+    state: isSuspended(status) ? "held" : states[status.state],
+    isHopeless: status.isHopeless && !isBlocked(status),
+    isBlocked: isBlocked(status),
+    mayHaveTimedOut: status.state === "ended" && mayBeTimeout.includes(status.outcome),
     after: record?.after,
     cancelledBy: status.outcome === "cancelled" ? canceller : undefined,
     submittedMs: record?.mark?.atMs,

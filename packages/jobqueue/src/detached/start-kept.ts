@@ -4,7 +4,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { KeptCluster } from "@acme/client";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { ClusterParts, KeptParts } from "../cluster-parts.js";
-import { slotName } from "../core/index.js";
+import { type JobReport, slotName } from "../core/index.js";
+import type { JobStatus } from "../drivers/driver.js";
 import { WorkersNotStartedError } from "../errors.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
 import { shellLimits } from "../shell/limits.js";
@@ -17,7 +18,7 @@ export async function startKept(
   parts: ClusterParts,
   options: JobQueueOptions,
 ): Promise<void> {
-  const { keeper, returning } = parts.kept as KeptParts;
+  const { keeper, returning, running } = parts.kept as KeptParts;
   const run = (options.scheduler as { readonly kept: KeptCluster }).kept;
   const isNew = recordedOptions(run) === undefined;
   if (isNew || !keeper.coordinates) await cluster.scale(options.nWorkers ?? 0);
@@ -26,26 +27,35 @@ export async function startKept(
     recordOptions(run, options);
   }
   // Until they are back, the calls that they run would be started again elsewhere.
-  const isAway = () =>
-    cluster
-      .jobs()
-      .some(
-        ({ name, phase, workers }) =>
-          returning.includes(name ?? "") && phase !== "over" && workers === 0,
-      );
-  const untilMs = performance.now() + (returning.length === 0 ? 0 : shellLimits.comeBackMs);
+  // The calls of the other running jobs are reserved for them, which needs the first answer of the queue.
+  const isAwaited = ({ name, phase, workers, batchState }: JobReport) =>
+    phase !== "over" &&
+    workers === 0 &&
+    (batchState === "" ? running : returning).includes(name ?? "");
+  const untilMs = performance.now() + (running.length === 0 ? 0 : shellLimits.comeBackMs);
   while (performance.now() < untilMs) {
     await sleep(shellLimits.schedulerFileMs);
-    if (!isAway()) return;
+    if (!cluster.jobs().some(isAwaited)) return;
   }
 }
 
 async function refuseHopeless(cluster: JobQueueCluster, parts: ClusterParts): Promise<void> {
   const refs = cluster.jobs().flatMap(({ ref }) => ref ?? []);
   const names = new Set(refs.map(slotName));
+  const poll = new QueuePoll(parts.driver, parts.commands);
   // Without an answer the jobs stay, and the state of the run tells what they wait for.
-  const statuses = await new QueuePoll(parts.driver, parts.commands).ask(refs).catch(() => []);
-  const never = statuses.find(({ ref, isHopeless }) => isHopeless && names.has(slotName(ref)));
+  const ask = async () =>
+    (await poll.ask(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
+  // This is the only time at which such a request fails, and SLURM may take a moment to examine a new job.
+  const untilMs =
+    performance.now() + (parts.driver.system === "slurm" ? shellLimits.examinedMs : 0);
+  const isUnexamined = ({ state, reason }: JobStatus) => state === "pending" && reason === "";
+  let statuses = await ask();
+  while (statuses.length > 0 && statuses.every(isUnexamined) && performance.now() < untilMs) {
+    await sleep(shellLimits.schedulerPollMs);
+    statuses = await ask();
+  }
+  const never = statuses.find(({ isHopeless }) => isHopeless);
   if (never === undefined) return;
   throw new WorkersNotStartedError(`its jobs can never run: the queue says ${never.reason}`);
 }

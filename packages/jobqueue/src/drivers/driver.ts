@@ -74,7 +74,7 @@ export interface JobStatus {
   readonly word: string;
   /** Why it waits or why it ended: the system's word, and advice where the request must change. */
   readonly reason: string;
-  /** It waits for something that will not come: the request itself has to change. */
+  /** It cannot start unless its request or the configuration of the cluster changes; see {@link isBlocked}. */
   readonly isHopeless: boolean;
   /** It runs, and has been told to make room for another job; false also where nobody tells. */
   readonly isPreempted: boolean;
@@ -83,8 +83,10 @@ export interface JobStatus {
   readonly nodes: string;
   /** When it started, or is expected to. */
   readonly startMs: number | null;
-  /** When it ends at the latest. */
+  /** When it reaches its time limit, or when it ended. An extension or a suspension moves this. */
   readonly endMs: number | null;
+  /** Its current time limit, if the batch system reports one. */
+  readonly limitMs?: number | undefined;
   /** How often the system started it again. */
   readonly restarts: number;
   /** The tag of the cluster that it belongs to; empty if the system keeps none. */
@@ -105,6 +107,17 @@ export const unreported = Object.freeze({
   restarts: 0,
   comment: "",
 }) satisfies Partial<JobStatus>;
+
+/** Drivers report a suspended job as running, since it keeps its processes. */
+export const isSuspended = (status: JobStatus | null): boolean =>
+  status?.state === "running" && /SUSP|Susp|^(?:STOPPED|R?[sSTU])$/.test(status.word);
+
+/**
+ * Whether a job cannot start only because of a limit or permission, which an administrator may restore. That is an
+ * error for a new request, but a request that was possible before keeps waiting.
+ */
+export const isBlocked = ({ isHopeless, state, reason }: JobStatus): boolean =>
+  isHopeless && state === "pending" && !/^(?:DependencyNever|ReservationDeleted)/.test(reason);
 
 export interface ScriptContext {
   /** Marks jobs as ours, where the system can keep a comment. */
@@ -158,6 +171,13 @@ export interface Poll {
   parsePoll(stdout: string, nowMs?: number): JobStatus[];
 }
 
+/** A poll for releases in which the usual one fetches the jobs of all users. */
+export interface NarrowerPoll extends Poll {
+  /** Prints the release. */
+  readonly question: Command;
+  isNeeded(stdout: string): boolean;
+}
+
 /** What has a default is for systems that need it. */
 export interface BatchDriver extends Poll {
   readonly system: BatchSystem;
@@ -187,6 +207,7 @@ export interface BatchDriver extends Poll {
   cancel(refs: readonly JobRef[]): Command[];
   /** Another way to ask, where the first one is refused. */
   readonly fallback?: Poll;
+  readonly narrower?: NarrowerPoll | undefined;
   readonly prospects?: Prospects;
   /** Prints addresses of nodes, one per line. */
   readonly nodeAddresses?: Command;

@@ -24,8 +24,8 @@ describe.each([
     expect([...text.keys(), ...missing].sort()).toEqual([...json.keys()].sort());
     for (const [id, job] of text) {
       // Text has no columns for these.
-      const { exitCode, signal, restarts } = json.get(id) as JobStatus;
-      expect({ ...job, exitCode, signal, restarts }).toEqual(json.get(id));
+      const { exitCode, signal, restarts, limitMs } = json.get(id) as JobStatus;
+      expect({ ...job, exitCode, signal, restarts, limitMs }).toEqual(json.get(id));
     }
   });
 });

@@ -1,6 +1,6 @@
 // Lines of squeue as text. What they mean beside JSON is compared in slurm-json.test.ts.
 import { expect, it } from "vitest";
-import { parseSqueueText } from "./squeue.js";
+import { parseSqueueFields, parseSqueueText } from "./squeue.js";
 
 it("reads a reason that has the separator in it", () => {
   const [job] = parseSqueueText(
@@ -45,3 +45,16 @@ it.each(["squeue: error: Socket timed out", "7_[0-3,...]|PENDING|N/A|N/A||x|None
     expect(() => parseSqueueText(line)).toThrow(expect.objectContaining({ code: "BATCH_OUTPUT" }));
   },
 );
+
+it("reads the details that --Format adds", () => {
+  const lines = [
+    "768|0|N/A|30:00|1|FAILED|10|10|node1|(null)|NonZeroExitCode",
+    "4021|0|N/A|UNLIMITED|2|FAILED|10|10|node1|(null)|JobLaunchFailure",
+    "0|2|15|1-02:00:00|3_1|RUNNING|10|20|node1|acme:x|None",
+  ];
+  expect(parseSqueueFields(`${lines.join("\n")}\n`)).toMatchObject([
+    { exitCode: 3, limitMs: 1_800_000, isPreempted: false },
+    { signal: 53, reason: expect.stringContaining("cannot write") },
+    { restarts: 2, isPreempted: true, limitMs: 26 * 3_600_000, comment: "acme:x" },
+  ]);
+});

@@ -22,9 +22,15 @@ import {
   withMemoryAs,
 } from "./sbatch-refusals.js";
 import { clockText, directiveWord, isSkipped, scriptText } from "./script-text.js";
-import { parseSqueueJson, parseSqueueText, squeueTextFormat } from "./squeue.js";
+import {
+  parseSqueueFields,
+  parseSqueueJson,
+  parseSqueueText,
+  squeueFields,
+  squeueTextFormat,
+} from "./squeue.js";
 
-/** Seconds before its time is up at which a job is told; SLURM may be a minute early. */
+/** Seconds before its time limit at which a job gets `timeLimitWarning`; SLURM may be a minute early. */
 const signalLeadS = 20;
 /** Jobs that may run for less are not told: it could be over before it has begun. */
 const signalledMs = 180_000;
@@ -62,6 +68,13 @@ export const slurm: BatchDriver = {
 
   poll: (refs) => squeue(refs, "--json"),
   parsePoll: parseSqueueJson,
+  narrower: {
+    question: { argv: ["squeue", "--version"] },
+    // In these releases `--json` ignores `--me`, and fetches the jobs of all users.
+    isNeeded: (stdout) => /\b2[12]\.\d\d\./.test(stdout),
+    poll: (refs) => squeue(refs, `--Format=${squeueFields}`),
+    parsePoll: parseSqueueFields,
+  },
   fallback: {
     poll: (refs) => squeue(refs, `--format=${squeueTextFormat}`),
     parsePoll: parseSqueueText,
@@ -190,7 +203,7 @@ function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
     ...(walltime === null ? [] : [`-t ${walltime}`]),
     ...(gpus === 0 ? [] : [`--gres=gpu:${gpus}`]),
     job.requeue ? "--requeue" : "--no-requeue",
-    ...(walltimeMs !== null && walltimeMs < signalledMs ? [] : [`--signal=B:TERM@${signalLeadS}`]),
+    ...(walltimeMs !== null && walltimeMs < signalledMs ? [] : [`--signal=B:URG@${signalLeadS}`]),
     "--open-mode=append",
   ];
 }

@@ -33,24 +33,33 @@ function noAnswer(errors: readonly unknown[]): CommandError {
 function statusesOf(job: Fields): JobStatus[] {
   const reason = textOf(job.state_reason);
   const words = Array.isArray(job.job_state) ? job.job_state.map(String) : [textOf(job.job_state)];
-  const exit = exitOf(job.exit_code);
-  const meaning = slurmMeaning(words, reason);
   const base = {
-    ...meaning,
-    reason: launchAdvice(meaning.reason, exit.signal),
+    ...unreported,
+    ...slurmMeaning(words, reason),
     word: words.join("+"),
-    // Of an earlier run of the same job it says nothing.
-    isPreempted: (timeOf(job.preempt_time) ?? 0) >= (timeOf(job.start_time) ?? Infinity),
-    // A job that runs has the exit status 0, and one that was killed has it as well.
-    exitCode: meaning.state === "ended" && exit.signal === null ? exit.code : null,
-    signal: exit.signal,
     nodes: textOf(job.nodes),
     startMs: timeOf(job.start_time),
     endMs: timeOf(job.end_time),
-    restarts: numberOf(job.restart_cnt) ?? 0,
     comment: commentOf(job.comment),
   };
-  return refsOfRecord(job).map((ref) => ({ ...base, ref }));
+  return refsOfRecord(job).map((ref) => withDetails({ ...base, ref }, job));
+}
+
+/** Adds what the short text format lacks. @param job - has the fields under their names in JSON */
+function withDetails(status: JobStatus, job: Fields): JobStatus {
+  const exit = exitOf(job.exit_code);
+  const minutes = numberOf(job.time_limit);
+  return {
+    ...status,
+    reason: launchAdvice(status.reason, exit.signal),
+    // Of an earlier run of the same job it says nothing.
+    isPreempted: (timeOf(job.preempt_time) ?? 0) >= (status.startMs ?? Infinity),
+    // A job that runs has the exit status 0, and one that was killed has it as well.
+    exitCode: status.state === "ended" && exit.signal === null ? exit.code : null,
+    signal: exit.signal,
+    restarts: numberOf(job.restart_cnt) ?? 0,
+    ...(minutes ? { limitMs: minutes * 60_000 } : {}),
+  };
 }
 
 // An element that runs has an id of its own; only with the array's does it have our name.
@@ -106,6 +115,32 @@ export function parseSqueueText(stdout: string): JobStatus[] {
     .split("\n")
     .filter((line) => line.trim() !== "")
     .flatMap((line) => statusesInLine(line));
+}
+
+/** For `--Format`: four details that the short format lacks, followed by the columns of that format. */
+export const squeueFields =
+  "exit_code:|,RestartCnt:|,PreemptTime:|,TimeLimit:|," +
+  "JobArrayID:|,State:|,StartTime:|,EndTime:|,NodeList:|,Comment:|,Reason:";
+
+/** @throws BatchOutputError naming the line */
+export function parseSqueueFields(stdout: string): JobStatus[] {
+  return stdout.split("\n").flatMap((line) => {
+    const [exit, restarts, preempted, limit = "", ...rest] = line.split("|");
+    if (line.trim() === "") return [];
+    const details = {
+      exit_code: Number(exit) || 0,
+      restart_cnt: Number(restarts) || 0,
+      preempt_time: Number(preempted) || 0,
+      time_limit: minutesIn(limit),
+    };
+    return statusesInLine(rest.join("|") || line).map((status) => withDetails(status, details));
+  });
+}
+
+/** Reads `[[days-]hours:]minutes:seconds`; null for words such as `UNLIMITED`. */
+function minutesIn(limit: string): number | null {
+  const [, days = 0, hours = 0, minutes] = /^(?:(?:(\d+)-)?(\d+):)?(\d+):\d+$/.exec(limit) ?? [];
+  return minutes === undefined ? null : (Number(days) * 24 + Number(hours)) * 60 + Number(minutes);
 }
 
 function statusesInLine(line: string): JobStatus[] {

@@ -55,6 +55,8 @@ export const shellLimits = Object.freeze({
   workersKept: 20_000,
   /** The workers of an earlier coordinator have this long to come back, before their calls go to others. */
   comeBackMs: 45_000,
+  /** SLURM usually gives a new job its pending reason within this time (`batch_sched_delay` is 3 s). */
+  examinedMs: 4_000,
   /** Idle workers of a detached run wait at least this long for the next coordinator. */
   nextCoordinatorMs: 300_000,
   /** For all jobs to be out of the queue when a cluster is closed. */

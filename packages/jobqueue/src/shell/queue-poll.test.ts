@@ -11,6 +11,7 @@ const text = node('console.log("7_1|RUNNING|1700000000|1700003600|node2|acme:x|N
 
 const driver = (first: string): BatchDriver => ({
   ...slurm,
+  narrower: undefined,
   poll: () => node(first),
   fallback: { poll: () => text, parsePoll: parseSqueueText },
 });
@@ -57,6 +58,18 @@ describe("asking the queue", () => {
       ]);
     }
     expect(commands.started).toBe(3);
+  });
+
+  it.each([
+    ["slurm-wlm 22.05.8", "7"],
+    ["slurm 23.02.1", "8"],
+  ])("asks %s in a way that leaves out the jobs of other users", async (release, jobId) => {
+    const { isNeeded } = slurm.narrower!;
+    const question = node(`console.log("${release}")`);
+    const narrower = { question, isNeeded, poll: () => text, parsePoll: parseSqueueText };
+    const json = `console.log('{"jobs": [{"job_id": 8, "job_state": "RUNNING"}]}')`;
+    const poll = new QueuePoll({ ...driver(json), narrower }, new Commands());
+    expect(await poll.ask([])).toMatchObject([{ ref: { jobId } }]);
   });
 
   it("does not take a busy controller for a refusal", async () => {

@@ -3,11 +3,15 @@
 // say that a job can never run, that is asked as well.
 
 import { sharedQuery } from "@acme/runtime";
+import { getOrInsert } from "@acme/runtime/values";
 import { slotName } from "../core/index.js";
 import type { BatchDriver, JobRef, JobStatus, Poll } from "../drivers/driver.js";
 import { BatchOutputError, CommandError } from "../errors.js";
 import type { CommandRunner } from "./commands.js";
 import { shellLimits } from "./limits.js";
+
+/** What the batch system has said about its release, by command and search path; each process asks once. */
+const releases = new Map<string, Promise<string>>();
 
 export class QueuePoll {
   readonly #driver: BatchDriver;
@@ -62,7 +66,7 @@ export class QueuePoll {
     const { fallback } = this.#driver;
     if (fallback === undefined || !this.#usesFallback) {
       try {
-        return await this.#askBy(this.#driver, refs);
+        return await this.#askBy(await this.#firstWay(), refs);
       } catch (error) {
         if (!isRefusal(error) || fallback === undefined) throw error;
       }
@@ -70,6 +74,18 @@ export class QueuePoll {
     const statuses = await this.#askBy(fallback, refs);
     this.#usesFallback = true;
     return statuses;
+  }
+
+  async #firstWay(): Promise<Poll> {
+    const { narrower } = this.#driver;
+    if (narrower === undefined) return this.#driver;
+    const ask = () => this.#commands.run(narrower.question).catch(() => "");
+    const release = await getOrInsert(
+      releases,
+      `${narrower.question.argv} ${process.env.PATH}`,
+      ask,
+    );
+    return narrower.isNeeded(release) ? narrower : this.#driver;
   }
 
   async #askBy(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {

@@ -38,7 +38,7 @@ import { shellLimits } from "./limits.js";
 import { QueuePoll } from "./queue-poll.js";
 import { isTooMany } from "./transient.js";
 import type { JobWatch } from "./watchdog.js";
-import type { WorkerFeed } from "./worker-feed.js";
+import type { StartedTasks, WorkerFeed } from "./worker-feed.js";
 
 export interface ReconcilerOptions {
   readonly driver: BatchDriver;
@@ -53,6 +53,8 @@ export interface ReconcilerOptions {
   readonly others: readonly string[];
   readonly commands: CommandRunner;
   readonly feed: WorkerFeed;
+  /** The scheduler runs in this process. */
+  readonly hostsScheduler: boolean;
   readonly watchdog: JobWatch;
   readonly kept?: KeptParts | undefined;
   readonly limits: Partial<ReconcileLimits>;
@@ -101,8 +103,9 @@ export class Reconciler {
       step: (events, now) => {
         const out = newOutbox();
         const endedCalls = kept?.keeper.endedCalls();
+        const isSupervised = kept?.keeper.isSupervised?.();
         const progress =
-          endedCalls === undefined ? [] : [{ type: "progress", endedCalls } as const];
+          endedCalls === undefined ? [] : [{ type: "progress", endedCalls, isSupervised } as const];
         step(this.#state, [...progress, ...events], now, out);
         return out;
       },
@@ -151,6 +154,23 @@ export class Reconciler {
     if (!this.#stopped) this.#loop.post({ type: "adapt", rules });
   }
 
+  /** From now on the jobs belong to one map. */
+  serveMap(): void {
+    if (!this.#stopped) this.#loop.post({ type: "serve-map" });
+  }
+
+  /**
+   * Tells the scheduler in which jobs tasks may be running. It then waits for a later report before it starts
+   * those tasks again, so a scheduler that may outlive this process is not told.
+   */
+  async tellRunning(started?: StartedTasks): Promise<void> {
+    const { feed, hostsScheduler } = this.#options;
+    if (this.#stopped || !hostsScheduler) return;
+    await feed.tellRunning(view.runningJobs(this.#state, nowMs()), started).catch(() => {
+      setTimeout(() => void this.tellRunning(), shellLimits.lookSteadyMs).unref();
+    });
+  }
+
   /** Takes jobs over that another process has left. @param jobs - how many are wanted; default: those there are */
   adopt(found: readonly AdoptedJob[], jobs = found.filter((job) => !job.isStandby).length): void {
     this.#loop.post({ type: "adopt", jobs, found });
@@ -186,6 +206,7 @@ export class Reconciler {
     if (out.wish !== null) void this.#askWish(out.wish);
     if (out.whoGoes !== null) void this.#askWhoGoes(out.whoGoes);
     if (out.forecast !== null) void this.#options.feed.tell(this.#options.tag, out.forecast);
+    if (out.tellRunning) void this.tellRunning();
     for (const notification of out.notifications) this.#options.onNotification(notification);
     for (const entry of out.log) this.#options.onLog(entry);
     for (const report of out.changed) this.#options.onChanged(report);
@@ -245,7 +266,9 @@ export class Reconciler {
     try {
       left = await feed.retire(workers, { timeoutMs: withinMs, untaken });
     } catch (error) {
-      onLog({ level: "warn", text: `workers were not retired: ${(error as Error).message}` });
+      // The tasks of a job near its time limit may take longer than expected, as when it is extended.
+      const level = untaken === "wait" ? "info" : "warn";
+      onLog({ level, text: `workers were not retired: ${(error as Error).message}` });
     }
     for (const { slot, workers: members } of retirements) {
       const ok = members.every((address) => !left.staying.includes(address));

@@ -13,6 +13,11 @@ interface RetireOptions {
   readonly untaken: Untaken;
 }
 
+export interface StartedTasks {
+  readonly job: string;
+  readonly started: readonly string[];
+}
+
 export class WorkerFeed {
   readonly #pool: RpcPool;
   readonly #address: () => string;
@@ -90,6 +95,12 @@ export class WorkerFeed {
   async tell(cluster: string, forecast: Forecast): Promise<void> {
     const request = { op: "expect_workers", cluster, ...forecast };
     await this.#call(request).catch(() => {});
+  }
+
+  /** @param started - tasks that one of these jobs started under an earlier scheduler */
+  async tellRunning(jobs: readonly string[], started?: StartedTasks): Promise<void> {
+    const request = { op: "running_jobs", jobs, ...started };
+    await this.#call(request);
   }
 
   /** For the dashboard; dask's own scheduler keeps it as any event. One that is gone hears the next one. */

@@ -182,6 +182,15 @@ const schedulerRequests = {
    * `never`: some will not come as long as nobody asks for something else.
    */
   expect_workers: { cluster: name, coming: count, why: optional(text), never: optional(bool) },
+  /**
+   * Ours: the batch jobs that may have processes, according to the queue. A task that a silent worker of such a
+   * job has started does not start elsewhere. `started` adds tasks from the time of an earlier scheduler.
+   */
+  running_jobs: {
+    jobs: list(name),
+    started: optional(list(key)),
+    job: optional(name),
+  },
   restart: {
     client: optional(name),
     timeout,

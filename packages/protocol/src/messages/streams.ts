@@ -103,7 +103,13 @@ const workerMessages = {
   "request-refresh-who-has": { keys: list(key), stimulus_id: name },
   "steal-response": { key, state: nullable(name), stimulus_id: name },
   /** `reason` is ours: why it is paused, for people. */
-  "worker-status-change": { status: workerStatus, stimulus_id: name, reason: optional(text) },
+  "worker-status-change": {
+    status: workerStatus,
+    stimulus_id: name,
+    reason: optional(text),
+    /** Ours, with `closing_gracefully`: the worker stays until its running tasks have ended. */
+    drain: optional(bool),
+  },
   "log-event": { topic: either(name, list(name)), msg: asSent },
   "keep-alive": {},
   "close-stream": {},
@@ -134,7 +140,12 @@ const messagesToWorker = {
   "cancel-compute": { key, stimulus_id: name, abort: optional(bool) },
   "steal-request": { key, stimulus_id: name },
   "refresh-who-has": { who_has: mapOf(key, list(name)), stimulus_id: name },
-  "worker-status-change": { status: workerStatus, stimulus_id: name },
+  "worker-status-change": {
+    status: workerStatus,
+    stimulus_id: name,
+    /** Ours, with `closing_gracefully`: the worker takes no more tasks from a later scheduler either. */
+    drain: optional(bool),
+  },
   "remove-worker": { worker: name, stimulus_id: name },
   /** A run of a P2P shuffle is over; only for workers that have a part in it. */
   "shuffle-fail": { shuffle_id: name, run_id: count, message: text },

@@ -106,6 +106,7 @@ type StateRequest = Extract<
       | "place_data"
       | "add_keys"
       | "expect_workers"
+      | "running_jobs"
       | "set_resources"
       | "set_restrictions"
       | "set_metadata"

@@ -33,6 +33,8 @@ export const coreLimits = Object.freeze({
   overdueFactor: 2,
   /** For so long after a worker registered, its runs go on if somebody wants them. */
   formerRunsMs: 60_000,
+  /** After one worker of a job has registered, the others have this long to claim the job's reserved tasks. */
+  reservedTasksMs: 10_000,
   /** As long as that after its start, a scheduler keeps what workers hold of an earlier one's time. */
   heldValuesMs: 60_000,
   /** How long clients wait for all workers of an earlier scheduler, from when the first peer of its came. */

@@ -177,7 +177,8 @@ const fromWorkers: Record<string, Handler> = {
   },
   status(world, command) {
     const status = word(command, 1) as WorkerStatus;
-    world.fromWorker(word(command, 0), { op: "worker-status-change", status, stimulus_id });
+    const drain = command.options.get("drain") === "yes";
+    world.fromWorker(word(command, 0), { op: "worker-status-change", status, stimulus_id, drain });
   },
   refresh(world, command) {
     const keys = command.words.slice(1);

@@ -64,6 +64,11 @@ export const requestCommands: Record<string, Handler> = {
     const never = options.get("never") === "yes";
     ask(world, { op: "expect_workers", cluster, coming: Number(coming), why, never });
   },
+  "running-jobs"(world, { words: jobs, options }) {
+    const job = options.get("job");
+    const started = options.get("started")?.split(",") ?? [];
+    ask(world, { op: "running_jobs", jobs, ...(job === undefined ? {} : { job, started }) });
+  },
   "set-metadata"(world, { words: [value, ...keys] }) {
     ask(world, { op: "set_metadata", keys, value });
   },

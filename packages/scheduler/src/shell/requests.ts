@@ -88,6 +88,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     place_data: core,
     add_keys: core,
     expect_workers: core,
+    running_jobs: core,
     set_resources: core,
     set_restrictions: core,
     set_metadata: core,

@@ -141,7 +141,8 @@ export function reportStatus(core: Core): void {
   state.status = status;
   state.pauseReason = reason;
   const message = { op: "worker-status-change" as const, status, stimulus_id: core.stimulusId };
-  send(core, reason === null ? message : { ...message, reason });
+  const drains = state.acme && state.leaveAtMs === Number.POSITIVE_INFINITY;
+  send(core, { ...message, ...(reason !== null && { reason }), ...(drains && { drain: true }) });
 }
 
 /** For people who wonder why nothing runs. */
@@ -167,7 +168,7 @@ export function outOfFiles(core: Core): void {
 // Leaving: asked by the scheduler, by a signal, or because the scheduler is lost. A worker that
 // leaves by itself hands back what has not started and lets the rest end in time.
 
-/** SIGTERM, or the end of the job draws near. */
+/** After SIGTERM; or, with an infinite grace period, after the warning of a time limit. */
 export function leaveRequested(core: Core, graceMs: number, reason: string): void {
   const { state } = core;
   const deadline = core.nowMs + graceMs;
@@ -177,9 +178,10 @@ export function leaveRequested(core: Core, graceMs: number, reason: string): voi
 }
 
 /** The scheduler sets our status, for example because it retires us. */
-export function statusRequested(core: Core, status: WorkerStatus): void {
+export function statusRequested(core: Core, status: WorkerStatus, drain = false): void {
   const { state } = core;
   if (status === "closing_gracefully") {
+    if (drain) state.leaveAtMs ??= Number.POSITIVE_INFINITY;
     handBack(core);
   } else if (status === "paused") {
     state.pausedFor.add("scheduler");
@@ -220,12 +222,19 @@ export function handBackUnstarted(core: Core): void {
 export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
-  if (state.executions.size === 0 && (state.link === null || state.mayGo || !hasValues(core))) {
+  if (state.executions.size === 0 && (state.mayGo || !awaitsScheduler(core))) {
     leaveNow(core, "Retired: all results were handed over");
     return;
   }
   if (core.nowMs < state.leaveAtMs) return;
   leaveNow(core, `Retired: timed out with ${state.executions.size} executions running`);
+}
+
+/** Without a deadline, there is time for an orderly retirement, even if that takes the next scheduler. */
+function awaitsScheduler(core: Core): boolean {
+  const { leaveAtMs, link, acme } = core.state;
+  if (leaveAtMs === Number.POSITIVE_INFINITY) return hasValues(core) || (acme && link !== null);
+  return link !== null && hasValues(core);
 }
 
 function hasValues(core: Core): boolean {

@@ -129,5 +129,5 @@ export type WorkerEvent =
   | { type: "request"; requestId: RequestId; request: WorkerRequest }
   /** The peer went away before it was answered. */
   | { type: "request-gone"; requestId: RequestId }
-  /** SIGTERM, or the end of the job draws near: hand over and go within `graceMs`. */
+  /** Hand over and exit within `graceMs`. With Infinity, running tasks may take as long as they need. */
   | { type: "leave"; graceMs: number; reason: string };

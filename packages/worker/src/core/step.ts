@@ -128,7 +128,8 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
   "remove-replicas": (core, { keys }) => tasks.removeReplicas(core, keys),
   "refresh-who-has": (core, { who_has }) => tasks.refreshWhoHas(core, who_has),
   "remove-worker": (core, { worker }) => fetching.forgetPeer(core, workerAddress(worker)),
-  "worker-status-change": (core, { status }) => connection.statusRequested(core, status),
+  "worker-status-change": (core, { status, drain }) =>
+    connection.statusRequested(core, status, drain),
   "task-template": (core, { id, name, body }) => learnTemplate(core, id, name, body),
   "forget-template": (core, { id }) => forgetTemplate(core, id),
   close: (core, { reason = "no reason" }) => connection.closeRequested(core, reason),

@@ -93,6 +93,12 @@ export class Child {
     else child.send({ type: "ends-for-memory", pid } satisfies ToWorkerProcess, end);
   }
 
+  /** Lets a registered worker finish its running tasks and exit. */
+  finish(): void {
+    const child = this.#process;
+    if (child !== undefined && child === this.#registered) tell(child, { type: "finish" });
+  }
+
   signal(signal: "SIGTERM" | "SIGKILL"): void {
     const child = this.#process;
     if (child?.pid === undefined) return;

@@ -78,6 +78,8 @@ export interface NannyServer {
    * @param options - with `clusterEnds`, a worker that takes longer is killed without a warning
    */
   leave(graceMs: number, options?: { readonly clusterEnds?: boolean }): void;
+  /** The worker starts no more tasks, and exits when its running tasks have ended. */
+  finish(): void;
 }
 
 /**
@@ -144,6 +146,10 @@ class Nanny implements NannyServer {
 
   leave(graceMs: number, { clusterEnds = false } = {}): void {
     this.#loop.post({ type: "leave", graceMs, clusterEnds });
+  }
+
+  finish(): void {
+    this.#child.finish();
   }
 
   async start(): Promise<void> {
@@ -281,6 +287,8 @@ interface NanniesOptions {
   /** The file that a worker process runs. */
   entry: string;
   signal: AbortSignal;
+  /** Aborted when the batch system warns of the job's time limit. */
+  warning?: AbortSignal;
 }
 
 /**
@@ -320,5 +328,8 @@ export async function runWithNannies(options: NanniesOptions): Promise<number> {
     signal.addEventListener("abort", go, { once: true });
     if (signal.aborted) go();
   }
+  options.warning?.addEventListener("abort", () => {
+    for (const nanny of nannies) nanny.finish();
+  });
   return Math.max(0, ...(await ended));
 }

@@ -52,6 +52,8 @@ export type ToWorkerProcess =
   | { type: "scheduler"; address: string }
   /** In place of SIGTERM, which the worker takes for a signal to the whole job. */
   | { type: "leave" }
+  /** The job is near its time limit: start no more tasks, and exit when the running ones have ended. */
+  | { type: "finish" }
   /** One of its own processes takes too much memory and is about to be ended. */
   | { type: "ends-for-memory"; pid: number };
 

@@ -1,6 +1,7 @@
 // Entry of the process in which a nanny runs one worker. Takes its options over the channel to
 // the nanny, tells it of each registration, and ends with the exit code of the worker.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
+import { timeLimitWarning } from "@acme/runtime/values";
 import { endsForMemory } from "../exec/process-executor.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
@@ -70,6 +71,7 @@ process.once("disconnect", () => {
 process.on("message", (message: ToWorkerProcess) => {
   if (message.type === "ends-for-memory") endsForMemory(message.pid);
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
+  else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitWarning);
   else if (message.type === "scheduler") scheduler.resolve(message.address);
   else void run(message.options).then((code) => process.exit(code));
 });

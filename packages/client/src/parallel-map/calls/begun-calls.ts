@@ -1,5 +1,5 @@
 // In the jobs of a detached run, each executor notes the call that it has begun last. If that call exhausts the
-// job's memory and takes the coordinator along, the notes are all that the next one has.
+// job's memory and takes the coordinator along, or the job is suspended, the notes are all that the next one has.
 
 import { mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

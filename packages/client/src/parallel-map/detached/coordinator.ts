@@ -4,8 +4,9 @@
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isAcmeError } from "@acme/protocol";
-import { type Ownership, recordLimits } from "@acme/runs";
+import { isOwned, type Ownership, recordLimits } from "@acme/runs";
 import { forgetTypedFolder } from "@acme/runtime";
+import { timeLimitWarning } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { detachLimits } from "../../limits.js";
 import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
@@ -27,7 +28,7 @@ import {
   writeJson,
 } from "../status/records.js";
 import { jobsOf, lastWords } from "../status/status.js";
-import { causeOfGivingUp, shouldLeave } from "./core/handover.js";
+import { causeOfGivingUp, hasSuccessor, shouldLeave } from "./core/handover.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
 import { jobFacts, say } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
@@ -53,6 +54,9 @@ class RunCoordinator {
   readonly #stop = new AbortController();
   #isLeaving = false;
   #hasEnded = false;
+  /** The worker of its job is running. */
+  #hasWorker = true;
+  #isSupervised = false;
 
   constructor(run: Request, owner: Ownership, place: JobPlace) {
     this.#run = run;
@@ -117,9 +121,10 @@ class RunCoordinator {
 
   #watch(): void {
     for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
-      // The warning of a time limit may leave enough time to finish the container.
+      // The batch system may leave enough time to finish the container.
       process.on(signal, () => this.#isFinishing || this.#leave(signal));
     }
+    process.once(timeLimitWarning, () => void this.#leaveToLongerJob());
     const look = async () => {
       this.#exitIfDisplaced();
       const due = dueEnd(this.#run);
@@ -128,8 +133,31 @@ class RunCoordinator {
     // A file server that is away for a moment ends no run.
     setInterval(() => look().catch(() => {}), detachLimits.lookMs);
     const { job } = this.#place;
-    if (job?.hasWorker) process.stdin.on("close", () => void this.#leaveWhenIdle(job)).resume();
-    else if (job !== undefined) void this.#leaveWhenIdle(job);
+    if (job === undefined) return;
+    const onIdle = () => {
+      this.#hasWorker = false;
+      void this.#leaveWhenIdle(job);
+    };
+    if (job.hasWorker) process.stdin.on("close", onIdle).resume();
+    else onIdle();
+    const lookForSupervisor = async () => {
+      this.#isSupervised = await isOwned(this.#run.kept.folder, { mayWrite: false }).catch(
+        () => false,
+      );
+    };
+    void lookForSupervisor();
+    setInterval(lookForSupervisor, detachLimits.silentMs);
+  }
+
+  /** After the warning of the time limit. Without a successor, it coordinates until its job ends. */
+  async #leaveToLongerJob(): Promise<void> {
+    const { job } = this.#place;
+    for (; job !== undefined && !this.#isFinishing; await sleep(detachLimits.overdueMs)) {
+      const jobs = await listRunJobs(this.#run).catch(() => []);
+      if (this.#isFinishing || !hasSuccessor(job.name, jobs, Date.now())) continue;
+      await this.#record({ hasWorker: this.#hasWorker }).catch(() => {});
+      return this.#leave("this job is near its time limit");
+    }
   }
 
   async #leaveWhenIdle({ name, hasWorker }: NonNullable<JobPlace["job"]>): Promise<void> {
@@ -144,6 +172,7 @@ class RunCoordinator {
           hadWorker: hasWorker,
           idleMs,
           isFinishing: this.#isFinishing,
+          isLastSubmitter: !this.#isSupervised && this.#progress.hasFullQuota,
           jobs,
         })
       ) {
@@ -221,6 +250,7 @@ class RunCoordinator {
     return {
       ...run,
       memoryKill,
+      listJobs: () => listRunJobs(run),
       kept: { ...run.kept, keeper: this.#keeper() },
       owner: {
         hasDisplaced: owner.hasDisplaced,
@@ -237,12 +267,13 @@ class RunCoordinator {
   }
 
   #keeper(): JobKeeper {
-    const { pid, job } = this.#before;
+    const { pid, job, hasWorker } = this.#before;
     return {
       ...jobFacts(this.#run),
       coordinates: true,
       ownJob: this.#place.job,
-      predecessor: pid === undefined ? undefined : { job },
+      predecessor: pid === undefined ? undefined : { job, hasWorker },
+      isSupervised: () => this.#isSupervised,
       endedCalls: () => this.#progress.ended,
       exitIfDisplaced: () => this.#exitIfDisplaced(),
       maySubmit: () => !this.#isLeaving && dueEnd(this.#run) === undefined,

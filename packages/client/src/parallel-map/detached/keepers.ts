@@ -2,7 +2,7 @@
 // Starts nothing.
 import { standardError } from "@acme/runtime";
 import type { JobKeeper } from "../../kept-cluster.js";
-import { coordinatorProgram, type Request } from "../status/records.js";
+import { coordinatorProgram, progressOf, type Request } from "../status/records.js";
 
 export function say(text: string): void {
   standardError.write(`acme: ${new Date().toISOString()} ${text}\n`);
@@ -18,10 +18,11 @@ export const launcherOf = ({ kept }: Request): string[] => [
 /** What makes the jobs of a run alike, whoever submits them. */
 export const jobFacts = (
   run: Request,
-): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes"> => ({
+): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
   runName: run.kept.name,
   launcher: run.inJob ? launcherOf(run) : undefined,
   coordinatorBytes: run.inJob ? run.coordinatorBytes : undefined,
+  earlierQuota: (cluster) => progressOf(run).demands[cluster]?.quota,
 });
 
 /** For the process that detaches the run, and for its background process. */

@@ -7,6 +7,7 @@ import { constants, hostname } from "node:os";
 import { join } from "node:path";
 import { heartbeatOf } from "@acme/runs/heartbeat";
 import { isGone } from "@acme/runtime/files";
+import { timeLimitWarning } from "@acme/runtime/values";
 import { detachLimits } from "../../limits.js";
 import { begunCallsFolder, begunCallsVariable } from "../calls/begun-calls.js";
 import {
@@ -73,6 +74,11 @@ class Launcher {
         if (signal !== "SIGHUP") this.#post({ type: "signal" });
       });
     }
+    process.on(timeLimitWarning, () => {
+      this.#worker?.kill(timeLimitWarning);
+      this.#coordinator?.kill(timeLimitWarning);
+      this.#post({ type: "warned" });
+    });
     const [program, ...words] = this.#command;
     if (program !== undefined) {
       const notes = { [begunCallsVariable]: begunCallsFolder(this.#run.kept.folder, this.#job) };
@@ -112,7 +118,7 @@ class Launcher {
    * without a heartbeat, so they try if it gets nowhere.
    */
   #beatOfReleased(owner: number): string | null {
-    if (this.#state.isEnding) return null;
+    if (this.#state.isEnding || this.#state.isWarned) return null;
     if (this.#release?.owner !== owner) {
       const isFirst = isMade(join(this.#run.kept.folder, `after-owner-${owner}`));
       this.#release = { owner, beat: isFirst ? null : `${owner}` };

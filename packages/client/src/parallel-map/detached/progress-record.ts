@@ -35,6 +35,10 @@ export class ProgressRecord {
     return [...this.#demands.values()].some(({ working }) => working > 0);
   }
 
+  get hasFullQuota(): boolean {
+    return [...this.#demands.values()].some(({ quota }) => quota !== undefined);
+  }
+
   /** @param progress - `done` includes the failed calls, and starts from 0 with each coordinator */
   count({ done, failed, total }: { done: number; failed: number; total: number }): void {
     this.isComplete = done >= total;

@@ -57,6 +57,7 @@ async function submitCandidate(run: Request, jobs: RunJobs, say: FirstJobs["say"
   const wish = { launcher: launcherOf(run), memoryBytes, partition, walltime, account, jobOptions };
   const name = await jobs.submitCandidate(wish);
   const job = (await jobs.list().catch(() => [])).find((one) => one.name === name);
-  if (job?.isHopeless) throw new NoClusterError(`the coordinator's job can never run: ${job.text}`);
+  if (job?.isHopeless || job?.isBlocked)
+    throw new NoClusterError(`the coordinator's job can never run: ${job.text}`);
   say(`job ${name} has no worker and may coordinate: 1 core, ${formatBytes(memoryBytes)}`);
 }

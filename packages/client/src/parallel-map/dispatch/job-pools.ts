@@ -6,6 +6,7 @@ import { NoClusterError } from "../../errors.js";
 import { mapLimits } from "../../limits.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import type { BatchJobs } from "../../target.js";
+import { begunCalls, begunCallsFolder } from "../calls/begun-calls.js";
 import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
@@ -13,7 +14,7 @@ import type { MapPlan } from "../options/compute-options.js";
 import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
 import { type MapTask, type SenderListener, startOwn } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
-import { faultOf, TaskSender } from "./task-sender.js";
+import { faultOf, keyOf, TaskSender } from "./task-sender.js";
 
 /** The cluster of one size of job. */
 export interface Pool {
@@ -109,13 +110,31 @@ export class JobPools {
     for (const [suffix, alike] of groupBy(batches, (batch) => this.suffixOf(batch))) {
       const wanted = () => alike.filter(({ taskId }) => this.#parts.batches.has(taskId));
       const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(alike));
-      if (entry.started !== undefined) entry.started.sender.send(alike, ownArgsOf);
-      else {
-        entry.pool.then(
-          ({ sender }) => sender.send(wanted(), ownArgsOf),
-          (error: Error) => alike[0].size && this.#refuse(wanted(), error),
-        );
+      if (entry.started?.jobs.withoutWorkers.length === 0) {
+        entry.started.sender.send(alike, ownArgsOf);
+        continue;
       }
+      entry.pool.then(
+        async ({ sender, jobs }) => {
+          await this.#reserveBegun(jobs, alike);
+          sender.send(wanted(), ownArgsOf);
+        },
+        (error: Error) => alike[0].size && this.#refuse(wanted(), error),
+      );
+    }
+  }
+
+  /** A job that is suspended or cannot be reached may still finish the calls that it began for an earlier coordinator. */
+  async #reserveBegun(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
+    const { plan, task } = this.#parts;
+    if (plan.coordinator === undefined) return;
+    for (const job of jobs.withoutWorkers) {
+      const ids = begunCalls(begunCallsFolder(plan.coordinator.kept.folder, job));
+      const begun = batches.filter(({ indexes }) =>
+        indexes.some((at) => ids.includes(task.idOf(at))),
+      );
+      const keys = begun.map((batch) => keyOf(task, batch));
+      if (keys.length > 0) await jobs.reserve(job, keys);
     }
   }
 

@@ -21,7 +21,7 @@ import type { DoneCalls } from "./job-groups.js";
 import { JobPools, nameOf, type Pool } from "./job-pools.js";
 import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
 import { faultOf, keyOf } from "./task-sender.js";
-import { isNearEnd, isTooLong, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
+import { fateOf, isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
 
 /** How a call was cut short, as the scheduler or its worker tells it. */
 interface Cut {
@@ -50,6 +50,8 @@ export class JobSender implements CallSender {
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #over = new AbortController();
   readonly #cuts: Record<string, TimeLimitCut>;
+  /** When to ask next whether the job of a cut has ended, by the name of the job. */
+  readonly #askAtMs = new Map<string, number>();
   #killedBefore: number | undefined;
 
   constructor(
@@ -81,16 +83,31 @@ export class JobSender implements CallSender {
     for (const batch of batches) this.#batches.set(batch.taskId, batch);
     const killed = batches.find((batch) => this.#wasKilledBefore(batch));
     // Sent again, it would take this coordinator along too.
+    const others = batches.filter((batch) => batch !== killed);
+    const cut = others.filter((batch) => this.#cuts[cutName(batch)]?.isFinal);
     this.#pools.send(
-      batches.filter((batch) => batch !== killed),
+      others.filter((batch) => !cut.includes(batch)),
       ownArgsOf,
     );
+    if (cut.length > 0) void this.#sendUnlessTooLong(cut, ownArgsOf);
     if (killed === undefined) return;
     this.#killedBefore = undefined;
     // It counts as sent, even if it is the only call that is left.
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     const { job = "" } = this.#plan.coordinator?.memoryKill ?? {};
     this.#killed(killed, this.#pools.first.jobs, job);
+  }
+
+  /** For calls that were running at the end of a job, which may have ended before this coordinator began. */
+  async #sendUnlessTooLong(
+    batches: readonly CallBatch[],
+    ownArgsOf: (index: number) => OwnArgs,
+  ): Promise<void> {
+    this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
+    const tooLong = await this.#chargeEndedJobs(batches);
+    const isOpen = (batch: CallBatch) =>
+      this.#batches.has(batch.taskId) && !tooLong.includes(batch);
+    if (!this.#over.signal.aborted) this.#pools.send(batches.filter(isOpen), ownArgsOf);
   }
 
   #wasKilledBefore(batch: CallBatch): boolean {
@@ -167,20 +184,43 @@ export class JobSender implements CallSender {
     while (true) {
       await sleep(mapLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
       for (const pool of this.#pools.started) void this.#noteLastCalls(pool, path).catch(noop);
-      for (const batch of [...this.#batches.values()]) {
+      const nowMs = Date.now();
+      const due = [...this.#batches.values()].filter((batch) => {
         const cut = this.#cuts[cutName(batch)];
-        if (cut === undefined || !isTooLong(cut, Date.now())) continue;
-        this.#killed(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
-      }
+        return cut?.isFinal && nowMs >= Math.max(cut.endMs, this.#askAtMs.get(cut.job) ?? 0);
+      });
+      if (due.length > 0) await this.#chargeEndedJobs(due);
     }
+  }
+
+  /** @returns those of these calls whose jobs have ended at their time limit */
+  async #chargeEndedJobs(batches: readonly CallBatch[]): Promise<CallBatch[]> {
+    const jobs = await this.#plan.coordinator?.listJobs().catch(() => undefined);
+    return batches.filter((batch) => {
+      const cut = this.#cuts[cutName(batch)];
+      if (cut?.job === undefined) return false;
+      const job = jobs?.find(({ name }) => name === cut.job);
+      this.#askAtMs.set(cut.job, Math.max(job?.endMs ?? 0, Date.now() + mapLimits.jobOverrunMs));
+      const fate = jobs === undefined ? "may-run" : fateOf(job);
+      if (fate === "interrupted") delete this.#cuts[cutName(batch)];
+      if (fate !== "timed-out") return false;
+      this.#killed(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
+      return true;
+    });
   }
 
   async #noteLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
     const running = await client.session.call({ op: "running_tasks" });
     for (const [key, worker, ranMs] of running as [string, string, number][]) {
       const job = jobs.timeOf(worker);
-      const batch = job && isNearEnd(job, Date.now()) ? this.#batchOf(key) : undefined;
-      if (job && batch) this.#noteCut(batch, worker, Date.now() - ranMs, job);
+      if (job === undefined) continue;
+      const isNear = isNearEnd(job, Date.now());
+      const wasNear = !isNear && Object.values(this.#cuts).some((cut) => cut.worker === worker);
+      const batch = isNear || wasNear ? this.#batchOf(key) : undefined;
+      if (batch === undefined) continue;
+      if (isNear) this.#noteCut(batch, worker, Date.now() - ranMs, job);
+      // Its job was extended, or suspended for a while.
+      else if (this.#cuts[cutName(batch)]?.worker === worker) delete this.#cuts[cutName(batch)];
     }
     if (!isDeepStrictEqual(this.#cuts, readJson(path) ?? {})) await writeJson(path, this.#cuts);
   }
@@ -223,8 +263,10 @@ export class JobSender implements CallSender {
 
   #moreTime({ size }: CallBatch, jobs: BatchJobs, hadMs: number): JobSize | undefined {
     const { maxWalltime } = this.#plan.options;
-    const ms = Math.min(2 * hadMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));
-    return ms > hadMs ? { ...size, walltimeS: Math.ceil(ms / 1_000) } : undefined;
+    // A site may grant less than was asked for. The request must grow all the same, or it would be repeated.
+    const lastMs = Math.max(hadMs, 1_000 * (size?.walltimeS ?? 0));
+    const ms = Math.min(2 * lastMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));
+    return ms > lastMs ? { ...size, walltimeS: Math.ceil(ms / 1_000) } : undefined;
   }
 
   cancel(taskIds: readonly TaskId[]): void {

@@ -1,27 +1,39 @@
 // Which calls are too long for any job, and which only began too late in theirs.
 import { expect, it } from "vitest";
-import { isNearEnd, isTooLong, judgeCut } from "./time-limit-cuts.js";
+import type { RunJob } from "../../kept-cluster.js";
+import { fateOf, isNearEnd, judgeCut } from "./time-limit-cuts.js";
 
 const minute = 60_000;
-const first = { startMs: 0, walltimeMs: 10 * minute };
-const replacement = { ...first, startMs: 8 * minute };
+const jobOf = (walltimeMs: number) => ({ job: "7_0", startMs: 0, endMs: walltimeMs, walltimeMs });
 
-it("finds a call too long that had nearly all of its job", () => {
-  expect(judgeCut(undefined, { worker: "a", beganMs: 5_000 }, first).isFinal).toBe(true);
-  expect([8, 9].map((at) => isNearEnd(first, at * minute))).toEqual([false, true]);
+it.each([1, 3, 5, 7, 60, 1440])("finds a call too long that had all of %i minutes", (minutes) => {
+  const job = jobOf(minutes * minute);
+  expect(judgeCut(undefined, { worker: "a", beganMs: 5_000 }, job).isFinal).toBe(true);
+  expect(isNearEnd(job, job.endMs - 15_000)).toBe(true);
 });
 
-it("gives a call that began late one more job, which started two minutes early", () => {
-  const late = judgeCut(undefined, { worker: "a", beganMs: 2 * minute }, first);
-  expect(late.isFinal).toBe(false);
+it("goes by the end time in the queue, which a suspension moves", () => {
+  const resumed = { ...jobOf(10 * minute), endMs: 60 * minute };
+  expect([10, 59].map((at) => isNearEnd(resumed, at * minute))).toEqual([false, true]);
+});
+
+it("gives a call that began late further jobs, with more allowance each time", () => {
+  const job = jobOf(10 * minute);
+  const began = (worker: string) => ({ worker, beganMs: 2 * minute });
+  const first = judgeCut(undefined, began("a"), job);
   // The same attempt is seen several times.
-  expect(judgeCut(late, { worker: "a", beganMs: 2 * minute }, first).isFinal).toBe(false);
-  expect(judgeCut(late, { worker: "b", beganMs: 10.5 * minute }, replacement).isFinal).toBe(true);
-  expect(judgeCut(late, { worker: "b", beganMs: 15 * minute }, replacement).isFinal).toBe(false);
+  const second = judgeCut(judgeCut(first, began("a"), job), began("b"), job);
+  const third = judgeCut(second, began("c"), job);
+  expect([first, second, third].map(({ isFinal }) => isFinal)).toEqual([false, false, true]);
 });
 
-it("waits until the batch system has had time to enforce the limit", () => {
-  const cut = judgeCut(undefined, { worker: "a", beganMs: 0 }, first);
-  expect([10.25, 11].map((at) => isTooLong(cut, at * minute))).toEqual([false, true]);
-  expect(isTooLong({ ...cut, isFinal: false }, 11 * minute)).toBe(false);
+it.each([
+  [{ state: "running" }, "may-run"],
+  [{ state: "held" }, "may-run"],
+  [{ state: "pending" }, "interrupted"],
+  [{ state: "ended", mayHaveTimedOut: false }, "interrupted"],
+  [{ state: "ended", mayHaveTimedOut: true }, "timed-out"],
+  [undefined, "timed-out"],
+])("concludes from a job that is %j: %s", (job, fate) => {
+  expect(fateOf(job as RunJob | undefined)).toBe(fate);
 });

@@ -1,38 +1,49 @@
 // Decides whether a call that runs until its job's time limit is too long for any job of that size. The
-// coordinators of a detached run save these findings, since a job often ends between two of them.
+// coordinators of a detached run save these findings, since a job often ends between two of them. No call fails
+// because of the clock: the queue must report that its job has ended.
+import type { RunJob } from "../../kept-cluster.js";
 import { mapLimits } from "../../limits.js";
 import type { JobTime } from "../../target.js";
 
-/** A call that is running at the end of its job. */
+/** A call that is running at the end of its job. Those saved by earlier releases lack `job`, `endMs` and `count`. */
 export interface TimeLimitCut extends JobTime {
   readonly worker: string;
+  /** In how many jobs the call has run until the end, including this one. */
+  readonly count: number;
   /** No job of this size could give it more time. */
   readonly isFinal: boolean;
 }
 
-/** The time at either end of a job that starting and polling may take. */
-const slackOf = ({ walltimeMs }: JobTime): number =>
-  mapLimits.jobStartMs + mapLimits.jobStartShare * walltimeMs;
-
-export const isNearEnd = (job: JobTime, nowMs: number): boolean =>
-  nowMs >= job.startMs + job.walltimeMs - slackOf(job);
-
-/** The job has ended by now, and the call has not finished in it. */
-export const isTooLong = (cut: TimeLimitCut, nowMs: number): boolean =>
-  cut.isFinal && nowMs > cut.startMs + cut.walltimeMs + mapLimits.jobOverrunMs;
+export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolean =>
+  nowMs >= endMs - mapLimits.jobStartMs - mapLimits.jobEdgeShare * walltimeMs;
 
 /**
- * A call that began late in its job may well fit into the next one. That one was submitted ahead of time,
- * though, so a restarted call never gets its first minutes.
+ * What has become of a call that has no result and was last seen near the end of its job.
+ *
+ * @param job - undefined if the queue has forgotten it
+ */
+export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
+  if (job === undefined || job.mayHaveTimedOut) return "timed-out";
+  // A job that is pending again was requeued.
+  return job.state === "ended" || job.state === "pending" ? "interrupted" : "may-run";
+}
+
+/**
+ * A call that began late in its job may well fit into the next one, as it would in a job array. Each further
+ * cut allows a later start, so that a call is not tried for ever where jobs are slow to start.
  *
  * @param earlier - what was last found for the same call
  */
 export function judgeCut(
   earlier: TimeLimitCut | undefined,
   { worker, beganMs }: { readonly worker: string; readonly beganMs: number },
-  job: JobTime,
+  { job, startMs, endMs, walltimeMs }: JobTime,
 ): TimeLimitCut {
-  if (earlier?.worker === worker) return earlier;
-  const lateMs = slackOf(job) + (earlier === undefined ? 0 : mapLimits.replacementLeadMs);
-  return { ...job, worker, isFinal: beganMs - job.startMs <= lateMs };
+  const times = { job, startMs, endMs, walltimeMs };
+  if (earlier?.worker === worker) return { ...earlier, ...times };
+  const count = (earlier?.count ?? 0) + 1;
+  const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = mapLimits;
+  const share = count === 1 ? jobStartShare : jobEdgeShare;
+  const lateMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
+  return { ...times, worker, count, isFinal: beganMs - startMs <= lateMs };
 }

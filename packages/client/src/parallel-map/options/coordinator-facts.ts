@@ -2,7 +2,7 @@
 // Only types, since both the map and the detached run need them.
 import type { Dashboard } from "@acme/credentials/dashboard-link";
 import type { Ownership } from "@acme/runs";
-import type { KeptCluster } from "../../kept-cluster.js";
+import type { KeptCluster, RunJob } from "../../kept-cluster.js";
 
 /** The job of the coordinator before was killed for its memory. */
 export interface MemoryKill {
@@ -24,6 +24,8 @@ export interface Coordinator {
   readonly session: number;
   readonly command: readonly string[];
   readonly memoryKill: MemoryKill | undefined;
+  /** The jobs of the run that the queue knows. */
+  listJobs(): Promise<readonly RunJob[]>;
   /** The cluster is there, and calls are about to be sent. */
   onBegin(dashboard: Dashboard | null): Promise<void>;
 }

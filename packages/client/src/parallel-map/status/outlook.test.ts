@@ -53,7 +53,7 @@ it.each([
 it("does not advise to wait for other jobs where the request itself is above a limit", () => {
   const text =
     "PENDING (QOSMaxWallDurationPerJobLimit: the quality of service does not allow jobs this long)";
-  expect(waitFor({ jobs: [job({ text, isHopeless: true })] })?.advice).toMatch(
+  expect(waitFor({ jobs: [job({ text, isBlocked: true })] })?.advice).toMatch(
     /lowered only for a while/,
   );
 });

@@ -106,7 +106,7 @@ function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWa
   const states = [...new Set(jobs.map(({ text }) => text))].join(", ");
   const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
   const [, known = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
-  const advice = jobs.every(({ isHopeless }) => isHopeless) ? impossibleAdvice : known;
+  const advice = jobs.some(({ isBlocked }) => isBlocked) ? impossibleAdvice : known;
   const text = `${counted(jobs.length, "job")} to start: ${states}`;
   return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
 }

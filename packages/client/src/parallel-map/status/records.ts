@@ -53,6 +53,8 @@ export interface CoordinatorState {
   readonly host?: string;
   readonly pid?: number;
   readonly job?: string | undefined;
+  /** It has handed the run over while the worker of its job went on. */
+  readonly hasWorker?: boolean | undefined;
   /** Written by version 0.2.0 when its background process has replaced its coordinator jobs. */
   readonly cannotSubmit?: string | undefined;
   /** Calls that had ended when it started. */

@@ -6,9 +6,9 @@ import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { has } from "./collections.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
-import type { FormerRun } from "./state.js";
+import type { EngineState, FormerRun } from "./state.js";
 import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
-import { isRunning, validWorkers } from "./valid-workers.js";
+import { fits, isNamed, isRunning, validWorkers } from "./valid-workers.js";
 
 export function bringRuns(
   turn: Turn,
@@ -59,9 +59,21 @@ export function formerWorker({ state }: Turn, task: Task): WorkerState | null {
   const worker = state.formerRuns.size === 0 ? undefined : state.formerRuns.get(task.key)?.worker;
   // One that is not ready yet will be asked when it is.
   if (worker === undefined || worker.broughtRuns.length > 0) return null;
-  if (worker.link < 0 || !isRunning(worker)) return null;
+  if (worker.link < 0 || !mayContinue(state, worker)) return null;
   if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;
-  return validWorkers(state, task.constraint).has(worker) ? worker : null;
+  const { constraint } = task;
+  if (isRunning(worker)) return validWorkers(state, constraint).has(worker) ? worker : null;
+  return fits(constraint.spec, worker) && isNamed(constraint.spec, worker) ? worker : null;
+}
+
+/** A worker that is draining starts no tasks, but finishes those that it has started. */
+export const mayContinue = (state: EngineState, worker: WorkerState): boolean =>
+  isRunning(worker) || state.retiring.get(worker)?.drain === true;
+
+/** Whether a worker has runs whose tasks may still be sent to it. */
+export function hasFormerRuns({ formerRuns }: EngineState, worker: WorkerState): boolean {
+  for (const run of formerRuns.values()) if (run.worker === worker && !run.isDropped) return true;
+  return false;
 }
 
 /**

@@ -5,12 +5,12 @@ import { coreLimits } from "../limits.js";
 import { loadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
-import { formerWorker } from "./former-runs.js";
+import { formerWorker, mayContinue } from "./former-runs.js";
 import { byPriority, flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
 import { requestSteal } from "./steal-requests.js";
 import { enter, recommend } from "./task-states.js";
 import { log, type Turn } from "./turn.js";
-import { isRunning, validWorkers } from "./valid-workers.js";
+import { validWorkers } from "./valid-workers.js";
 
 /**
  * A worker was lost unexpectedly with this task under way on it.
@@ -102,7 +102,7 @@ function ownWorker(turn: Turn, task: Task): WorkerState | null {
 
 /** Gives a worker that accepts work the tasks that it runs already; called when that may have changed. */
 export function takeUpRuns(turn: Turn, worker: WorkerState): void {
-  if (worker.broughtRuns.length === 0 || !isRunning(worker)) return;
+  if (worker.broughtRuns.length === 0 || !mayContinue(turn.state, worker)) return;
   const keys = worker.broughtRuns;
   worker.broughtRuns = [];
   for (const key of keys) {

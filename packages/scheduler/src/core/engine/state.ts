@@ -72,6 +72,10 @@ export class EngineState {
   ready: Task[] = [];
   /** What workers ran when they registered, the oldest first. */
   formerRuns: Map<TaskKey, FormerRun> = new Map();
+  /** Names of the batch jobs that are running or suspended, as their cluster has reported them. */
+  runningJobs: ReadonlySet<string> = new Set();
+  /** Tasks that may still be running in a job whose worker is not connected. */
+  reserved: Map<TaskKey, { readonly job: string; untilMs: number }> = new Map();
   /** What an earlier scheduler has left behind. */
   recovery = new Recovery();
   /** Suspects that wait for a worker of their own. */

@@ -18,6 +18,7 @@ import {
 import { dropFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
 import { dropHeld } from "./recovery.js";
+import { releaseReserved } from "./reserved-tasks.js";
 import { failUnrunnable, tellUnserved } from "./restrictions.js";
 import { type FullState, flushFreed, stimulate, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
@@ -125,6 +126,7 @@ function passTime(turn: Turn): void {
   dropFormerRuns(turn);
   probeSilent(turn);
   removeSilent(turn);
+  releaseReserved(turn);
   retire(turn);
   failUnrunnable(turn);
   for (const hear of features.beforePlacing) hear(turn);

@@ -15,11 +15,12 @@ import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from 
 import { coreLimits } from "../limits.js";
 import { loadChanged, openOf } from "../policy/open-workers.js";
 import { sizeOf } from "./collections.js";
-import { bringRuns } from "./former-runs.js";
+import { bringRuns, hasFormerRuns } from "./former-runs.js";
 import { takeUpRuns, workerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
 import { rememberHeld } from "./recovery.js";
 import { addKeys, dropReplica } from "./replicas.js";
+import { noteReturn } from "./reserved-tasks.js";
 import type { Retirement } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
@@ -71,6 +72,7 @@ export function registerWorker(turn: Turn, event: Registered): void {
 function takeStock(turn: Turn, worker: WorkerState, registration: WorkerRegistration): void {
   addKeys(turn, worker, rememberHeld(turn, worker, registration));
   bringRuns(turn, worker, registration);
+  noteReturn(turn, worker);
   takeUpRuns(turn, worker);
 }
 
@@ -162,7 +164,7 @@ type StatusChange = Extract<WorkerToScheduler, { op: "worker-status-change" }>;
 
 /** A worker reports another status. */
 export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChange): void {
-  const { status, reason } = said;
+  const { status, reason, drain = false } = said;
   worker.pauseReason = status === "paused" ? (reason ?? null) : null;
   if (worker.status === status) return;
   worker.status = status;
@@ -173,11 +175,12 @@ export function statusChanged(turn: Turn, worker: WorkerState, said: StatusChang
     beginRetirement(turn, worker, {
       close,
       remove: false,
-      drain: false,
-      untaken: "drop",
+      drain,
+      untaken: drain ? "wait" : "drop",
       own: true,
       together: [worker],
     });
+    takeUpRuns(turn, worker);
     return;
   }
   if (status !== "running" && status !== "paused" && status !== "init") worker.leaving = true;
@@ -262,10 +265,13 @@ export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void
     if (isUnique(turn, task)) rescues.set(task, { askedMs: 0 });
   }
   if (way.own) return;
+  // Such a retirement is never given up. Its job is near the time limit, which a new scheduler would not know.
+  const isFinal = way.drain && way.untaken === "wait" && worker.acme > 0;
   toWorker(turn, worker, {
     op: "worker-status-change",
     status: "closing_gracefully",
     stimulus_id: stimulate(turn, "retire-worker"),
+    ...(isFinal && { drain: true }),
   });
 }
 
@@ -296,15 +302,17 @@ export function retire(turn: Turn): void {
     }
   }
   for (const retirement of retiring.values()) {
-    if (retirement.together.every((one) => mayLeave(retiring.get(one)))) leave(turn, retirement);
+    if (retirement.together.every((one) => mayLeave(turn, retiring.get(one))))
+      leave(turn, retirement);
   }
 }
 
 /** @param retirement - undefined: it is over */
-function mayLeave(retirement: Retirement | undefined): boolean {
+function mayLeave({ state }: Turn, retirement: Retirement | undefined): boolean {
   if (retirement === undefined) return true;
   const { rescues, drain, worker } = retirement;
-  return rescues.size === 0 && !(drain && worker.processing.size > 0);
+  if (rescues.size > 0) return false;
+  return !drain || (worker.processing.size === 0 && !hasFormerRuns(state, worker));
 }
 
 /** Asks others to copy; false if there is nobody who could. */

@@ -3,6 +3,7 @@
 import { type ExtensionRequest, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";
+import { noteRunningJobs } from "../engine/reserved-tasks.js";
 import { expectWorkers, setResources, setRestrictions } from "../engine/restrictions.js";
 import { EngineState } from "../engine/state.js";
 import {
@@ -94,7 +95,7 @@ import {
 import { Activities, noteActivity } from "./observe/activities.js";
 import { FailureRecord, recordFailure } from "./observe/failures.js";
 import { endHistory, Histories, sample } from "./observe/history.js";
-import { tellCutShort, tellDeath } from "./observe/interruptions.js";
+import { noteCutShort, tellDeath } from "./observe/interruptions.js";
 import { countTask, Outcomes } from "./observe/outcomes.js";
 import { tellWatchers, unwatch, Watches, watch } from "./observe/progress.js";
 import {
@@ -238,7 +239,7 @@ const features: Features = {
   ],
   workerCame: [joinQuestions],
   workerBeat: [noteProgress, noteMemory, noteRunning, sample],
-  workerGone: [leaveQuestions, endShufflesOf, tellCutShort, endLanes, endHistory],
+  workerGone: [leaveQuestions, endShufflesOf, noteCutShort, endLanes, endHistory],
   workerRetired: [workerRetired],
   clientGone: [abandonUnfolding, forgetTaker, forgetMarks, forgetTaken, unsubscribeAll],
   timePassed: [giveUpQuestions],
@@ -338,6 +339,7 @@ const requests: Requests = {
   },
   expect_workers: done(({ state }, request) => expectWorkers(state, request)),
   set_resources: done((turn, { worker, resources }) => setResources(turn, worker, resources)),
+  running_jobs: done(noteRunningJobs),
   set_restrictions: done((turn, { worker }) => setRestrictions(turn, worker)),
   set_metadata(turn, requestId, { keys, value = null }) {
     const wrong = setMetadata(turn.state, keys, value);

@@ -16,6 +16,7 @@ import {
   type Task,
   type WorkerState,
 } from "../engine/model.js";
+import { isReserved } from "../engine/reserved-tasks.js";
 import { watchUnserved } from "../engine/restrictions.js";
 import type { EngineState } from "../engine/state.js";
 import { enter, recommend } from "../engine/task-states.js";
@@ -62,6 +63,7 @@ function placeOne(turn: Turn, task: Task): void {
   const hasWorkers = validWorkers(state, task.constraint).size > 0;
   const bound = runsAlone ? null : (formerWorker(turn, task) ?? pinnedWorker(state, task));
   if (bound !== null) dispatch(turn, task, bound);
+  else if (isReserved(turn, task)) setAside(turn, task);
   else if (runsAlone) (hasWorkers ? queueAlone : waitForWorker)(turn, task);
   else if (isRoot(state, task)) {
     // Without restrictions it is queued even while there is no worker, as in Dask.
@@ -80,9 +82,13 @@ function sendOrQueue(turn: Turn, task: Task, meant: WorkerState | null): void {
   enqueue(turn.state, task, meant);
 }
 
-function waitForWorker(turn: Turn, task: Task): void {
+function setAside(turn: Turn, task: Task): void {
   enter(turn, task, "no-worker");
   task.constraint.unrunnable.set(task, turn.nowMs);
+}
+
+function waitForWorker(turn: Turn, task: Task): void {
+  setAside(turn, task);
   watchUnserved(turn, task.constraint);
 }
 
@@ -212,6 +218,7 @@ function placeAgain(turn: Turn): void {
   for (const constraint of state.constraints.values()) {
     if (constraint.unrunnable.size === 0 || validWorkers(state, constraint).size === 0) continue;
     for (const task of [...constraint.unrunnable.keys()].sort(byPriority)) {
+      if (isReserved(turn, task)) continue;
       const isShared = isRoot(state, task);
       const worker = isShared ? null : chooseWorker(state, task);
       const maySend = !isSet(task, flag.suspect) && (isShared || worker !== null);

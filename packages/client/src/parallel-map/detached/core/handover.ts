@@ -16,6 +16,16 @@ export function hasStopped(job: string, ownJob: string, jobs: readonly RunJob[])
   return job === ownJob || state === "ended" || state === "pending";
 }
 
+/** Whether another job could take the run over at once, and is not about to reach its own time limit. */
+export const hasSuccessor = (ownJob: string, jobs: readonly RunJob[], nowMs: number): boolean =>
+  jobs.some(
+    ({ name, state, mayCoordinate, endMs = Number.POSITIVE_INFINITY }) =>
+      name !== ownJob &&
+      mayCoordinate &&
+      state === "running" &&
+      endMs - nowMs >= detachLimits.successorMs,
+  );
+
 /** What a coordinator knows whose own job computes nothing. */
 export interface IdleCoordinator {
   readonly job: string;
@@ -25,6 +35,8 @@ export interface IdleCoordinator {
   readonly idleMs: number;
   /** Every call has ended. */
   readonly isFinishing: boolean;
+  /** A full quota keeps the run from queueing a job, and it has no background process to do so later. */
+  readonly isLastSubmitter?: boolean;
   /** Undefined if the queue does not answer. */
   readonly jobs: readonly RunJob[] | undefined;
 }
@@ -35,11 +47,14 @@ export function shouldLeave({
   hadWorker,
   idleMs,
   isFinishing,
+  isLastSubmitter = false,
   jobs,
 }: IdleCoordinator): boolean {
   if (isFinishing) return false;
   if (idleMs >= detachLimits.idleCoordinatorMs) return true;
-  return hadWorker && (jobs ?? []).some((one) => one.name !== job && isAlive(one));
+  const others = (jobs ?? []).filter((one) => one.name !== job && isAlive(one));
+  // Running jobs may be about to end too, before one of them has taken over.
+  return hadWorker && others.some(({ state }) => state !== "running" || !isLastSubmitter);
 }
 
 /** @returns the cause of death, if some cluster submits no more jobs and none has a job left */

@@ -12,6 +12,8 @@ export type LauncherEvent =
   | { readonly type: "run-gone" }
   /** The job is about to end. */
   | { readonly type: "signal" }
+  /** The job is near its time limit. Its running calls go on, and it coordinates only if no other job does. */
+  | { readonly type: "warned" }
   | { readonly type: "worker-ended" }
   | { readonly type: "coordinator-ended"; readonly how: CoordinatorExit };
 
@@ -35,6 +37,7 @@ export class LauncherState {
   isWorkerRunning: boolean;
   isCoordinatorRunning = false;
   isEnding = false;
+  isWarned = false;
   beat: string | null | undefined = undefined;
   startAtMs = Number.POSITIVE_INFINITY;
   /** Of its coordinators, in a row. */
@@ -74,7 +77,7 @@ function handle(
     case "looked":
       // After a crash, the last heartbeat is that of its own coordinator.
       if (event.beat !== state.beat && state.crashes === 0) {
-        state.startAtMs = event.beat === null ? nowMs : nowMs + state.patienceMs;
+        state.startAtMs = event.beat === null && !state.isWarned ? nowMs : nowMs + state.patienceMs;
       }
       state.beat = event.beat;
       return;
@@ -86,6 +89,9 @@ function handle(
       return;
     case "signal":
       state.isEnding = true;
+      return;
+    case "warned":
+      state.isWarned = true;
       return;
     case "worker-ended":
       state.isWorkerRunning = false;

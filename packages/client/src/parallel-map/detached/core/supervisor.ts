@@ -39,6 +39,7 @@ interface Attempts {
   readonly obstacle: SubmitObstacle;
   /** With the same kind of obstacle, in a row. */
   readonly count: number;
+  readonly atMs: number;
 }
 
 export class SupervisorState {
@@ -49,6 +50,8 @@ export class SupervisorState {
   askedMs = Number.NEGATIVE_INFINITY;
   /** A question to the queue or a submission is under way. */
   isBusy = false;
+  /** How many jobs of the run were alive at the last answer of the queue. */
+  aliveJobs = 0;
   readonly attempts = new Map<string, Attempts>();
 
   constructor(nowMs: number) {
@@ -117,6 +120,8 @@ function listed(
   const { due, demands } = state.sight;
   const alive = jobs.filter(isAlive);
   const isAnyRunning = alive.some((job) => job.state === "running");
+  const mayHaveRoom = alive.length < state.aliveJobs;
+  state.aliveJobs = alive.length;
   if (due !== undefined) {
     // A coordinator that lives ends the run itself, with all results in the container.
     if (
@@ -144,18 +149,28 @@ function listed(
   }
   const isDue = (cluster: string) => {
     const attempts = state.attempts.get(cluster);
-    return (
-      attempts === undefined || nowMs >= (attempts.obstacle.retryAtMs ?? Number.POSITIVE_INFINITY)
-    );
+    if (attempts === undefined) return true;
+    const { obstacle, count, atMs } = attempts;
+    if (obstacle.kind !== "quota" || alive.length === 0)
+      return nowMs >= (obstacle.retryAtMs ?? Number.POSITIVE_INFINITY);
+    // The run goes on with the jobs that it has, so there is no hurry unless one of them has ended.
+    const pauseMs = Math.min(detachLimits.queueMs * 2 ** (count - 1), detachLimits.fullQuotaMs);
+    return mayHaveRoom || nowMs >= atMs + pauseMs;
   };
   out.replenish = lacking.find(({ cluster }) => isDue(cluster)) ?? null;
   state.isBusy = out.replenish !== null;
 }
 
+/** A refusal because of a limit or permission, which may be restored after days, as when a maintenance is over. */
+const namesLimit =
+  /time limit|QOS|invalid account|partition not available|configuration is not available/i;
+
 function causeOfGivingUp(attempts: Attempts | undefined): string | undefined {
   if (attempts?.obstacle.kind === "given-up") return givenUpText(attempts.obstacle.text);
   const isRefused =
-    attempts?.obstacle.kind === "refused" && attempts.count >= detachLimits.refusals;
+    attempts?.obstacle.kind === "refused" &&
+    attempts.count >= detachLimits.refusals &&
+    !namesLimit.test(attempts.obstacle.text);
   return isRefused
     ? `the batch system kept refusing its jobs: ${attempts.obstacle.text}`
     : undefined;
@@ -185,5 +200,5 @@ function replenished(
     sinceMs: isSame ? before.obstacle.sinceMs : nowMs,
     retryAtMs: isRound ? obstacle.retryAtMs : nowMs + pauseMs,
   };
-  state.attempts.set(cluster, { obstacle: out.obstacle, count });
+  state.attempts.set(cluster, { obstacle: out.obstacle, count, atMs: nowMs });
 }

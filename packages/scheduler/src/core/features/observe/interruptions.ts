@@ -2,6 +2,7 @@
 // them again as usual; only a client that knows the batch job can tell that they would be killed again.
 import { interruptionsTopic } from "@acme/protocol";
 import type { Task, WorkerState } from "../../engine/model.js";
+import { reserveIfSilent } from "../../engine/reserved-tasks.js";
 import type { RunEnd, TurnWith } from "../../engine/turn.js";
 import { logEvent, type TopicEvents } from "../coordination/topics.js";
 import type { Timeline } from "./timeline.js";
@@ -14,13 +15,23 @@ function tell(turn: Turn, fields: Readonly<Record<string, unknown>>): void {
 }
 
 /** By the last heartbeat; a worker's only task may have begun since. */
-export function tellCutShort(turn: Turn, { address: worker, processing }: WorkerState): void {
+function startedTasks(
+  turn: Turn,
+  { address, processing }: WorkerState,
+): readonly { readonly task: Task; readonly startMs: number }[] {
   const { timeline, settings } = turn.state;
-  const nowMs = turn.nowMs - settings.startedMs;
-  const known = timeline.workers.get(worker)?.running.filter(({ task }) => processing.has(task));
-  const only =
-    processing.size === 1 ? [...processing].map((task) => ({ task, startMs: nowMs })) : [];
-  const running = known?.length ? known : only;
+  const known = timeline.workers.get(address)?.running.filter(({ task }) => processing.has(task));
+  if (known?.length) return known;
+  const startMs = turn.nowMs - settings.startedMs;
+  return processing.size === 1 ? [...processing].map((task) => ({ task, startMs })) : [];
+}
+
+export function noteCutShort(turn: Turn, lost: WorkerState): void {
+  const { address: worker } = lost;
+  const nowMs = turn.nowMs - turn.state.settings.startedMs;
+  const running = startedTasks(turn, lost);
+  const tasks = running.map(({ task }) => task);
+  reserveIfSilent(turn, lost, tasks);
   for (const { task, startMs } of running) {
     tell(turn, { key: task.key, worker, ran_ms: nowMs - startMs, alone: running.length === 1 });
   }

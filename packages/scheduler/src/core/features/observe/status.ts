@@ -206,7 +206,9 @@ export function workerSights(state: EngineState, since?: string): WorkerSights {
   if (since === version) return { version, workers: null, next_task };
   const workers = Array.from(state.workers.values(), (worker): WorkerSightRow => {
     const { address, name, leaving, status, occupancyUs, heldBytes } = worker;
-    const now = leaving ? "closing_gracefully" : status;
+    const { own, drain } = state.retiring.get(worker) ?? {};
+    // `finishing`: the worker has been warned of the time limit of its job.
+    const now = own && drain ? "finishing" : leaving ? "closing_gracefully" : status;
     return [address, String(name), now, occupancyUs / 1e6, heldBytes];
   });
   return { version, workers, next_task };

@@ -1,0 +1,80 @@
+// Jobs that are near their time limit. The limit is the one that the queue reports now, and only the batch
+// system enforces it: workers stop taking tasks that could not finish, and running tasks go on until the job ends.
+// A replacement is submitted shortly before the limit, so that it can take over the workers' values. A map has
+// no such values, so its replacement is submitted when the last call of the job has ended.
+import { isSuspended } from "../drivers/driver.js";
+import { hasJobForEachTask } from "./detached.js";
+import { drain } from "./job-ends.js";
+import { isFinishing, isLive, type Slot, type Turn } from "./state.js";
+
+export function replaceExpiring(turn: Turn): void {
+  const { state } = turn;
+  if (state.closing !== null || state.detaching !== null) return;
+  // A task that is cut off loses its work, and may have to wait in the queue again.
+  const margin = hasJobForEachTask(state) ? state.limits.safeTasks : 1;
+  for (const slot of state.slots.values()) {
+    if (slot.status?.state === "ending") {
+      // Whatever ends it, another one can be on its way, unless it may come back itself.
+      const wasThere = slot.phase === "up" || slot.phase === "silent";
+      slot.expiring = slot.phase === "draining" || (wasThere && !state.requeues);
+      continue;
+    }
+    // A preempted job comes back under its own name if its workers stay until they are told. The end time of a
+    // suspended job means nothing until it is resumed.
+    if (slot.isPreempted || isSuspended(slot.status)) continue;
+    if (isUp(slot) && slot.workers.some(isWarned)) drain(turn, slot, "expired");
+    if (isUp(slot) || isFinishing(slot)) watchLimit(turn, slot, margin);
+  }
+}
+
+const isUp = (slot: Slot): boolean => isLive(slot) && slot.phase === "up";
+
+/** A worker that got the warning signal takes no more tasks, even if its job is extended afterwards. */
+const isWarned = ({ status }: Slot["workers"][number]): boolean => status === "finishing";
+
+function watchLimit(turn: Turn, slot: Slot, margin: number): void {
+  const { state, nowMs } = turn;
+  const endMs = slot.status?.endMs ?? Number.POSITIVE_INFINITY;
+  const leads = leadsOf(turn, slot.limit?.ms ?? Number.POSITIVE_INFINITY, margin);
+  const replaceAtMs = endMs - leads.replaceMs;
+  slot.isNearLimit = nowMs >= replaceAtMs;
+  // An extension makes this false again, and the replacement is then cancelled as surplus.
+  const expiring = slot.isDone || (slot.isNearLimit && !state.servesMap);
+  if (expiring !== slot.expiring) turn.touched.add(slot.id);
+  slot.expiring = expiring;
+  if (!isUp(slot)) return;
+  const lastMs = endMs - leads.drainMs;
+  // Who has just come gets something to do first.
+  const settledMs = slot.sinceMs + state.limits.settleMs;
+  const drainMs = Math.min(lastMs, Math.max(lastMs - leads.taskMs, settledMs));
+  if (nowMs >= drainMs) drain(turn, slot, "expired");
+  else slot.deadlineMs = slot.isNearLimit ? drainMs : Math.min(drainMs, replaceAtMs);
+}
+
+interface Leads {
+  /** Before a job's end another one is asked for. */
+  readonly replaceMs: number;
+  /** Before it its workers leave. */
+  readonly drainMs: number;
+  /** So much earlier, because whatever they would begin then could not be finished. */
+  readonly taskMs: number;
+}
+
+function leadsOf(turn: Turn, totalMs: number, margin: number): Leads {
+  const { limits, nextTaskMs } = turn.state;
+  // Of a very short job the leads may not be all.
+  const replaceMs = Math.min(limits.replaceLeadMs, totalMs / 2);
+  const drainMs = Math.min(limits.drainLeadMs, totalMs / 3);
+  if (nextTaskMs < totalMs - drainMs) return { replaceMs, drainMs, taskMs: margin * nextTaskMs };
+  // What takes longer than any job may run is tried all the same.
+  warnOfLength(turn, totalMs);
+  return { replaceMs, drainMs, taskMs: 0 };
+}
+
+function warnOfLength({ state, out }: Turn, totalMs: number): void {
+  if (state.hasWarnedOfLength) return;
+  state.hasWarnedOfLength = true;
+  const [task, job] = [state.nextTaskMs, totalMs].map((ms) => Math.round(ms / 60_000));
+  const text = `tasks take ${task} min or more, and a job may run for ${job} min: they may never end`;
+  out.log.push({ level: "warn", text: `${text}; ask for a longer walltime` });
+}

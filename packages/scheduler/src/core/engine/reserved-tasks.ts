@@ -1,0 +1,63 @@
+// Tasks that may still be running in a batch job whose worker is not connected, because the job is suspended or
+// cannot be reached. A second attempt would write the same files, so such a task waits in `no-worker` until
+// the worker returns with it, the worker returns without it, or the queue reports that the job has ended.
+import { jobOfWorker, type TaskKey, taskKey } from "@acme/protocol";
+import type { CoreRequest } from "../events.js";
+import { coreLimits } from "../limits.js";
+import { flag, type Task, type WorkerState } from "./model.js";
+import { recommend } from "./task-states.js";
+import { runTransitions } from "./transitions.js";
+import { type Turn, wakeBy } from "./turn.js";
+
+type RunningJobs = Extract<CoreRequest, { op: "running_jobs" }>;
+
+export const isReserved = ({ state }: Turn, task: Task): boolean =>
+  state.reserved.size > 0 && state.reserved.has(task.key);
+
+export function noteRunningJobs(turn: Turn, { jobs, job, started = [] }: RunningJobs): void {
+  turn.state.runningJobs = new Set(jobs);
+  if (job !== undefined) reserve(turn, job, started.map(taskKey));
+}
+
+/** Reserves the tasks of a worker that is removed for its silence. One that closed its connection is dead. */
+export function reserveIfSilent(turn: Turn, worker: WorkerState, started: readonly Task[]): void {
+  if (turn.nowMs - worker.lastSeenMs < coreLimits.silentMs) return;
+  const keys = started.map(({ key }) => key);
+  reserve(turn, jobOfWorker(String(worker.name)), keys);
+}
+
+function reserve({ state }: Turn, job: string, keys: readonly TaskKey[]): void {
+  if (!state.runningJobs.has(job)) return;
+  for (const key of keys) state.reserved.set(key, { job, untilMs: Number.POSITIVE_INFINITY });
+}
+
+/** A worker has registered, and has said which tasks it is running. */
+export function noteReturn({ state, nowMs }: Turn, worker: WorkerState): void {
+  if (state.reserved.size === 0) return;
+  const job = jobOfWorker(String(worker.name));
+  for (const reservation of state.reserved.values()) {
+    if (reservation.job !== job) continue;
+    reservation.untilMs = Math.min(reservation.untilMs, nowMs + coreLimits.reservedTasksMs);
+  }
+  for (const key of worker.broughtRuns) {
+    // The task did not kill its worker after all, and a suspect would be restarted in isolation.
+    const task = state.reserved.has(key) ? state.tasks.get(key) : undefined;
+    if (task?.state === "no-worker") task.flags &= ~flag.suspect;
+  }
+}
+
+/** Lets tasks start again whose earlier attempt is known to be over. */
+export function releaseReserved(turn: Turn): void {
+  const { reserved, runningJobs, tasks } = turn.state;
+  if (reserved.size === 0) return;
+  for (const [key, { job, untilMs }] of reserved) {
+    if (runningJobs.has(job) && turn.nowMs < untilMs) {
+      if (Number.isFinite(untilMs)) wakeBy(turn, untilMs);
+      continue;
+    }
+    reserved.delete(key);
+    const task = tasks.get(key);
+    if (task?.state === "no-worker") recommend(turn, task, "released");
+  }
+  runTransitions(turn);
+}
