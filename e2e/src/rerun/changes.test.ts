@@ -289,3 +289,27 @@ test("a needed file that changes during a detached run is reported by results an
   expect(await project.succeeds("results", "out", "--wait")).toContain(warning);
   expect(readFileSync(project.path("summary"), "utf8")).toContain(warning);
 });
+
+test.each([
+  ["a reference", "load(0)", [0, -8, -7]],
+  ["the day before", "load(max(day - 1, 0))", [0, -8, 1]],
+])(
+  "a file that lru_cache holds counts for the calls that use it as %s",
+  async (_, other, expected) => {
+    const source = `import functools
+@functools.cache
+def load(day): return int(open(f"day{day}.txt").read())
+def change(day): return load(day) - ${other}`;
+    const project = new Project({
+      "f.py": source,
+      "day0.txt": "1",
+      "day1.txt": "2",
+      "day2.txt": "3",
+    });
+    const map = ["map", "f.py#change", "-i", "0:3", "-o", "out", "--update"];
+    await project.succeeds(...map);
+    project.write({ "day0.txt": "10" });
+    await project.succeeds(...map);
+    expect(await resultsOf(project, "change")).toEqual(expected);
+  },
+);

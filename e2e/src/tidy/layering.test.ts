@@ -43,6 +43,17 @@ it.each(Object.entries(folderOrders))("has no circle among the folders of %s", (
   expectNone(offences, "These imports go against e2e/src/tidy/direction.ts:");
 });
 
+it("stats, lists and deletes the files of runs only through @acme/runtime/files", () => {
+  // It has to fail where the folder is gone.
+  const exception = "packages/runs/src/records/owner-files.ts";
+  const call = /(?<![.\w])(?:l?stat|readdir|opendir|rm|rmdir|unlink)(?:Sync)?\(/;
+  const offences = ["packages/runs/src", "packages/client/src/parallel-map"]
+    .flatMap((folder) => listPaths(folder).map((path) => readSource(path)))
+    .filter(({ path, text, isTest }) => !isTest && path !== exception && call.test(text))
+    .map(({ path }) => path);
+  expectNone(offences, "These files ignore what shared file systems do differently:");
+});
+
 /** The files in which biome.json allows nothing impure. */
 const isPure = (() => {
   const { overrides } = JSON.parse(readFileSync(join(repositoryRoot, "biome.json"), "utf8"));

@@ -105,6 +105,12 @@ export interface ObservedFiles {
   }[];
   /** When the call or the import began and ended; only with `reads`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
+  /** For each `lru_cache` that holds files: its hits, and the files that it has opened meanwhile. */
+  readonly caches?: readonly {
+    readonly id: number;
+    readonly hits: number;
+    readonly paths: readonly string[];
+  }[];
   readonly writes: readonly string[];
   /** The user's modules that it has imported, without a hash for those that it got as texts. */
   readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];

@@ -8,12 +8,16 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import functools
+import itertools
 import json
 import os
 import resource
 import stat
 import sys
 import time
+import types
+import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -38,6 +42,7 @@ class Observer:
         self.journal = journal
         self.events: list[Event] = []
         self.is_child = False
+        self.caches = Caches()
         self._journal_inode = os.fstat(journal).st_ino
         self._seen: set[Event] = set()
         self._task = ""
@@ -85,6 +90,8 @@ class Observer:
             self.note("rename", path, self._absolute(args[0] if args else keywords["src"]))
         elif stamp is not None:
             self.note(access, path, stamp)
+            if not self.is_child:
+                self.caches.note(path)
         elif access != "read":
             self.note("write", path, None)
         return opened
@@ -125,6 +132,43 @@ class Observer:
         return events
 
 
+class Caches:
+    """Follows the functions with ``functools.lru_cache`` or ``cache`` that have opened files.
+
+    A later call gets the content of such a file without opening it, and only the count of hits
+    shows that.
+    """
+
+    _KIND = type(functools.lru_cache(len))
+
+    def __init__(self) -> None:
+        self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
+        self._numbers = itertools.count()
+
+    def note(self, path: str) -> None:
+        """Adds a file to the caches whose functions are running now."""
+        frame: types.FrameType | None = sys._getframe()
+        while frame is not None:
+            cache: Any = frame.f_globals.get(frame.f_code.co_name)
+            if type(cache) is self._KIND:
+                if cache not in self._reports:
+                    self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
+                self._reports[cache]["paths"].append(path)
+            frame = frame.f_back
+
+    def take(self) -> list[dict[str, Any]]:
+        """The hits and the new files of each cache since the last time."""
+        taken = []
+        for cache, before in list(self._reports.items()):
+            hits = cache.cache_info().hits
+            # `cache_clear` resets the count.
+            new_hits = hits - before["hits"] if hits >= before["hits"] else hits
+            if new_hits > 0 or before["paths"]:
+                taken.append({**before, "hits": new_hits})
+            before.update(hits=hits, paths=[])
+        return taken
+
+
 class Reports:
     """Adds up the events of the import and of each call."""
 
@@ -154,6 +198,9 @@ class Reports:
             # A compiled module has no text to store, so it is watched as data is.
             events += [("read", path, _stamp(path)) for path in compiled]
             report = {name: value for name, value in self._files(events).items() if value}
+        caches = self._observer.caches.take()
+        if caches:
+            report["caches"] = caches
         if has_result:
             # Only results are compared, and a failed attempt may have had the wrong interpreter.
             report.update(self._imports.take_environment())

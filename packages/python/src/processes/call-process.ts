@@ -55,6 +55,12 @@ interface ProcessFiles {
   }[];
   /** When the request began and ended; only with `reads`. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
+  /** For each `lru_cache` that holds files: its hits, and the files that it has opened meanwhile. */
+  readonly caches?: readonly {
+    readonly id: number;
+    readonly hits: number;
+    readonly paths: readonly string[];
+  }[];
   readonly writes?: readonly string[];
   readonly modules?: readonly (readonly [path: string, sha256?: string])[];
   readonly environment?: {

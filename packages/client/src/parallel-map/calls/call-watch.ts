@@ -144,7 +144,7 @@ export class CallWatch implements CallFiles {
     const opened = inputs.map(({ path, stamp }): FileRead => [path, stamp]);
     const { reads, lasting } = seen.isImport
       ? { reads: [], lasting: files.addLasting(opened) }
-      : files.addCall(opened, this.#call.own);
+      : files.addCall(opened, this.#call.own, seen.caches);
     const modules = seen.modules.flatMap(([path, sha256 = sources.get(path)]) =>
       sha256 === undefined ? [] : [[path, sha256] as const],
     );

@@ -53,6 +53,17 @@ test("a cached file counts for a pair that has its subject in any place", () => 
   expect(call(["cid", "eve", "ann"], "cid.txt", "eve.txt").reads).toContain("ann.txt");
 });
 
+test("a hit of a cache that the call's own values do not explain makes its files count for all", () => {
+  const files = new LastingFiles("/p7");
+  const call = (subject: string, hits: number, ...opened: string[]) => {
+    const reads = opened.map((name) => read(name));
+    const paths = reads.map(([path]) => path);
+    return names(files.addCall(reads, [subject], [{ id: 0, hits, paths }]).lasting);
+  };
+  expect([call("ann", 0, "ann.txt"), call("ann", 1)]).toEqual([[], []]);
+  expect(call("bob", 1, "bob.txt")).toEqual(["ann.txt"]);
+});
+
 test("a name is a coincidence if the next call has no such file of its own", () => {
   const call = newProcess();
   expect(call(0, "weights_0.npy", "data/0.txt").lasting).toEqual([]);

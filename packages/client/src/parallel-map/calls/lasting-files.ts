@@ -3,7 +3,10 @@
 // Reads no files.
 import { extname } from "node:path";
 import { type FileRead, rerunLimits } from "@acme/runs/write";
-import { addTo, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import type { ObservedFiles } from "../../task-context.js";
+
+type Caches = NonNullable<ObservedFiles["caches"]>;
 
 /** The values that tell a call from the others, as texts. */
 type InputTexts = ReadonlySet<string>;
@@ -62,6 +65,9 @@ export class LastingFiles {
   /** Those of the first call, until another call shows whether their names were a coincidence. */
   #unconfirmed: readonly NamedFile[] | undefined;
 
+  /** By `lru_cache`: the files in it that do not count for all calls yet, by their paths. */
+  readonly #cached = new Map<number, Map<string, FileRead>>();
+
   constructor(cwd: string) {
     this.#cwd = cwd;
   }
@@ -79,7 +85,7 @@ export class LastingFiles {
   }
 
   /** @param opened - by this call */
-  addCall(opened: readonly FileRead[], own: readonly unknown[]): CountedFiles {
+  addCall(opened: readonly FileRead[], own: readonly unknown[], caches: Caches = []): CountedFiles {
     if (opened.length === 0 && this.#named.size === 0) return { reads: [], lasting: [] };
     const texts = inputTexts(own);
     const files = opened.map((read) => this.#namedFile(read, texts));
@@ -95,10 +101,30 @@ export class LastingFiles {
     }
     const named = files.filter(({ values }) => values.length > 0);
     if (named.length > 0) this.#unconfirmed ??= named;
+    const inheritedReads = inherited.map(({ read }) => read);
+    const ofCaches = caches.flatMap((cache) => this.#unexplained(cache, opened, inheritedReads));
     return {
-      reads: [...opened, ...inherited.map(({ read }) => read)],
-      lasting: this.addLasting(shared.map(({ read }) => read)),
+      reads: [...opened, ...inheritedReads],
+      lasting: this.addLasting([...shared.map(({ read }) => read), ...ofCaches]),
     };
+  }
+
+  /**
+   * The files that a cache held before this call, if it had more hits than the call's own values explain. The
+   * call has then used the file of another input, such as a reference subject or the day before.
+   */
+  #unexplained(
+    { id, hits, paths }: Caches[number],
+    opened: readonly FileRead[],
+    inherited: readonly FileRead[],
+  ): FileRead[] {
+    const held = getOrInsert(this.#cached, id, () => new Map<string, FileRead>());
+    const isExplained = hits <= inherited.filter(([path]) => held.has(path)).length;
+    const doubtful = isExplained ? [] : [...held.values()];
+    if (!isExplained) held.clear();
+    const added = new Set(paths);
+    for (const read of opened) if (added.has(read[0])) held.set(read[0], read);
+    return doubtful;
   }
 
   #namedFile(read: FileRead, texts: InputTexts): NamedFile {

@@ -3,10 +3,25 @@
 import { isAcmeError } from "@acme/protocol";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
+import { systemCodeOf } from "@acme/runtime/files";
 import type { RunJob } from "../../kept-cluster.js";
-import type { Request } from "../status/records.js";
+import { freeReserve, type Request } from "../status/records.js";
 import { hasStopped } from "./core/handover.js";
 import type { JobPlace } from "./job-place.js";
+
+/** On a full quota the run's reserve makes room, since only a coordinator can stop the run with that cause. */
+async function claimWithRoom(
+  run: Request,
+  job: Parameters<typeof OwnerToken.claim>[1],
+): Promise<OwnerToken> {
+  try {
+    return await OwnerToken.claim(run.records, job);
+  } catch (error) {
+    if (systemCodeOf(error) !== "disk-full") throw error;
+    await freeReserve(run);
+    return OwnerToken.claim(run.records, job);
+  }
+}
 
 /** @returns undefined if its owner lives, or may */
 export async function claimRun(
@@ -15,7 +30,7 @@ export async function claimRun(
   listJobs: () => Promise<readonly RunJob[]>,
 ): Promise<OwnerToken | undefined> {
   const claim = (endedJob?: string) =>
-    OwnerToken.claim(run.records, { job: job?.name, endedJob }).catch((error: unknown) => {
+    claimWithRoom(run, { job: job?.name, endedJob }).catch((error: unknown) => {
       if (isAcmeError(error, "RUN_IN_USE")) return undefined;
       throw error;
     });

@@ -1,9 +1,10 @@
 // The log file of a run: where it is, and writing to it without holding up the run.
 // Must not know what is logged.
-import { appendFile, stat } from "node:fs/promises";
+import { appendFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { formatStamp } from "@acme/config";
 import { ArgumentError } from "@acme/protocol";
+import { statOf } from "@acme/runs";
 
 export type LogLevel = "DEBUG" | "INFO" | "ANNOUNCE" | "WARNING" | "ERROR";
 
@@ -21,7 +22,7 @@ export interface LogPlace {
 export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> {
   if (typeof logfile !== "string") return;
   const path = resolve(logfile);
-  const found = await stat(path).catch(() => undefined);
+  const found = statOf(path);
   if (found?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
 }
 

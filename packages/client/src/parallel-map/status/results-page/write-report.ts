@@ -1,6 +1,6 @@
 // Writes the report of a run: one HTML file, made from the run folder alone.
 // How the page looks is the dashboard's business.
-import { open, readFile, stat } from "node:fs/promises";
+import { open, readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import { publishBytes } from "@acme/hdf5";
@@ -14,6 +14,7 @@ import {
   openTable,
   RunState,
   type RunTarget,
+  statOf,
   type WhichRun,
 } from "@acme/runs";
 import { shellQuote } from "@acme/runtime/text";
@@ -79,9 +80,7 @@ export async function writeReportOf(
 const mark = '<meta name="generator" content="acme results">';
 
 async function refuseOtherFile(path: string): Promise<void> {
-  const [folder, there] = await Promise.all(
-    [dirname(path), path].map((one) => stat(one).catch(() => undefined)),
-  );
+  const [folder, there] = [dirname(path), path].map(statOf);
   if (!folder?.isDirectory()) throw new ReportError(path, `there is no folder ${dirname(path)}`);
   if (there === undefined || (there.isFile() && there.size === 0)) return;
   if (!there.isFile()) throw new ReportError(path, "that is not a file; name one, as report.html");
