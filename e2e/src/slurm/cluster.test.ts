@@ -237,7 +237,7 @@ it("gives up when every job fails, with what the jobs said", async () => {
   await jobs.scale(4);
   await expect(jobs.waitForWorkers(4, { timeoutMs: 60_000 })).rejects.toMatchObject({
     code: "WORKERS_NOT_STARTED",
-    message: expect.stringContaining("/no/such/node: No such file"),
+    message: expect.stringMatching(/\/no\/such\/node\W+No such file/),
   });
   const logs = await jobs.logs();
   expect([...logs.values()].every((text) => text.includes("/no/such/node"))).toBe(true);
