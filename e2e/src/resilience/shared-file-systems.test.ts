@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import fs from "node:fs";
 import { join } from "node:path";
-import { cleanUp, entriesIn, statCached, statNow } from "@acme/runtime/files";
+import { cleanUp, entriesIn, readTextNow, statCached, statNow } from "@acme/runtime/files";
 import { execa } from "execa";
 import { expect, onTestFinished, type TestContext, test } from "vitest";
 import { Project } from "../rerun/fixtures/project.js";
@@ -37,6 +37,8 @@ test("a file that has changed on the server is seen as it is now", async (contex
   statCached(path);
   project.write({ "server/a.txt": "22" });
   expect([statCached(path)?.size, statNow(path)?.size]).toEqual([1, 2]);
+  project.write({ "server/a.txt": "333" });
+  expect(readTextNow(path)).toBe("333");
 });
 
 test("cleaning up deletes what it can beside an open file, and does not fail", async (context) => {

@@ -2,18 +2,10 @@
 // additions. Connects to nobody; who may use what is in it is decided by those who read it.
 
 import { randomUUID } from "node:crypto";
-import {
-  closeSync,
-  fstatSync,
-  linkSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  type Stats,
-} from "node:fs";
+import { closeSync, linkSync, openSync, readFileSync, renameSync, type Stats } from "node:fs";
 import { createRequire } from "node:module";
 import { hostname } from "node:os";
-import { cleanUpSync } from "@acme/runtime/files";
+import { cleanUpSync, statOpened } from "@acme/runtime/files";
 import { ContactFileError, LooseCredentialsError } from "./errors.js";
 import { writePrivateFile } from "./private-files.js";
 
@@ -125,8 +117,9 @@ export function readContactFile(path: string): Contact {
   let file: number | undefined;
   try {
     file = openSync(path, "r");
+    const stats = statOpened(file, path);
     const contact = parseContact(readFileSync(file, "utf8"));
-    if (isPlain(contact.address)) checkWriter(path, fstatSync(file), contact.address);
+    if (isPlain(contact.address)) checkWriter(path, stats, contact.address);
     return contact;
   } catch (cause) {
     if (cause instanceof LooseCredentialsError) throw cause;

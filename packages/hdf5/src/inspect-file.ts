@@ -3,7 +3,7 @@
 // giving nothing; elements are left where they are.
 
 import { type FileHandle, open } from "node:fs/promises";
-import { isGone, systemCodeOf } from "@acme/runtime/files";
+import { isGone, statOpened, systemCodeOf } from "@acme/runtime/files";
 import { dtypeOf } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NumericDtype } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
@@ -128,6 +128,8 @@ async function withRoot<T>(
   try {
     const handle = content === undefined ? await open(path, "r") : undefined;
     try {
+      // A container is replaced, perhaps by another host.
+      if (handle !== undefined) statOpened(handle.fd, path);
       const file = handle ? await FileBytes.of(handle, part) : new FileBytes(content as Buffer);
       const { size, start } = file;
       expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);

@@ -121,6 +121,18 @@ function refreshFolderOf(path: string): boolean {
   return found !== undefined && isCached(folder, found);
 }
 
+/**
+ * The attributes of a file that has just been opened. Call it before reading a file that another host may have
+ * replaced or appended to: FUSE cuts reads at the size that it has cached, until a first read refreshes that.
+ */
+export function statOpened(file: number, path: string): Stats {
+  const opened = fstatSync(file);
+  // Only where it is needed: elsewhere a read may recall the file from tape.
+  if (!opened.isFile() || fileSystemOf(path, opened.dev).refreshedBy !== "read") return opened;
+  orElse(() => readSync(file, Buffer.alloc(1), 0, 1, 0), 0);
+  return fstatSync(file);
+}
+
 function statByOpening(path: string, cached: Stats): Stats | undefined {
   let file: number;
   try {
@@ -130,11 +142,7 @@ function statByOpening(path: string, cached: Stats): Stats | undefined {
     return isGone(error) ? undefined : cached;
   }
   try {
-    // Only where it is needed: elsewhere it may recall a file from tape.
-    if (cached.isFile() && fileSystemOf(path, cached.dev).refreshedBy === "read") {
-      orElse(() => readSync(file, Buffer.alloc(1)), 0);
-    }
-    return fstatSync(file);
+    return statOpened(file, path);
   } catch (error) {
     return unlessGone(error);
   } finally {
@@ -150,19 +158,29 @@ export const existsNow = (path: string): boolean =>
 const staleReadsMax = 5;
 
 /**
- * The text of a small file that another host may just have created, or may replace at any time.
+ * The text of a file that another host may just have created, or may replace at any time.
  *
  * @returns undefined if there is no such file
  */
 export function readTextNow(path: string): string | undefined {
   for (let reads = 1; ; reads++) {
     try {
-      return readFileSync(path, "utf8");
+      return readText(path);
     } catch (error) {
       if (!isGone(error)) throw error;
       if (!existsNow(path)) return undefined;
       if (reads === staleReadsMax) return unlessGone(error);
     }
+  }
+}
+
+function readText(path: string): string {
+  const file = openSync(path, "r");
+  try {
+    statOpened(file, path);
+    return readFileSync(file, "utf8");
+  } finally {
+    closeSync(file);
   }
 }
 

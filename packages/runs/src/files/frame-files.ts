@@ -1,7 +1,9 @@
 // The `.msgpack` files of a run: the frames of one encoded value, as a msgpack list of binaries. Large
 // frames are written without a copy, and can be located without being read.
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+
+import { closeSync, openSync, readSync } from "node:fs";
 import { type PublishOptions, publishBytes, readInto } from "@acme/hdf5";
+import { statOpened } from "@acme/runtime/files";
 import { totalBytes } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
@@ -65,7 +67,7 @@ export interface FileStart {
 export function readStart(path: string, part?: FilePart): FileStart {
   const fd = openSync(path, "r");
   try {
-    const { at: origin = 0, length: size = fstatSync(fd).size } = part ?? {};
+    const { at: origin = 0, length: size = statOpened(fd, path).size } = part ?? {};
     const bytes = Buffer.allocUnsafe(Math.min(size, storageLimits.smallBytes));
     const read = readSync(fd, bytes, 0, bytes.length, origin);
     return { path, size, origin, bytes: bytes.subarray(0, read) };

@@ -1,12 +1,12 @@
 // Finds the records of a pack and reads them. A pack may end with a part of a record, and may be damaged
 // anywhere. Which records count is not decided here.
 
-import { closeSync, fstatSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { readInto } from "@acme/hdf5";
-import { isGone } from "@acme/runtime/files";
+import { isGone, statOpened } from "@acme/runtime/files";
 import { packLimits, storageLimits } from "../limits.js";
 import { decodeHead, headerBytes, headLength, type PackRecord, recordMark } from "./pack-format.js";
 import type { PackFolder } from "./pack-writer.js";
@@ -19,9 +19,9 @@ class PackBytes {
   #start = 0;
   #block = Buffer.alloc(0);
 
-  constructor(fd: number) {
+  constructor(fd: number, path: string) {
     this.#fd = fd;
-    ({ size: this.size, mtimeMs: this.mtimeMs } = fstatSync(fd));
+    ({ size: this.size, mtimeMs: this.mtimeMs } = statOpened(fd, path));
   }
 
   /** Fewer bytes where the file ends. */
@@ -60,7 +60,7 @@ export async function scanPack(
     throw error;
   }
   try {
-    const file = new PackBytes(fd);
+    const file = new PackBytes(fd, join(folder, pack));
     for (let start = 0, count = 1; start + headerBytes <= file.size; count++) {
       const length = headLength(file.read(start, headerBytes)) ?? Number.POSITIVE_INFINITY;
       const fits = length <= Math.min(packLimits.headBytes, file.size - start);

@@ -1,10 +1,10 @@
 // `.acme/.observed/`: what workers have recorded of their calls. Each thread appends to a file of its own,
 // so that nothing is lost with a coordinator; the owner of the run merges those files into one.
 
-import { mkdir, open, readFile, rename } from "node:fs/promises";
+import { mkdir, open, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { cleanUp, namesIn, unlessGone } from "@acme/runtime/files";
+import { cleanUp, namesIn, readTextNow } from "@acme/runtime/files";
 import { Observations } from "../core/observations.js";
 import type { ObservedLine } from "../core/observed-lines.js";
 import { rerunLimits } from "../limits.js";
@@ -27,7 +27,7 @@ export async function readObservations(
   const observations = new Observations();
   let count = 0;
   for (const name of (await namesIn(observed)).sort()) {
-    for (const text of (await textOf(join(observed, name))).split("\n")) {
+    for (const text of textOf(join(observed, name)).split("\n")) {
       try {
         if (text !== "") observations.add(moved(parsed(text), moveFrom));
       } catch {
@@ -40,8 +40,7 @@ export async function readObservations(
 }
 
 /** Empty if the file has just been merged. */
-const textOf = async (path: string): Promise<string> =>
-  (await readFile(path, "utf8").catch(unlessGone)) ?? "";
+const textOf = (path: string): string => readTextNow(path) ?? "";
 
 function parsed(text: string): ObservedLine {
   const line = JSON.parse(text) as ObservedLine;
@@ -87,7 +86,7 @@ export async function mergeObservations(
       // A worker that is still running starts a new file, instead of appending to one that goes.
       const path = join(observed, `${mergingPrefix}${name}`);
       await rename(join(observed, name), path);
-      await all.appendFile(`\n${await textOf(path)}`);
+      await all.appendFile(`\n${textOf(path)}`);
       taken.push(path);
     }
     await all.appendFile(own.map((line) => `\n${JSON.stringify(line)}\n`).join(""));

@@ -2,10 +2,10 @@
 // and with which versions and options. Nothing here decides whether a result is valid.
 
 import { execFile } from "node:child_process";
-import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
 import { type Attributes, publishBytes } from "@acme/hdf5";
+import { readTextNow } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
@@ -140,7 +140,7 @@ interface StoredSession {
 /** None if the file is missing or damaged. */
 export async function sessionsIn(path: string): Promise<StoredSession[]> {
   try {
-    const { sessions } = JSON.parse(await readFile(path, "utf8"));
+    const { sessions } = JSON.parse(readTextNow(path) ?? "");
     return Array.isArray(sessions) ? sessions : [];
   } catch {
     return [];
