@@ -80,7 +80,7 @@ export function itHasUsualLife(queue: QueueUnderTest, particulars: Particulars):
     try {
       const waiting = cluster.waitForWorkers(2, { timeoutMs: 90_000 });
       await expect(waiting).rejects.toThrow(
-        /no more jobs are submitted: .*\n.*no\/such\/node: No such/,
+        /no more jobs are submitted: .*\n.*no\/such\/node\W+No such/,
       );
     } finally {
       await cluster.close();
