@@ -2,7 +2,7 @@
 # limits. Only for machines that have nothing else of SLURM, such as the roots of e2e/systems, since its
 # connections take munge's usual socket.
 
-# Of slurm.conf.
+# Of slurm.conf. With `safe`, a job starts only if its whole time limit fits into what is left of a budget.
 accounting_lines() {
   if [ -z "$has_accounts" ]; then
     echo "AccountingStorageType=accounting_storage/none"
@@ -10,7 +10,7 @@ accounting_lines() {
   fi
   printf '%s\n' "AccountingStorageType=accounting_storage/slurmdbd" \
     "AccountingStorageHost=$(controller_address)" "AccountingStoragePort=$accounts_port" \
-    "AccountingStorageEnforce=limits"
+    "AccountingStorageEnforce=associations,limits,qos,safe"
 }
 
 start_accounts() {
