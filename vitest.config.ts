@@ -54,7 +54,7 @@ const long = [
   "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,many-calls,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/resilience/{busy-loop,kill}.test.ts",
+  "e2e/src/resilience/{busy-loop,kill,shared-file-systems}.test.ts",
   "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/tidy/linters.test.ts",

@@ -1,6 +1,7 @@
-// A minute of spoilt input for every commit, with the same seeds each time. New ones are for the long run,
+// Some spoilt input for every commit, with the same seeds each time. New ones are for the long run,
 // `node e2e/dist/soak/main.js fuzz`.
 import { expect, it } from "vitest";
+import { firstInCi } from "../soak-mode.js";
 import { fuzzPacked } from "./packed.js";
 import { fuzzProcesses } from "./run.js";
 import { fuzzSchedulerCore } from "./scheduler-core.js";
@@ -36,7 +37,7 @@ it("sends every op to the worker's core", () => {
 const inAll = (lists: readonly (readonly string[])[]): string[] =>
   (lists[0] ?? []).filter((one) => lists.every((list) => list.includes(one)));
 
-it.each([1, 103_521_789])("decoders refuse what is spoilt, seed %i", async (seed) => {
+it.each(firstInCi(1, [103_521_789, 1]))("decoders refuse what is spoilt, seed %i", async (seed) => {
   const report = await fuzzPacked({ seed, inputs: 5_000 });
   expect(report.alarms).toEqual([]);
   expect(report.unclear).toEqual({});
@@ -46,19 +47,26 @@ it.each([1, 103_521_789])("decoders refuse what is spoilt, seed %i", async (seed
 
 const known = { seed: 7, calmMs: 1_500 };
 
-it.each([
+const modes = [
   { ...known, mode: "beside", inputs: 6_000, validate: false },
   { ...known, mode: "harsh", inputs: 3_000, validate: true, seed: 8 },
-] as const)("real processes hold against $inputs inputs, $mode, seed $seed", async (options) => {
-  const report = await fuzzProcesses(options);
-  expect(report.alarms).toEqual([]);
-  expect(report.wrong).toEqual([]);
-  expect(report.exitCodes).toEqual({ scheduler: 0, worker: 0 });
-  expect(report.spoilt).toBeGreaterThan(report.inputs / 2);
-  expect(report.memoryMB["scheduler heap"]?.end).toBeGreaterThan(5);
-  expect(report.memoryMB["scheduler heap"]?.growth).toBeLessThan(15);
-  expect(report.missingOps.filter((op) => options.mode === "harsh" || !isHarmful(op))).toEqual([]);
-});
+] as const;
+
+it.each(firstInCi(1, modes))(
+  "real processes hold against $inputs inputs, $mode, seed $seed",
+  async (options) => {
+    const report = await fuzzProcesses(options);
+    expect(report.alarms).toEqual([]);
+    expect(report.wrong).toEqual([]);
+    expect(report.exitCodes).toEqual({ scheduler: 0, worker: 0 });
+    expect(report.spoilt).toBeGreaterThan(report.inputs / 2);
+    expect(report.memoryMB["scheduler heap"]?.end).toBeGreaterThan(5);
+    expect(report.memoryMB["scheduler heap"]?.growth).toBeLessThan(15);
+    expect(report.missingOps.filter((op) => options.mode === "harsh" || !isHarmful(op))).toEqual(
+      [],
+    );
+  },
+);
 
 /** Not sent beside a good client. */
 const isHarmful = (name: string): boolean => /restart|nanny rpc|worker rpc: terminate/.test(name);

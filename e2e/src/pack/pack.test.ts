@@ -15,6 +15,7 @@ import { build } from "esbuild";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { expectNone } from "../tidy/offences.js";
 import { readManifest, repositoryRoot } from "../tidy/repository.js";
 import { unpackOlderStudy } from "./older-runs.js";
@@ -165,14 +166,16 @@ describe("installed from the tarballs alone", () => {
     "5.9": () => join(installed, "node_modules/typescript"),
     "of this repository": () => join(repositoryRoot, "node_modules/typescript"),
   };
-  it.for([
-    { typescript: "5.9", type: "commonjs", module: "commonjs" },
-    { typescript: "5.9", type: "commonjs", module: "node16" },
-    { typescript: "5.9", type: "module", module: "node16" },
-    { typescript: "5.9", type: "module", module: "esnext", moduleResolution: "bundler" },
-    { typescript: "of this repository", type: "commonjs", module: "commonjs" },
-    { typescript: "of this repository", type: "module", module: "nodenext" },
-  ] as const)(
+  it.for(
+    firstInCi(1, [
+      { typescript: "of this repository", type: "module", module: "nodenext" },
+      { typescript: "5.9", type: "commonjs", module: "commonjs" },
+      { typescript: "5.9", type: "commonjs", module: "node16" },
+      { typescript: "5.9", type: "module", module: "node16" },
+      { typescript: "5.9", type: "module", module: "esnext", moduleResolution: "bundler" },
+      { typescript: "of this repository", type: "commonjs", module: "commonjs" },
+    ] as const),
+  )(
     "TypeScript $typescript finds all types in a $type package with module $module",
     {
       timeout: 120_000,
@@ -225,32 +228,36 @@ describe("installed from the tarballs alone", () => {
   });
 
   const acme = "../node_modules/.bin/acme";
-  it.for([
-    ["by its script", [["main.mjs", "true"]]],
-    ["by its script, with update", [["main.mjs", '{ "update": true }']]],
-    [
-      "by acme resume",
+  it.for(
+    firstInCi(1, [
+      ["by its script", [["main.mjs", "true"]]],
+      ["by its script, with update", [["main.mjs", '{ "update": true }']]],
       [
-        [acme, "resume", "score", "--update", "-w", "1"],
-        [acme, "resume", "closure", "-w", "1"],
+        "by acme resume",
+        [
+          [acme, "resume", "score", "--update", "-w", "1"],
+          [acme, "resume", "closure", "-w", "1"],
+        ],
       ],
-    ],
-  ] as const)(
-    "a run of 0.1.0 goes on %s, with only the failed calls",
-    async ([, lines], context) => {
+    ] as const),
+  )("a run of 0.1.0 goes on %s, with only the failed calls", async ([, lines], context) => {
+    requireSuccess(context, packing, installation);
+    const cwd = unpackOlderStudy(installed);
+    for (const words of lines) await execa(process.execPath, words, { cwd, timeout: 60_000 });
+    const calls = readFileSync(join(cwd, "calls.txt"), "utf8").trim().split("\n");
+    const ofProgram = lines[0][0] === acme ? [] : ["program 2"];
+    expect(calls).toEqual(["score 2", "closure 2", ...ofProgram]);
+  });
+
+  // In CI, from-url.test.ts tries this.
+  itInSoak(
+    "acme spark pack takes all along that a map needs",
+    { timeout: 300_000 },
+    async (context) => {
       requireSuccess(context, packing, installation);
-      const cwd = unpackOlderStudy(installed);
-      for (const words of lines) await execa(process.execPath, words, { cwd, timeout: 60_000 });
-      const calls = readFileSync(join(cwd, "calls.txt"), "utf8").trim().split("\n");
-      const ofProgram = lines[0][0] === acme ? [] : ["program 2"];
-      expect(calls).toEqual(["score 2", "closure 2", ...ofProgram]);
+      expect(await mapWhenPacked(installed)).toBe("[ 2, 4 ]");
     },
   );
-
-  it("acme spark pack takes all along that a map needs", { timeout: 300_000 }, async (context) => {
-    requireSuccess(context, packing, installation);
-    expect(await mapWhenPacked(installed)).toBe("[ 2, 4 ]");
-  });
 
   const service = `
     import { Client, LocalCluster } from "@acme/acme";
@@ -265,22 +272,25 @@ describe("installed from the tarballs alone", () => {
     }
   `;
 
-  it.for(["cjs", "esm"] as const)("a service bundled as %s answers", async (format, context) => {
-    requireSuccess(context, packing, installation);
-    const bundle = async (outfile: string) => {
-      const contents = `${service} answer().then((value) => console.log("answer", value));`;
-      const stdin = { contents, resolveDir: installed };
-      await build({ stdin, bundle: true, minify: true, platform: "node", format, outfile });
-      // pnpm sets NODE_PATH, by which node would find what no installation has.
-      const env = { NODE_PATH: "" };
-      return execa(process.execPath, [outfile], { cwd: folder, env, reject: false });
-    };
-    const name = format === "cjs" ? "service.cjs" : "service.mjs";
-    expect((await bundle(join(installed, "built", name))).stdout).toBe("answer 6");
-    const { stderr } = await bundle(join(folder, name));
-    expect(stderr).toContain("@acme/acme is not installed beside");
-    expect(stderr).toContain("what to do: npm install @acme/acme");
-  });
+  it.for(firstInCi(1, ["cjs", "esm"] as const))(
+    "a service bundled as %s answers",
+    async (format, context) => {
+      requireSuccess(context, packing, installation);
+      const bundle = async (outfile: string) => {
+        const contents = `${service} answer().then((value) => console.log("answer", value));`;
+        const stdin = { contents, resolveDir: installed };
+        await build({ stdin, bundle: true, minify: true, platform: "node", format, outfile });
+        // pnpm sets NODE_PATH, by which node would find what no installation has.
+        const env = { NODE_PATH: "" };
+        return execa(process.execPath, [outfile], { cwd: folder, env, reject: false });
+      };
+      const name = format === "cjs" ? "service.cjs" : "service.mjs";
+      expect((await bundle(join(installed, "built", name))).stdout).toBe("answer 6");
+      const { stderr } = await bundle(join(folder, name));
+      expect(stderr).toContain("@acme/acme is not installed beside");
+      expect(stderr).toContain("what to do: npm install @acme/acme");
+    },
+  );
 
   it("require gives what import gives", async (context) => {
     requireSuccess(context, packing, installation);
@@ -289,7 +299,7 @@ describe("installed from the tarballs alone", () => {
     expect(stdout).toBe("true");
   });
 
-  it.for(["threads", "vmThreads"])(
+  it.for(firstInCi(1, ["threads", "vmThreads"]))(
     "functions of tests under vitest's %s",
     async (pool, context) => {
       requireSuccess(context, packing, installation);

@@ -1,8 +1,13 @@
 // Every example of every page but the README runs as shown, and prints what the page says.
+// CI runs the pages that most readers follow, and the soak all.
 import { afterAll, describe, expect, it } from "vitest";
+import { isSoak } from "../soak-mode.js";
 import { ExampleFolder, examplesIn, pagesWithExamples } from "./examples.js";
 
-const pages = [...pagesWithExamples()].filter(([path]) => path !== "README.md");
+const pagesInCi = ["docs/guide/programs.md", "docs/guide/notebooks.md", "docs/guide/reruns.md"];
+const pages = [...pagesWithExamples()].filter(([path]) =>
+  isSoak ? path !== "README.md" : pagesInCi.includes(path),
+);
 
 it("finds examples, what comes before them, and why some cannot run", () => {
   const text = "a\n<!-- before:\nlet b;\n-->\n\n```js\nb = 1;\n```\n\n```sh not run: why\nc\n```\n";

@@ -4,6 +4,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import fc from "fast-check";
 import { test } from "vitest";
+import { firstInCi, isSoak } from "../soak-mode.js";
 import { codeFile, History, names } from "./fixtures/history.js";
 
 /** The value in one of `times` cases, and otherwise undefined. */
@@ -53,19 +54,21 @@ async function follow(history: History, steps: readonly Step[]): Promise<void> {
   await history.expectFresh();
 }
 
-test.each([
+const layouts: [string, object][] = [
   ["a group per call", {}],
+  ["a Python function with packs", { python: "python3", output: "packed" }],
   ["one array, calls first", { resultShape: [null, "inf"] }],
   ["one file, calls last", { resultShape: ["inf", null], output: "single" }],
   ["packs", { output: "packed" }],
   ["a Python function", { python: "python3" }],
-  ["a Python function with packs", { python: "python3", output: "packed" }],
-])(
+];
+
+test.each(firstInCi(2, layouts))(
   "an update gives the results of a fresh run: %s",
   async (name, options) => {
     const steps = fc.array(step, { minLength: 6, maxLength: 6 });
     const property = fc.asyncProperty(steps, (drawn) => follow(new History(options), drawn));
-    const { ACME_TEST_SEED: seed = 1, ACME_TEST_HISTORIES: numRuns = 2 } = process.env;
+    const { ACME_TEST_SEED: seed = 1, ACME_TEST_HISTORIES: numRuns = isSoak ? 4 : 1 } = process.env;
     // Each form of container gets histories of its own.
     const how = { seed: Number(seed) * 100 + name.length, numRuns: Number(numRuns) };
     await fc.assert(property, { ...how, endOnFailure: true });

@@ -13,7 +13,7 @@ export const squares = (calls: number): number[] => Array.from({ length: calls }
 
 export interface Attempt {
   readonly input: number;
-  /** Such as `12_0`. */
+  /** The number that SLURM gives each job, also each element of an array. */
   readonly job: string;
 }
 
@@ -27,9 +27,7 @@ export async function writeProgram(
   printResult = "echo $(($1 * $1))",
 ): Promise<void> {
   const lines = [
-    "job=$SLURM_ARRAY_JOB_ID",
-    '[ -n "$job" ] && job+=_$SLURM_ARRAY_TASK_ID',
-    `: > "attempts/\${1##*/}.$job.$$"`,
+    `: > "attempts/\${1##*/}.$SLURM_JOB_ID.$$"`,
     'while [[ " $(echo holds/*) " == *" holds/$1 "* ]]; do sleep 0.5; done',
     printResult,
   ];

@@ -19,6 +19,12 @@ async function coordinators(folder: UserFolder): Promise<string[]> {
   return log.flatMap((line) => /coordinator started on \S+ in job (\S+)/.exec(line)?.[1] ?? []);
 }
 
+/** The input of the call that runs in a job such as `12_0`. */
+async function callIn(folder: UserFolder, name: string | undefined): Promise<number | undefined> {
+  const [number] = await folder.run(`squeue --noheader --jobs ${name} --format %A`);
+  return (await attempts(folder)).find(({ job }) => job === number)?.input;
+}
+
 /** Expects all results, one repeated call, and an end in the job that made the last call. */
 export async function expectTakeover(shell: LoginShell): Promise<void> {
   const folder = new UserFolder(shell);
@@ -30,15 +36,15 @@ export async function expectTakeover(shell: LoginShell): Promise<void> {
   await expect.poll(() => attempts(folder), patiently).toHaveLength(2);
 
   const [lostJob] = await coordinators(folder);
-  const lostCall = (await attempts(folder)).find(({ job }) => job === lostJob);
+  const lostCall = await callIn(folder, lostJob);
   await folder.run(`scancel ${lostJob}`);
   await expect.poll(() => coordinators(folder), patiently).toHaveLength(2);
   await expect.poll(() => attempts(folder), patiently).toHaveLength(3);
 
   // The call in the new coordinator's job is held until all the others are done.
   const [, newJob] = await coordinators(folder);
-  const lastCall = (await attempts(folder)).find(({ job }) => job === newJob);
-  await folder.run(`find holds -type f ! -name ${lastCall?.input} -delete`);
+  const lastCall = await callIn(folder, newJob);
+  await folder.run(`find holds -type f ! -name ${lastCall} -delete`);
   const status = async () => JSON.parse((await folder.run("acme results out --json")).join(""));
   await expect.poll(status, patiently).toMatchObject({ done: calls - 1 });
   await folder.run("rm holds/*; acme results out --wait");
@@ -47,7 +53,7 @@ export async function expectTakeover(shell: LoginShell): Promise<void> {
   expect(await folder.values()).toEqual(squares(calls));
   expect(await coordinators(folder)).toEqual([lostJob, newJob]);
   expect((await attempts(folder)).map(({ input }) => input)).toEqual(
-    [...Array(calls).keys(), lostCall?.input].sort(),
+    [...Array(calls).keys(), lostCall].sort(),
   );
   expect((await folder.run("cat then"))[0]).toContain(`done, ${calls} of ${calls} calls done`);
 }

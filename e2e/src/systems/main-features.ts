@@ -49,7 +49,7 @@ export function itRunsMainFeatures(shell: LoginShell): void {
     const folder = await project();
     await folder.run(`acme map ${programMap} --input 0:6 --workers 2`);
     await expectSquares(folder, 6);
-    for (const { job } of await attempts(folder)) expect(job).toMatch(/^\d+_\d+$/);
+    for (const { job } of await attempts(folder)) expect(job).toMatch(/^\d+$/);
   });
 
   it("runs a detached map, and then its command", slow, async () => {

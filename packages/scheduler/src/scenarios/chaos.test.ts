@@ -6,7 +6,8 @@ import { each } from "../core/engine/collections.js";
 import type { Task } from "../core/engine/model.js";
 import { Chaos } from "./chaos.js";
 
-const seeds = Array.from({ length: Number(process.env.CHAOS_SEEDS ?? 15) }, (_, i) => i + 1);
+const seedCount = process.env.CHAOS_SEEDS ?? (process.env.ACME_TEST_SOAK === "1" ? 15 : 5);
+const seeds = Array.from({ length: Number(seedCount) }, (_, i) => i + 1);
 const turns = 150;
 
 function run(seed: number): Chaos {
