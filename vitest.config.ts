@@ -96,9 +96,9 @@ const soak = [
   "e2e/src/map/{large-report,million-rows,packed-many}.test.ts",
 ];
 
-/** What everybody does on SLURM, the demo's job, and one try of each other batch system. */
+/** What everybody does on SLURM, and one try of each other batch system. */
 const onSlurm = [
-  "e2e/src/slurm/{allocation,cluster,connectome,doctor,setup,takeover}.test.ts",
+  "e2e/src/slurm/{allocation,cluster,doctor,setup,takeover}.test.ts",
   "e2e/src/queues/**/*.test.ts",
 ];
 

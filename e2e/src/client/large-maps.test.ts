@@ -2,6 +2,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { Client, fireAndForget, LocalCluster, wait } from "@acme/client";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 
 const numbers = Array.from({ length: 20_000 }, (_, i) => i);
 const double = (x: number) => 2 * x;
@@ -23,7 +24,7 @@ async function connect(options = {}) {
 
 const twoTurns = () => nextTurn().then(() => nextTurn());
 
-test("calls of the same content are one task", async () => {
+itInSoak("calls of the same content are one task", async () => {
   await using client = await connect();
   const inputs = numbers.map((i) => i % 3_000);
   const futures = client.map(double, [inputs], { pure: true });
@@ -33,7 +34,7 @@ test("calls of the same content are one task", async () => {
   expect(await futures[3_001]!.result()).toBe(2);
 });
 
-test("a task may need the first and the last calls", async () => {
+itInSoak("a task may need the first and the last calls", async () => {
   await using client = await connect();
   const futures = client.map(double, [numbers]);
   await twoTurns();

@@ -12,6 +12,7 @@ import {
 } from "@acme/client";
 import { SLURMCluster, slurmClusterSetup } from "@acme/jobqueue";
 import { expect, test, vi } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 
 test("a map takes the client that was set up, until it is cleaned up", async () => {
   const client = await localClusterSetup({ nWorkers: 2, memPerWorker: "1 GB" });
@@ -45,7 +46,7 @@ test("with nothing to clean up there is a line, and no error", async () => {
   await expect(clusterCleanup({} as never)).rejects.toThrow("give a Client");
 });
 
-test("where there is no SLURM, what its functions advise works as it stands", async () => {
+itInSoak("where there is no SLURM, what its functions advise works as it stands", async () => {
   vi.stubEnv("PATH", "/no-commands");
   const job = { cores: 1, memory: "1 GB", nWorkers: 1, logLevel: "silent" } as const;
   const messages = await Promise.all(

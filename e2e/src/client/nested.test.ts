@@ -17,6 +17,7 @@ import {
 } from "@acme/client";
 import { slurmClusterSetup } from "@acme/jobqueue";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 const oneSlot = { nWorkers: 1, threadsPerWorker: 1, logLevel: "silent" } as const;
 
@@ -96,11 +97,13 @@ describe("in a task of a cluster of one slot", () => {
   });
 
   // Else a map of a thousand maps would have a thousand threads.
-  it.each([
-    ["that are queued", () => client.map(times, [range(30)])],
-    ["that are urgent", () => client.map(times, [range(30)], { priority: 5 })],
-    ["with an input each", () => client.map(times, [client.map(Math.abs, [range(30)])])],
-  ])("ends what tasks %s have begun before it begins many more", async (_, submit) => {
+  it.each(
+    firstInCi(1, [
+      ["that are queued", () => client.map(times, [range(30)])],
+      ["that are urgent", () => client.map(times, [range(30)], { priority: 5 })],
+      ["with an input each", () => client.map(times, [client.map(Math.abs, [range(30)])])],
+    ]),
+  )("ends what tasks %s have begun before it begins many more", async (_, submit) => {
     const parents = submit();
     const told = await client.gather(parents, { timeoutMs: 60_000 });
     const waiting = told.map(([at]) => told.filter(([from, to]) => from <= at && at < to).length);
@@ -126,7 +129,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(new Set(threads).size).toBe(4);
   });
 
-  it("stops the tasks of a task that was cancelled", async () => {
+  itInSoak("stops the tasks of a task that was cancelled", async () => {
     const began = new Event("child began", client);
     const child = async () => {
       await began.set();

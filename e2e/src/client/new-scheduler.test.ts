@@ -6,7 +6,7 @@ import { Client, Event, Lock, ParallelMap, python, Queue, Semaphore, Variable } 
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
 import { TestFolder } from "../commands/processes.js";
 import { ChaosSite } from "../map/chaos-site.js";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 
 let site: ChaosSite;
 let client: Client;
@@ -23,18 +23,22 @@ afterAll(async () => {
 });
 
 // First of all: after a restart a free lock takes 30 s to get.
-test("a lock stays with who holds it, and whoever waits for it gets it in the end", async () => {
-  const other = await Client.connect(site.address, { onLog: () => {} });
-  const [held, wanted] = [new Lock("one at a time", client), new Lock("one at a time", other)];
-  await held.acquire();
-  const waiting = wanted.acquire();
-  await site.killScheduler();
-  expect(await wanted.acquire({ timeoutMs: 8_000 })).toBe(false);
-  await held.release();
-  expect(await waiting).toBe(true);
-  await wanted.release();
-  await other.close();
-}, 60_000);
+itInSoak(
+  "a lock stays with who holds it, and whoever waits for it gets it in the end",
+  async () => {
+    const other = await Client.connect(site.address, { onLog: () => {} });
+    const [held, wanted] = [new Lock("one at a time", client), new Lock("one at a time", other)];
+    await held.acquire();
+    const waiting = wanted.acquire();
+    await site.killScheduler();
+    expect(await wanted.acquire({ timeoutMs: 8_000 })).toBe(false);
+    await held.release();
+    expect(await waiting).toBe(true);
+    await wanted.release();
+    await other.close();
+  },
+  60_000,
+);
 
 test("tasks and maps may need a small result that only the client has", async () => {
   log.length = 0;
@@ -132,22 +136,25 @@ test("the text of a Python function is sent again", async () => {
   expect(statuses).toEqual(["pending", "pending", "pending"]);
 });
 
-test("a lease stays with who holds it though nobody asks for one until much later", async () => {
-  await using other = await Client.connect(site.address, { onLog: () => {} });
-  const options = { leaseTimeoutMs: 3_000 };
-  const held = new Semaphore("asked for later", client, options);
-  await held.acquire();
-  await site.killScheduler();
-  await new Event("there again", client).set();
-  await delay(options.leaseTimeoutMs + 1_000);
-  const wanted = new Semaphore("asked for later", other, options);
-  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(false);
-  await held.release();
-  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(true);
-  await wanted.release();
-});
+itInSoak(
+  "a lease stays with who holds it though nobody asks for one until much later",
+  async () => {
+    await using other = await Client.connect(site.address, { onLog: () => {} });
+    const options = { leaseTimeoutMs: 3_000 };
+    const held = new Semaphore("asked for later", client, options);
+    await held.acquire();
+    await site.killScheduler();
+    await new Event("there again", client).set();
+    await delay(options.leaseTimeoutMs + 1_000);
+    const wanted = new Semaphore("asked for later", other, options);
+    expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(false);
+    await held.release();
+    expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(true);
+    await wanted.release();
+  },
+);
 
-test("the time of a wait does not begin again with a new scheduler", async () => {
+itInSoak("the time of a wait does not begin again with a new scheduler", async () => {
   const timeoutMs = 4_000;
   const waiting = new Event("never set", client).wait({ timeoutMs });
   await delay(timeoutMs - 1_000);

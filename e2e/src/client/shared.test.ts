@@ -11,6 +11,7 @@ import {
   Variable,
 } from "@acme/client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 
 let cluster: LocalCluster;
 let one: Client;
@@ -151,19 +152,22 @@ const crowd = 2_000;
 const all = <T>(work: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length: crowd }, (_, i) => work(i)));
 
-test("thousands of one client use a semaphore at once, each with an object of its own", async () => {
-  let [inside, most] = [0, 0];
-  await all(() =>
-    new Semaphore("crowded", one, { leases: 10 }).use(async () => {
-      most = Math.max(most, ++inside);
-      await delay(most < 10 ? 200 : 0);
-      inside -= 1;
-    }),
-  );
-  expect(most).toBe(10);
-});
+itInSoak(
+  "thousands of one client use a semaphore at once, each with an object of its own",
+  async () => {
+    let [inside, most] = [0, 0];
+    await all(() =>
+      new Semaphore("crowded", one, { leases: 10 }).use(async () => {
+        most = Math.max(most, ++inside);
+        await delay(most < 10 ? 200 : 0);
+        inside -= 1;
+      }),
+    );
+    expect(most).toBe(10);
+  },
+);
 
-test("thousands of one client wait for what it does later", async () => {
+itInSoak("thousands of one client wait for what it does later", async () => {
   const [flag, value] = [new Event("for many", one), new Variable("for many", one)];
   const [empty, full] = [new Queue("empty", one), new Queue("full", one, { maxSize: 1 })];
   const [flags, values] = [all(() => flag.wait()), all(() => value.get())];
@@ -179,13 +183,16 @@ test("thousands of one client wait for what it does later", async () => {
   await puts;
 });
 
-test("events are set while more of them are waited for than other calls have connections", async () => {
-  const flags = Array.from({ length: 520 }, (_, i) => new Event(`one of many ${i}`, one));
-  const waiting = Promise.all(flags.map((flag) => flag.wait()));
-  await delay(100);
-  for (const flag of flags) await flag.set();
-  expect(new Set(await waiting)).toEqual(new Set([true]));
-});
+itInSoak(
+  "events are set while more of them are waited for than other calls have connections",
+  async () => {
+    const flags = Array.from({ length: 520 }, (_, i) => new Event(`one of many ${i}`, one));
+    const waiting = Promise.all(flags.map((flag) => flag.wait()));
+    await delay(100);
+    for (const flag of flags) await flag.set();
+    expect(new Set(await waiting)).toEqual(new Set([true]));
+  },
+);
 
 test("behind many who wait, a time limit, a signal and closing end a wait", async () => {
   const lock = new Lock("long line", one);

@@ -13,7 +13,7 @@ import { Client, LocalCluster } from "@acme/client";
 import { execa } from "execa";
 import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, firstInCi, itInSoak } from "../soak-mode.js";
 import { ask, processesWith, TestFolder } from "./processes.js";
 
 beforeEach(needsProc);
@@ -36,7 +36,7 @@ it("scales up and down, one change after the other, and refuses nonsense", async
   expect(pids.filter(alive)).toEqual([]);
 });
 
-it("can be closed before its last worker has started", async () => {
+itInSoak("can be closed before its last worker has started", async () => {
   const nWorkers = availableParallelism() + 1;
   // The last one waits only briefly for the first, so a busy machine may never close before it starts.
   let wasEarly = false;
@@ -133,13 +133,15 @@ function program(folder: TestFolder, then: string, execArgv: string[] = []) {
 
 const executors = ["process-main", "thread-main"];
 
-it.each([
-  { options: [], loadedBy: [...executors, "program"] },
-  {
-    options: ["--no-warnings"],
-    loadedBy: [...executors, "program", "scheduler-thread", "worker-process"],
-  },
-])("with tsx and $options, has it loaded by $loadedBy", async ({ options, loadedBy }) => {
+it.each(
+  firstInCi(1, [
+    { options: [], loadedBy: [...executors, "program"] },
+    {
+      options: ["--no-warnings"],
+      loadedBy: [...executors, "program", "scheduler-thread", "worker-process"],
+    },
+  ]),
+)("with tsx and $options, has it loaded by $loadedBy", async ({ options, loadedBy }) => {
   using folder = new TestFolder();
   // In the place of tsx, one that tells who loads it; the tests of packages have the real one.
   mkdirSync(folder.file("node_modules/tsx"), { recursive: true });
@@ -156,16 +158,18 @@ it.each([
   expect(new Set(files.map((file) => parse(file).name))).toEqual(new Set(loadedBy));
 });
 
-it.each([
-  ["is killed", 'process.kill(process.pid, "SIGKILL");'],
-  ["forgets to close and exits", "process.exit(3);"],
-  ["dies of an error", 'setTimeout(() => { throw new Error("mine") });'],
-  [
-    "is killed while tasks never end",
-    `client.map(() => { for (;;); }, [[1, 2]], { pure: false });
+it.each(
+  firstInCi(1, [
+    ["is killed", 'process.kill(process.pid, "SIGKILL");'],
+    ["forgets to close and exits", "process.exit(3);"],
+    ["dies of an error", 'setTimeout(() => { throw new Error("mine") });'],
+    [
+      "is killed while tasks never end",
+      `client.map(() => { for (;;); }, [[1, 2]], { pure: false });
      setTimeout(() => process.kill(process.pid, "SIGKILL"), 500);`,
-  ],
-])("leaves no process behind when its program %s", async (_, then) => {
+    ],
+  ]),
+)("leaves no process behind when its program %s", async (_, then) => {
   using folder = new TestFolder();
   const { stdout } = await program(folder, then);
   const pids = stdout.trim().split(" ").map(Number);
@@ -174,7 +178,7 @@ it.each([
   expect(processesWith(folder.path)).toEqual([]);
 });
 
-it("removes its folder, and those that killed programs left", async () => {
+itInSoak("removes its folder, and those that killed programs left", async () => {
   using folder = new TestFolder();
   await program(folder, 'process.kill(process.pid, "SIGKILL");');
   const left = readdirSync(folder.path).filter((name) => name.startsWith("cluster-"));

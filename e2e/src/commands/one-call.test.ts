@@ -98,7 +98,7 @@ def f(x, scale):
     expect([seen.exitCode, seen.text]).toEqual([0, expect.stringContaining("call 2 returned 0.5")]);
   });
 
-  it("opens pdb where an exception or Ctrl-C has ended the call", async (context) => {
+  itInSoak("opens pdb where an exception or Ctrl-C has ended the call", async (context) => {
     await needTerminal(context);
     const raised = await debugInTerminal(0, [/\(Pdb\) /, "p depth + 77\n"], [/^77\r/m, "q\n"]);
     expect(raised.text).toMatch(/parts.py\(6\)invert.*call 0 failed: ZeroDivisionError/s);
@@ -115,7 +115,7 @@ def f(x, scale):
   });
 });
 
-it("runs a function that Python has pickled as it was stored", async (context) => {
+itInSoak("runs a function that Python has pickled as it was stored", async (context) => {
   const script = `import numpy
 from acme_js import ParallelMap
 def half(x):
@@ -182,20 +182,24 @@ export function draw(name) {
   });
 });
 
-it("runs a function of a script as it was stored, with inputs whose class was edited", async () => {
-  const size = (factor: number) => `export class Box { get size() { return ${factor}; } }\n`;
-  project.write("box.mjs", size(2));
-  const script = `import { ParallelMap } from ${JSON.stringify(client)};
+itInSoak(
+  "runs a function of a script as it was stored, with inputs whose class was edited",
+  async () => {
+    const size = (factor: number) => `export class Box { get size() { return ${factor}; } }\n`;
+    project.write("box.mjs", size(2));
+    const script = `import { ParallelMap } from ${JSON.stringify(client)};
 import { Box } from "./box.mjs";
+import { itInSoak } from "../soak-mode.js";
 const more = 5;
 await new ParallelMap((box) => box.size + more, [new Box()]).compute({ outputDir: "boxes", debug: true });
 `;
-  project.write("script.mjs", script);
-  await execa(process.execPath, ["script.mjs"], { cwd: project.folder });
-  project.write("box.mjs", size(30));
-  const { stderr } = await acme.run("debug", "boxes", "0");
-  expect(stderr).toMatch(/runs as it was stored.*call 0 returned 35/s);
-});
+    project.write("script.mjs", script);
+    await execa(process.execPath, ["script.mjs"], { cwd: project.folder });
+    project.write("box.mjs", size(30));
+    const { stderr } = await acme.run("debug", "boxes", "0");
+    expect(stderr).toMatch(/runs as it was stored.*call 0 returned 35/s);
+  },
+);
 
 it("follows a program of a detached run, and prints a line that runs it again", async () => {
   const script = `echo "began $1" >&2

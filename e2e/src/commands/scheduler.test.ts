@@ -6,6 +6,7 @@ import { connect } from "@acme/comm";
 import { accessByAddress } from "@acme/credentials";
 import { beforeEach, expect, it } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { ask, childrenOf, command, contactIn, startMs, TestFolder } from "./processes.js";
 
 beforeEach(needsProc);
@@ -34,7 +35,7 @@ it("writes its files, ends with 0 on SIGTERM and takes the files along", async (
 });
 
 // The child has one more word for the command then; whether that is dead by then is a matter of luck.
-it("throws nothing when it is killed as its file appears", async () => {
+itInSoak("throws nothing when it is killed as its file appears", async () => {
   using folder = new TestFolder();
   const env = { ACME_HOME: folder.path };
   for (let i = 0; i < 8; i++) {
@@ -106,7 +107,7 @@ it("takes a free port if nobody asked for the one that is taken, and says so", a
   expect(stderr).toContain(`Scheduler at: tls://127.0.0.1:${port}`);
 });
 
-it("dies loudly of a mistake of its own", async () => {
+itInSoak("dies loudly of a mistake of its own", async () => {
   const mistake = `import { isMainThread } from "node:worker_threads";
     if (!isMainThread) setTimeout(() => { throw new TypeError("a mistake") }, 1000);`;
   const preload = `--import=data:text/javascript,${encodeURIComponent(mistake)}`;

@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { Client, Lock, secede } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { command, startMs, TestFolder } from "./processes.js";
 
 const start = (name: string, ...flags: string[]) =>
@@ -56,51 +57,60 @@ const waitsAside = async (x: number, ledger: string, door: string) => {
   return x;
 };
 
-it("knows which tasks have left their slot, and lets them go on", async () => {
-  using folder = new TestFolder();
-  let scheduler = start("aside");
-  const client = await Client.connect({ name: "aside" }, { timeoutMs: startMs });
-  const worker = command("worker", ["--cluster", "aside", "--nthreads", "1"]);
-  onTestFinished(async () => {
-    await client.close();
-    scheduler.kill("SIGTERM");
-    await Promise.all([scheduler, worker]);
-  });
-  const [ledger, door] = [folder.file("ledger"), folder.file("door")];
-  const begun = () => readFileSync(ledger, "utf8").trim().split("\n").map(Number).sort();
-  const numbers = [0, 1, 2, 3];
-  const waiting = client.map(waitsAside, [numbers], { args: [ledger, door] });
-  await expect.poll(begun, { timeout: startMs }).toEqual(numbers);
-  const former = scheduler;
-  scheduler = start("aside", "--take-over");
-  await former;
-  // These would wait in the scheduler's queue if it took the slot for occupied.
-  const others = client.map((x: number) => x, [numbers]);
-  expect(await client.gather(others)).toEqual(numbers);
-  writeFileSync(door, "");
-  expect(await client.gather(waiting)).toEqual(numbers);
-  expect(begun()).toEqual(numbers);
-}, 90_000);
+itInSoak(
+  "knows which tasks have left their slot, and lets them go on",
+  async () => {
+    using folder = new TestFolder();
+    let scheduler = start("aside");
+    const client = await Client.connect({ name: "aside" }, { timeoutMs: startMs });
+    const worker = command("worker", ["--cluster", "aside", "--nthreads", "1"]);
+    onTestFinished(async () => {
+      await client.close();
+      scheduler.kill("SIGTERM");
+      await Promise.all([scheduler, worker]);
+    });
+    const [ledger, door] = [folder.file("ledger"), folder.file("door")];
+    const begun = () => readFileSync(ledger, "utf8").trim().split("\n").map(Number).sort();
+    const numbers = [0, 1, 2, 3];
+    const waiting = client.map(waitsAside, [numbers], { args: [ledger, door] });
+    await expect.poll(begun, { timeout: startMs }).toEqual(numbers);
+    const former = scheduler;
+    scheduler = start("aside", "--take-over");
+    await former;
+    // These would wait in the scheduler's queue if it took the slot for occupied.
+    const others = client.map((x: number) => x, [numbers]);
+    expect(await client.gather(others)).toEqual(numbers);
+    writeFileSync(door, "");
+    expect(await client.gather(waiting)).toEqual(numbers);
+    expect(begun()).toEqual(numbers);
+  },
+  90_000,
+);
 
-it("leaves a lock with its holder when it is ended and started again by hand", async () => {
-  const connect = () => Client.connect({ name: "locked" }, { timeoutMs: startMs, onLog: () => {} });
-  const first = start("locked");
-  const holder = await connect();
-  const held = new Lock("one at a time", holder);
-  await held.acquire();
-  first.kill("SIGTERM");
-  expect((await first).exitCode).toBe(0);
+itInSoak(
+  "leaves a lock with its holder when it is ended and started again by hand",
+  async () => {
+    const connect = () =>
+      Client.connect({ name: "locked" }, { timeoutMs: startMs, onLog: () => {} });
+    const first = start("locked");
+    const holder = await connect();
+    const held = new Lock("one at a time", holder);
+    await held.acquire();
+    first.kill("SIGTERM");
+    expect((await first).exitCode).toBe(0);
 
-  const second = start("locked");
-  const newcomer = await connect();
-  onTestFinished(async () => {
-    await Promise.all([holder.close(), newcomer.close()]);
-    second.kill("SIGTERM");
-    await second;
-  });
-  const wanted = new Lock("one at a time", newcomer);
-  expect(await wanted.acquire({ timeoutMs: 3_000 })).toBe(false);
-  await held.release();
-  expect(await wanted.acquire({ timeoutMs: 10_000 })).toBe(true);
-  await wanted.release();
-}, 90_000);
+    const second = start("locked");
+    const newcomer = await connect();
+    onTestFinished(async () => {
+      await Promise.all([holder.close(), newcomer.close()]);
+      second.kill("SIGTERM");
+      await second;
+    });
+    const wanted = new Lock("one at a time", newcomer);
+    expect(await wanted.acquire({ timeoutMs: 3_000 })).toBe(false);
+    await held.release();
+    expect(await wanted.acquire({ timeoutMs: 10_000 })).toBe(true);
+    await wanted.release();
+  },
+  90_000,
+);

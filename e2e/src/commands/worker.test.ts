@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import {
   ask,
   childrenOf,
@@ -40,23 +41,26 @@ it("waits for a scheduler that comes later, and ends with one that is closed", a
   expect(stderr).toMatch(/waiting for a scheduler: There are no credentials/);
 });
 
-it("ends whole with its scheduler, also if one of its workers is being started again", async () => {
-  const { scheduler, address } = schedulerAt(await freePort());
-  const flags = ["--nworkers", "2", "--nthreads", "1", "--death-timeout", "10m"];
-  const worker = command("worker", [address, ...flags]);
-  onTestFinished(() => void worker.kill("SIGTERM"));
-  await registered(address, 2);
-  const [absent = 0, present] = childrenOf(worker.pid as number);
-  // Stopped first, so that it never hears of the end, however fast its successor starts.
-  process.kill(absent, "SIGSTOP");
-  scheduler.kill("SIGTERM");
-  const isGone = () => !childrenOf(worker.pid as number).includes(present as number);
-  await expect.poll(isGone, { timeout: startMs }).toBe(true);
-  process.kill(absent, "SIGKILL");
-  // Or a supervisor would never start the other one again.
-  expect((await worker).exitCode).toBe(0);
-  await scheduler;
-});
+itInSoak(
+  "ends whole with its scheduler, also if one of its workers is being started again",
+  async () => {
+    const { scheduler, address } = schedulerAt(await freePort());
+    const flags = ["--nworkers", "2", "--nthreads", "1", "--death-timeout", "10m"];
+    const worker = command("worker", [address, ...flags]);
+    onTestFinished(() => void worker.kill("SIGTERM"));
+    await registered(address, 2);
+    const [absent = 0, present] = childrenOf(worker.pid as number);
+    // Stopped first, so that it never hears of the end, however fast its successor starts.
+    process.kill(absent, "SIGSTOP");
+    scheduler.kill("SIGTERM");
+    const isGone = () => !childrenOf(worker.pid as number).includes(present as number);
+    await expect.poll(isGone, { timeout: startMs }).toBe(true);
+    process.kill(absent, "SIGKILL");
+    // Or a supervisor would never start the other one again.
+    expect((await worker).exitCode).toBe(0);
+    await scheduler;
+  },
+);
 
 it("goes on with its other workers when one is retired", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
@@ -72,27 +76,30 @@ it("goes on with its other workers when one is retired", async () => {
   await Promise.all([scheduler, worker]);
 });
 
-it("waits for a contact file, and registers again with a scheduler that was killed", async () => {
-  using folder = new TestFolder();
-  const file = folder.file("scheduler.json");
-  const worker = command("worker", ["--scheduler-file", file, "--nthreads", "1"]);
-  const port = await freePort();
-  const first = schedulerAt(port);
-  await new Promise((resolve) => setTimeout(resolve, 500));
-  writeFileSync(file, JSON.stringify({ address: first.address }));
-  await registered(first.address, 1);
-  const before = await workersAt(first.address);
-  first.scheduler.kill("SIGKILL");
-  await first.scheduler;
-  const second = schedulerAt(port);
-  await registered(second.address, 1);
-  expect(await workersAt(second.address)).toEqual(before);
-  worker.kill("SIGTERM");
-  expect((await worker).exitCode).toBe(0);
-  expect(contactIn(file)?.address).toBe(first.address);
-  second.scheduler.kill("SIGTERM");
-  await second.scheduler;
-});
+itInSoak(
+  "waits for a contact file, and registers again with a scheduler that was killed",
+  async () => {
+    using folder = new TestFolder();
+    const file = folder.file("scheduler.json");
+    const worker = command("worker", ["--scheduler-file", file, "--nthreads", "1"]);
+    const port = await freePort();
+    const first = schedulerAt(port);
+    await new Promise((resolve) => setTimeout(resolve, 500));
+    writeFileSync(file, JSON.stringify({ address: first.address }));
+    await registered(first.address, 1);
+    const before = await workersAt(first.address);
+    first.scheduler.kill("SIGKILL");
+    await first.scheduler;
+    const second = schedulerAt(port);
+    await registered(second.address, 1);
+    expect(await workersAt(second.address)).toEqual(before);
+    worker.kill("SIGTERM");
+    expect((await worker).exitCode).toBe(0);
+    expect(contactIn(file)?.address).toBe(first.address);
+    second.scheduler.kill("SIGTERM");
+    await second.scheduler;
+  },
+);
 
 it("gives up after --death-timeout with a code of its own", async () => {
   const port = await freePort();
@@ -108,7 +115,7 @@ it("gives up after --death-timeout with a code of its own", async () => {
   expect([lost.exitCode, lost.stderr]).toEqual([75, expect.stringMatching(/No contact file at/)]);
 });
 
-it("says that its name is taken, once, and ends", async () => {
+itInSoak("says that its name is taken, once, and ends", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
   const first = command("worker", [address, "--name", "same", "--nthreads", "1"]);
   await registered(address, 1);
@@ -150,7 +157,7 @@ it("ends with a signal also while it waits", async () => {
   }
 });
 
-it("does not start twice on one fixed port, and says so", async () => {
+itInSoak("does not start twice on one fixed port, and says so", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
   const nannyPort = `${await freePort()}`;
   const first = command("worker", [address, "--nanny-port", nannyPort, "--nthreads", "1"]);

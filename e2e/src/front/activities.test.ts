@@ -6,6 +6,7 @@ import { LocalJobCluster } from "@acme/jobqueue";
 import type { Failures, Status, Timeline } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
+import { itInSoak } from "../soak-mode.js";
 
 /** As a page asks. */
 async function ask<T>({ dashboardLink }: Client, path: string): Promise<T> {
@@ -64,30 +65,33 @@ it("a map that goes on is seen while it does, and so is its end", async () => {
   expect(existsSync(door)).toBe(false);
 });
 
-it("counts a map by its calls, lists each failure with its whole path, and hides internal tasks", async () => {
-  await using cluster = await LocalCluster.start({ nWorkers: 1 });
-  await using client = await Client.connect(cluster);
-  const study = `/projects/${"a-long-name-of-a-study/".repeat(12)}`;
-  const paths = Array.from({ length: 2400 }, (_, i) => `${study}sub-${i}.nii`);
-  const load = (path: string) => {
-    if (/[02468]\.nii$/.test(path)) throw new Error("too few volumes");
-  };
-  const outputDir = join(temporaryFolder(), "out");
-  const options = { client, outputDir, output: "serialized", progress: false } as const;
-  await expect(new ParallelMap(load, paths).compute(options)).rejects.toThrow(/….*sub-0\.nii'\)/);
-  const inFile = JSON.parse(readFileSync(join(outputDir, "failures.json"), "utf8"));
-  expect(inFile.failures).toContainEqual(expect.objectContaining({ arguments: `'${paths[2]}'` }));
+itInSoak(
+  "counts a map by its calls, lists each failure with its whole path, and hides internal tasks",
+  async () => {
+    await using cluster = await LocalCluster.start({ nWorkers: 1 });
+    await using client = await Client.connect(cluster);
+    const study = `/projects/${"a-long-name-of-a-study/".repeat(12)}`;
+    const paths = Array.from({ length: 2400 }, (_, i) => `${study}sub-${i}.nii`);
+    const load = (path: string) => {
+      if (/[02468]\.nii$/.test(path)) throw new Error("too few volumes");
+    };
+    const outputDir = join(temporaryFolder(), "out");
+    const options = { client, outputDir, output: "serialized", progress: false } as const;
+    await expect(new ParallelMap(load, paths).compute(options)).rejects.toThrow(/….*sub-0\.nii'\)/);
+    const inFile = JSON.parse(readFileSync(join(outputDir, "failures.json"), "utf8"));
+    expect(inFile.failures).toContainEqual(expect.objectContaining({ arguments: `'${paths[2]}'` }));
 
-  const totals = { done: 1200, failed: 1200, skipped: 0, open: 0 };
-  await expect.poll(() => statusOf(client), { timeout: 20_000 }).toMatchObject({ totals });
-  expect((await statusOf(client)).outcomes).toEqual([{ name: "load", done: 1200, failed: 1200 }]);
-  const failures = () => ask<Failures>(client, "/failures.json?calls=all");
-  const listed = async () => (await failures()).calls?.[0]?.failures ?? [];
-  await expect.poll(listed, { timeout: 20_000 }).toHaveLength(1200);
-  expect(await failures()).toMatchObject({ count: 0, failures: [], callCount: 1200 });
-  for (const { index, inputs } of await listed()) expect(inputs).toContain(`/sub-${index}.nii'`);
-  expect((await ask<Timeline>(client, "/timeline.json")).functions).toEqual(["load"]);
-});
+    const totals = { done: 1200, failed: 1200, skipped: 0, open: 0 };
+    await expect.poll(() => statusOf(client), { timeout: 20_000 }).toMatchObject({ totals });
+    expect((await statusOf(client)).outcomes).toEqual([{ name: "load", done: 1200, failed: 1200 }]);
+    const failures = () => ask<Failures>(client, "/failures.json?calls=all");
+    const listed = async () => (await failures()).calls?.[0]?.failures ?? [];
+    await expect.poll(listed, { timeout: 20_000 }).toHaveLength(1200);
+    expect(await failures()).toMatchObject({ count: 0, failures: [], callCount: 1200 });
+    for (const { index, inputs } of await listed()) expect(inputs).toContain(`/sub-${index}.nii'`);
+    expect((await ask<Timeline>(client, "/timeline.json")).functions).toEqual(["load"]);
+  },
+);
 
 it("names the call that blocks its thread among many quick ones, and promises no time", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });

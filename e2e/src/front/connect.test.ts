@@ -14,6 +14,7 @@ import {
   TestFolder,
 } from "../commands/processes.js";
 import { needsProc } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { toolPath } from "./debian-tool.js";
 import { NamedCluster } from "./named-cluster.js";
 import { SshServer } from "./ssh-server.js";
@@ -80,7 +81,7 @@ it("brings a cluster behind a login node here, and takes it away again", async (
   expect(existsSync(copy)).toBe(false);
 });
 
-it("says why it cannot connect, and leaves nothing", async (context) => {
+itInSoak("says why it cannot connect, and leaves nothing", async (context) => {
   const sshd = await toolPath(context, "sshd", "openssh-server");
   using home = new TestFolder();
   await using server = await SshServer.start(sshd, home.path);

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
 
@@ -83,7 +84,7 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   expect(resumed.stderr).toMatch(/results are in .*\n.*to see the results: /);
 });
 
-test("of two functions in a folder advice names the one, in words of the command", async () => {
+itInSoak("of two functions in a folder advice names the one, in words of the command", async () => {
   const { cwd, acme } = workplace();
   const where = ["-w", "1", "-o", "two"];
   await acme("map", "./analysis.ts#power", "-i", "0:2", "--share", "by=3", ...where);
@@ -117,7 +118,7 @@ test("maps a program over lines of a file", async () => {
   expect(readFileSync(join(cwd, "logs", "sub-01.log"), "utf8")).toContain("aside");
 });
 
-test("calls once per row of a table; a program that is not there is told of once", async () => {
+itInSoak("calls once per row of a table; a program that is not there is told of once", async () => {
   const { cwd, acme } = workplace();
   writeFileSync(join(cwd, "participants.tsv"), "participant_id\tage\n007\t34\n012\tn/a\n");
   const words = ["--input", "participants.tsv", "-w", "1", "--output", "memory"];
@@ -147,7 +148,7 @@ test("words that make no sense end with 2, and touch nothing", async () => {
     ],
     [["map", "analysis.ts#picky", "--log", "x", "-i", "0:3"], /for programs only/],
   ];
-  for (const [words, why] of wrong) {
+  for (const [words, why] of firstInCi(3, wrong)) {
     const { exitCode, stdout, stderr } = await acme(...words);
     expect([exitCode, stdout], stderr).toEqual([2, ""]);
     expect(stderr).toMatch(why);
@@ -160,7 +161,7 @@ test("words that make no sense end with 2, and touch nothing", async () => {
   expect(help.stdout).toContain("--result-shape 28,28,_");
 });
 
-test("Ctrl-C keeps what is done, says how to go on, and ends with 130", async () => {
+itInSoak("Ctrl-C keeps what is done, says how to go on, and ends with 130", async () => {
   const { cwd, acme } = workplace();
   const running = acme("map", "./analysis.ts#slow", "-i", "0:6", "-w", "2", "-o", "out");
   const payload = join(cwd, "out", "slow_payload");

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
 
@@ -35,7 +36,7 @@ function workplace(files: Record<string, string> = {}) {
   return { cwd, acme, values };
 }
 
-test("file names are one call each, whatever they contain", async () => {
+itInSoak("file names are one call each, whatever they contain", async () => {
   const names = ["a.csv", "rate=1.csv", "run 1,left.csv"];
   const { values } = workplace(
     Object.fromEntries([...names, "m/2", "m/1.0", "m/3"].map((n) => [n, ""])),
@@ -87,7 +88,7 @@ test("a partition is not replaced by this machine while SLURM is down; --local s
   expect(await values(...words)).toEqual(["a"]);
 });
 
-test("a resumed run keeps its limits and retries, unless it is given others", async () => {
+itInSoak("a resumed run keeps its limits and retries, unless it is given others", async () => {
   const { cwd, acme } = workplace({ "call.sh": "echo $1 >> attempts; false" });
   const attempts = () => readFileSync(join(cwd, "attempts"), "utf8").trim().split("\n").length;
   const limits = ["--local", "-w", "1", "--retries", "1", "--time-limit", "60"];

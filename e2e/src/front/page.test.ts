@@ -4,6 +4,7 @@
 import { Client } from "@acme/acme";
 import { expect, it } from "vitest";
 import { startMs } from "../commands/processes.js";
+import { itInSoak } from "../soak-mode.js";
 import { TestBrowser, textOf } from "./browser.js";
 import { NamedCluster } from "./named-cluster.js";
 import { WatchedMap } from "./watched-map.js";
@@ -70,20 +71,25 @@ it("shows what people write as text", async (context) => {
   expect(browser.complaints).toEqual([]);
 });
 
-it("ends with the final counts and the results, also in a background tab", async (context) => {
-  await using browser = await TestBrowser.start(context);
-  await using map = new WatchedMap("--local", "--workers", "1");
-  const page = await browser.open(await map.link());
-  await page.locator(".headline").waitFor();
-  // A browser may hold back the timers of a hidden tab for a minute.
-  await page.evaluate("window.setTimeout = () => 0");
-  map.goOn();
-  expect((await map.running).exitCode).toBe(1);
-  const out = map.folder.file("out");
-  const text = await textOf(page, ".map-end");
-  expect(text).toMatch(/^fit: finished with failures at .* 5 of 6 calls done, 1 failed Results: /);
-  expect(text).toContain(`${out}/fit.h5`);
-  expect(text).toContain(`acme.js results ${out} --report`);
-  expect(await textOf(page, ".contact")).toMatch(/^The cluster shut down at \d\d:\d\d:\d\d$/);
-  expect(await textOf(page)).not.toMatch(noNumber);
-});
+itInSoak(
+  "ends with the final counts and the results, also in a background tab",
+  async (context) => {
+    await using browser = await TestBrowser.start(context);
+    await using map = new WatchedMap("--local", "--workers", "1");
+    const page = await browser.open(await map.link());
+    await page.locator(".headline").waitFor();
+    // A browser may hold back the timers of a hidden tab for a minute.
+    await page.evaluate("window.setTimeout = () => 0");
+    map.goOn();
+    expect((await map.running).exitCode).toBe(1);
+    const out = map.folder.file("out");
+    const text = await textOf(page, ".map-end");
+    expect(text).toMatch(
+      /^fit: finished with failures at .* 5 of 6 calls done, 1 failed Results: /,
+    );
+    expect(text).toContain(`${out}/fit.h5`);
+    expect(text).toContain(`acme.js results ${out} --report`);
+    expect(await textOf(page, ".contact")).toMatch(/^The cluster shut down at \d\d:\d\d:\d\d$/);
+    expect(await textOf(page)).not.toMatch(noNumber);
+  },
+);

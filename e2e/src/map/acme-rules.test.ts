@@ -18,6 +18,7 @@ import {
 import * as h5wasm from "h5wasm/node";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { CuttableProxy } from "../client/fixtures/cuttable-proxy.js";
+import { itInSoak } from "../soak-mode.js";
 import { mapSite, removeFolder, temporaryFolder } from "./fixtures/map-site.js";
 
 const site = mapSite();
@@ -185,28 +186,31 @@ test("a cluster whose workers do not come in time is given up, and nothing stays
   expect(readdirSync(folder)).toEqual([]);
 });
 
-test("calls wait for the first worker of a client that has none, and that is said", async () => {
-  await using none = await LocalCluster.start({ nWorkers: 0, logLevel: "silent" });
-  await using client = await Client.connect(none);
-  let values: number[] = [];
-  const stop = new AbortController();
-  const options = { client, output: "memory" } as const;
-  const text = await printed(async () => {
-    const computing = new ParallelMap(double, [1, 2]).compute(options);
-    const roots = new ParallelMap(python("math:sqrt"), [1, 4]);
-    const stopped = roots.compute({ ...options, signal: stop.signal }).catch(() => {});
-    const said = () => vi.mocked(process.stderr.write).mock.calls.join("");
-    await expect.poll(said, { timeout: 10_000 }).toMatch("no worker");
-    await expect.poll(said, { timeout: 10_000 }).toMatch("no Python worker");
-    await none.scale(1);
-    values = await computing;
-    stop.abort();
-    await stopped;
-  });
-  expect(values).toEqual([2, 4]);
-  expect(text).toContain("there is no worker yet: the calls wait for the first one");
-  expect(text).toContain("there is no Python worker yet: the calls wait for the first one");
-});
+itInSoak(
+  "calls wait for the first worker of a client that has none, and that is said",
+  async () => {
+    await using none = await LocalCluster.start({ nWorkers: 0, logLevel: "silent" });
+    await using client = await Client.connect(none);
+    let values: number[] = [];
+    const stop = new AbortController();
+    const options = { client, output: "memory" } as const;
+    const text = await printed(async () => {
+      const computing = new ParallelMap(double, [1, 2]).compute(options);
+      const roots = new ParallelMap(python("math:sqrt"), [1, 4]);
+      const stopped = roots.compute({ ...options, signal: stop.signal }).catch(() => {});
+      const said = () => vi.mocked(process.stderr.write).mock.calls.join("");
+      await expect.poll(said, { timeout: 10_000 }).toMatch("no worker");
+      await expect.poll(said, { timeout: 10_000 }).toMatch("no Python worker");
+      await none.scale(1);
+      values = await computing;
+      stop.abort();
+      await stopped;
+    });
+    expect(values).toEqual([2, 4]);
+    expect(text).toContain("there is no worker yet: the calls wait for the first one");
+    expect(text).toContain("there is no Python worker yet: the calls wait for the first one");
+  },
+);
 
 test("old run folders are removed when that is asked for, where no folder is given", async () => {
   const folder = inNewFolder();
@@ -252,7 +256,7 @@ test("what all calls share is sent once for a whole run", async () => {
   expect(proxy.sentBytes).toBeLessThan(1.5 * 2 ** 20);
 });
 
-test("arguments of all calls that are very large are worth a word", async () => {
+itInSoak("arguments of all calls that are very large are worth a word", async () => {
   const told: string[] = [];
   const { security, schedulerAddress } = site.cluster;
   const onLog = ({ event, message }: { event: string; message: string }) =>

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Client, each, LocalCluster, ParallelMap } from "@acme/client";
 import { afterAll, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
+import { itInSoak } from "../soak-mode.js";
 
 const root = mkdtempSync(join(tmpdir(), "acme-requests-"));
 afterAll(() => rmSync(root, { recursive: true, force: true }));
@@ -44,27 +45,37 @@ it("runs as many programs at once as fit, each with GPUs of its own", async () =
   expect(most).toBeGreaterThan(1);
 });
 
-it("passes on only the columns that a Python function names, and keeps the others for a resume", async () => {
-  const source = `import os, time
+itInSoak(
+  "passes on only the columns that a Python function names, and keeps the others for a resume",
+  async () => {
+    const source = `import os, time
 def fit(id, cpus, **others):
     time.sleep(60 if id == "slow" and not os.path.exists("quick") else 0)
     return f"{cpus} {os.environ['OMP_NUM_THREADS']} {list(others)}"
 `;
-  const table = (mem: string) =>
-    `id,cpus,mem,limit\na,1,${mem},99\nb,${cpus},1GB,99\nslow,1,1GB,0.3\n`;
-  const { acme, write } = project({ "fit.py": source, "t.csv": table("1GB") });
-  const sizes = ["--cpus-per-call", "{cpus}", "--mem-per-call", "{mem}", "--time-limit", "{limit}"];
-  const map = ["map", "fit.py#fit", "-i", "t.csv", "-o", "out", "--local", "-w", "1", ...sizes];
-  expect((await acme.run(...map)).stderr).toMatch(/time limit of 300 ms/);
-  const resumed = await acme.run("resume", "out");
-  expect(resumed.stderr).toMatch(/as before: .*--mem-per-call '\{mem\}'.*time limit of 300 ms/s);
-  write("quick", "");
-  write("t.csv", table("2GB").replace("0.3", "99"));
-  const { exitCode, stderr } = await acme.run(...map);
-  expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/2 of 3 .*their own request/s)]);
-  const results = (await acme.table("out")).map((row) => row.result_0);
-  expect(results).toEqual(["1 1 []", `${cpus} ${cpus} []`, "1 1 []"]);
-});
+    const table = (mem: string) =>
+      `id,cpus,mem,limit\na,1,${mem},99\nb,${cpus},1GB,99\nslow,1,1GB,0.3\n`;
+    const { acme, write } = project({ "fit.py": source, "t.csv": table("1GB") });
+    const sizes = [
+      "--cpus-per-call",
+      "{cpus}",
+      "--mem-per-call",
+      "{mem}",
+      "--time-limit",
+      "{limit}",
+    ];
+    const map = ["map", "fit.py#fit", "-i", "t.csv", "-o", "out", "--local", "-w", "1", ...sizes];
+    expect((await acme.run(...map)).stderr).toMatch(/time limit of 300 ms/);
+    const resumed = await acme.run("resume", "out");
+    expect(resumed.stderr).toMatch(/as before: .*--mem-per-call '\{mem\}'.*time limit of 300 ms/s);
+    write("quick", "");
+    write("t.csv", table("2GB").replace("0.3", "99"));
+    const { exitCode, stderr } = await acme.run(...map);
+    expect([exitCode, stderr]).toEqual([0, expect.stringMatching(/2 of 3 .*their own request/s)]);
+    const results = (await acme.table("out")).map((row) => row.result_0);
+    expect(results).toEqual(["1 1 []", `${cpus} ${cpus} []`, "1 1 []"]);
+  },
+);
 
 it("keeps two large calls apart on a cluster that it is given", async () => {
   await using cluster = await LocalCluster.start({

@@ -6,6 +6,7 @@ import { execa } from "execa";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { AcmeCommand, program } from "../harness/acme-command.js";
 import { skipWithReason } from "../skip-with-reason.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { inTerminal, needTerminal } from "../terminal.js";
 
 let acme: AcmeCommand;
@@ -63,16 +64,19 @@ it("keeps finished results when cancelled, and can be resumed", async () => {
   expect(await acme.describe("out")).toMatchObject({ done: 4, detached: null });
 });
 
-it("removes the stored environment of a killed run when it is resumed, and reports its end", async () => {
-  await detachAndHold();
-  const supervisor = acme.supervisorOf("out") as number;
-  process.kill(-supervisor, "SIGKILL");
-  release();
-  await expect.poll(async () => (await acme.describe("out")).detached?.state, soon).toBe("died");
-  expect((await acme.run("resume", "out")).exitCode).toBe(0);
-  expect(readdirSync(join(acme.cwd, "home/detached"))).toEqual([]);
-  expect(acme.lines("then")).toEqual([expect.stringMatching(/^died [34]$/)]);
-});
+itInSoak(
+  "removes the stored environment of a killed run when it is resumed, and reports its end",
+  async () => {
+    await detachAndHold();
+    const supervisor = acme.supervisorOf("out") as number;
+    process.kill(-supervisor, "SIGKILL");
+    release();
+    await expect.poll(async () => (await acme.describe("out")).detached?.state, soon).toBe("died");
+    expect((await acme.run("resume", "out")).exitCode).toBe(0);
+    expect(readdirSync(join(acme.cwd, "home/detached"))).toEqual([]);
+    expect(acme.lines("then")).toEqual([expect.stringMatching(/^died [34]$/)]);
+  },
+);
 
 it("names the owner of another user's run, and asks before it loads their code", async (context) => {
   await needTerminal(context);
@@ -95,7 +99,7 @@ it("names the owner of another user's run, and asks before it loads their code",
   expect(acme.lines("loaded")).toEqual([""]);
 });
 
-it("ends after three crashes without a finished call, and says why", async () => {
+itInSoak("ends after three crashes without a finished call, and says why", async () => {
   const crash = 'if (process.argv.includes("process")) process.abort(); export default (x) => x;';
   put("crash.mjs", crash.replace("process.abort()", '{ console.error("boom"); process.exit(7); }'));
   await acme.run("map", "crash.mjs", ...detach.slice(5));
@@ -104,7 +108,7 @@ it("ends after three crashes without a finished call, and says why", async () =>
   expect(acme.lines("then")).toEqual(["died 0"]);
 });
 
-it("goes on if its script is only touched", async () => {
+itInSoak("goes on if its script is only touched", async () => {
   await detachAndHold();
   utimesSync(join(acme.cwd, "call.sh"), 1, 1);
   release();
@@ -128,12 +132,14 @@ it("detaches a function of a program, with what it captures", async () => {
   expect(stdout).toBe("done [ 2, 2 ]");
 });
 
-it.each([
-  [["--detach", "--output", "memory"], /in files/],
-  [["--then", "true"], /need --detach/],
-  [["--detach", "--cpus-per-call", "4096"], /4096 CPUs/],
-  [["--detach", "--needs", "none/{0}"], /none\/0/],
-])("refuses %j before it returns", async (words, message) => {
+it.each(
+  firstInCi(1, [
+    [["--detach", "--output", "memory"], /in files/],
+    [["--then", "true"], /need --detach/],
+    [["--detach", "--cpus-per-call", "4096"], /4096 CPUs/],
+    [["--detach", "--needs", "none/{0}"], /none\/0/],
+  ]),
+)("refuses %j before it returns", async (words, message) => {
   const { exitCode, stderr } = await acme.run(...map, ...words);
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringMatching(message)]);
   expect(acme.lines("began")).toEqual([]);

@@ -8,6 +8,7 @@ import { expect, test } from "vitest";
 import { command, contactIn, startMs, TestFolder, workersAt } from "../commands/processes.js";
 import { SmallDisk } from "../resilience/small-disk.js";
 import { skipWithReason } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { mapSite, removeFolder, temporaryFolder } from "./fixtures/map-site.js";
 
 const site = mapSite();
@@ -169,7 +170,7 @@ test("a result that cannot be stored fails its call alone", async () => {
   expect(readdirSync(join(outputDir, "odd_payload"))).toHaveLength(5);
 });
 
-test("a worker out of memory costs the call that ate it, and no other", async () => {
+itInSoak("a worker out of memory costs the call that ate it, and no other", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const limited = { memoryLimit: "300MB", logLevel: "silent" } as const;
   await using small = await LocalCluster.start({ nWorkers: 2, threadsPerWorker: 1, ...limited });

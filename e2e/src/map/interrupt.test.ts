@@ -9,6 +9,7 @@ import { execa } from "execa";
 import { type Dataset, File, ready } from "h5wasm/node";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 
 beforeEach(needsProc);
 
@@ -90,16 +91,19 @@ test.each([
   expect(readFileSync(join(folder, "out"), "utf8")).toContain(said);
 });
 
-test("calls that end while they are cancelled are counted, and the container has them", async () => {
-  const { running, outputDir } = await begun("short");
-  running.kill("SIGINT");
-  const [{ all }] = await Promise.all([running, ready]);
-  const results = readdirSync(join(outputDir, "map_payload"));
-  expect(all).toMatch(new RegExp(`acme: ${results.length} of 20 calls of map (is|are) done`));
-  expect(completedIn(join(outputDir, "map.h5"))).toEqual(
-    Array.from({ length: 20 }, (_, i) => results.includes(`map_${i}.h5`)),
-  );
-});
+itInSoak(
+  "calls that end while they are cancelled are counted, and the container has them",
+  async () => {
+    const { running, outputDir } = await begun("short");
+    running.kill("SIGINT");
+    const [{ all }] = await Promise.all([running, ready]);
+    const results = readdirSync(join(outputDir, "map_payload"));
+    expect(all).toMatch(new RegExp(`acme: ${results.length} of 20 calls of map (is|are) done`));
+    expect(completedIn(join(outputDir, "map.h5"))).toEqual(
+      Array.from({ length: 20 }, (_, i) => results.includes(`map_${i}.h5`)),
+    );
+  },
+);
 
 function completedIn(container: string): boolean[] {
   const file = new File(container, "r");
@@ -130,7 +134,7 @@ test("a second Ctrl-C leaves at once, even from calls that never wait", async ()
   await expect.poll(() => processesWith(mark), { timeout: 20_000 }).toEqual([]);
 });
 
-test("a program that listens for Ctrl-C itself is left alone", async () => {
+itInSoak("a program that listens for Ctrl-C itself is left alone", async () => {
   const { running, mark } = await begun("own-handler");
   const heard = new Promise<void>((resolve) => {
     running.stdout.on("data", (text) => String(text).includes("mine") && resolve());

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { Client, type KilledWorker, ParallelMap } from "@acme/client";
 import { expect, test } from "vitest";
 import { command, contactIn, startMs, workersAt } from "../commands/processes.js";
+import { itInSoak } from "../soak-mode.js";
 import { temporaryFolder } from "./fixtures/map-site.js";
 
 const MB = 1_000_000;
@@ -88,7 +89,7 @@ test("after it died for want of memory a call is tried where there is more, and 
   await busy.result();
 });
 
-test("why a call died is a field of its error", async () => {
+itInSoak("why a call died is a field of its error", async () => {
   await using site = await clusterOf({ small: "300MB" });
   const run = new ParallelMap(hungry, [400], [join(temporaryFolder(), "never")]).run({
     client: site.client,

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, command, getTaskContext, LocalCluster, ParallelMap } from "@acme/client";
 import { expect, onTestFinished, test } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { mapSite, temporaryFolder } from "./fixtures/map-site.js";
 
 const site = mapSite();
@@ -52,17 +53,20 @@ test.each([
   );
 });
 
-test("so does a task outside of a map, also if its program gets the signal before the worker", async () => {
-  const folder = temporaryFolder();
-  const future = site.client.submit(script(simulation), [folder]);
-  const [worker = 0, program = 0] = await begun(folder);
-  await sleep(10_000);
-  process.kill(program, "SIGUSR2");
-  // It notices within 50 ms, and its task then waits for 500 ms.
-  await sleep(100);
-  process.kill(worker, "SIGUSR2");
-  expect(await future.result()).toBe("whole");
-});
+itInSoak(
+  "so does a task outside of a map, also if its program gets the signal before the worker",
+  async () => {
+    const folder = temporaryFolder();
+    const future = site.client.submit(script(simulation), [folder]);
+    const [worker = 0, program = 0] = await begun(folder);
+    await sleep(10_000);
+    process.kill(program, "SIGUSR2");
+    // It notices within 50 ms, and its task then waits for 500 ms.
+    await sleep(100);
+    process.kill(worker, "SIGUSR2");
+    expect(await future.result()).toBe("whole");
+  },
+);
 
 test("a call that is interrupted every time fails, and names the time limit", async () => {
   const always = script("sleep 0.01; kill -s USR2 $PPID");
@@ -116,7 +120,7 @@ test("a program has cleaned up when its cluster has closed", async () => {
   expect(isClean(folder)).toBe(true);
 });
 
-test("a program cleans up when its worker is killed", async () => {
+itInSoak("a program cleans up when its worker is killed", async () => {
   const folder = temporaryFolder();
   const quiet = script(`cd "$0"; [ -e begun ] && exit; trap 'sleep 1; touch clean; exit' TERM
 echo $PPID > begun; sleep 60 & wait`);

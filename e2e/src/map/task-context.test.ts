@@ -4,6 +4,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { currentClient, getTaskContext, ParallelMap } from "@acme/client";
 import { expect, test } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { mapSite, temporaryFolder } from "./fixtures/map-site.js";
 
 const site = mapSite();
@@ -34,7 +35,7 @@ test("calls know their number, their seed and their folder; seeds follow from th
   expect(existsSync(outputDir)).toBe(false);
 });
 
-test("a resumed run has the seeds that it had", async () => {
+itInSoak("a resumed run has the seeds that it had", async () => {
   const outputDir = join(temporaryFolder(), "seeds");
   const seeded = (_x: number) => Float64Array.of(getTaskContext().seed);
   const options = { ...quiet(), outputDir } as const;

@@ -3,6 +3,7 @@
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { inTerminal, needTerminal, screenOf, type TerminalOptions } from "../terminal.js";
 import { temporaryFolder } from "./fixtures/map-site.js";
 
@@ -47,7 +48,7 @@ test("after a dry run it is asked whether to go on, and no makes nothing", async
   expect(existsSync(join(folder, "out"))).toBe(false);
 });
 
-test("after a dry run any other answer than no makes all calls", async () => {
+itInSoak("after a dry run any other answer than no makes all calls", async () => {
   const folder = temporaryFolder();
   const answers = [
     [question, "what?\n"],
@@ -73,7 +74,7 @@ test("with verbose what calls write stands on lines of its own, the bar below", 
   expect(screen.filter((line) => line.includes("|#")).at(-1)).toMatch(/^ 100%\|#+\| 6\/6 \[/);
 });
 
-test("a run that is gone on with says what is there, and its bar begins there", async () => {
+itInSoak("a run that is gone on with says what is there, and its bar begins there", async () => {
   const folder = temporaryFolder();
   const stop = `outputDir: "out", signal: stop.signal,
     onProgress: ({ done }) => { if (done >= 1) stop.abort(new Error("enough")); }, maxInFlight: 2`;
@@ -123,7 +124,7 @@ test("failures stand below the bar, each with its arguments, its stack and its l
   expect(text).toMatch(/last output:\n {4}working on 3\n\nto debug: .* 3\nto resume/);
 });
 
-test("in a narrow terminal no line of the bar breaks", async () => {
+itInSoak("in a narrow terminal no line of the bar breaks", async () => {
   const { text } = await mapIn(temporaryFolder(), 'output: "memory"', { columns: 30 });
   const states = text.split("\r").filter((state) => state.endsWith("\u001b[K") && /\d/.test(state));
   expect(states.length).toBeGreaterThan(0);

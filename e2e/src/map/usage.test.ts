@@ -6,6 +6,7 @@ import { ParallelMap } from "@acme/client";
 import { execa } from "execa";
 import { afterAll, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 const acme = new AcmeCommand(mkdtempSync(join(tmpdir(), "acme-usage-")), {});
 afterAll(() => rmSync(acme.cwd, { recursive: true }));
@@ -28,11 +29,13 @@ def pair(mb):
 const between = (least: number, most: number) =>
   expect.toSatisfy((value: number) => value >= least && value <= most);
 
-it.each([
-  ["a Python function", ["work.py#work"], 1],
-  ["a Python function with a pool", ["work.py#pair"], 2],
-  ["a program with a pool", ["-c", 'python3 -c "import work; work.pair({0})"'], 2],
-])("measures each call of %s by itself", async (title, what, processes) => {
+it.each(
+  firstInCi(1, [
+    ["a Python function with a pool", ["work.py#pair"], 2],
+    ["a Python function", ["work.py#work"], 1],
+    ["a program with a pool", ["-c", 'python3 -c "import work; work.pair({0})"'], 2],
+  ]),
+)("measures each call of %s by itself", async (title, what, processes) => {
   const folder = title.replaceAll(" ", "-");
   const one = ["--local", "-w", "1", "--cpus-per-call", "2", "-o", folder];
   const { stderr } = await acme.run("map", ...what, "-i", "300,50", ...one);
@@ -73,7 +76,7 @@ it("gives a JavaScript function the CPU time of its thread, and says so", async 
   expect(stderr).toContain("memory (of the worker process");
 });
 
-it("counts the child processes of a function in its estimate", async () => {
+itInSoak("counts the child processes of a function in its estimate", async () => {
   const run = (mb: number) => {
     const code = `const held = Buffer.alloc(${mb}e6, 1); setTimeout(() => held, 2000)`;
     process.getBuiltinModule("node:child_process").execFileSync(process.execPath, ["-e", code]);

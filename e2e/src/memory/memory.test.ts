@@ -3,6 +3,7 @@
 import { Client, LocalCluster } from "@acme/client";
 import { beforeEach, expect, it } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { pauseAndResume, pauseTasks } from "./pause-and-resume.js";
 import { residentBytes } from "./real-memory.js";
 import { innocentTasks, runTaskAway } from "./run-away.js";
@@ -45,27 +46,30 @@ it("blames only the task whose memory runs away", async () => {
   expect(figures.others).toEqual([]);
 });
 
-it("keeps nothing of answers and arguments that nobody holds, without any limit", async () => {
-  await using cluster = await LocalCluster.start({
-    nWorkers: 1,
-    threadsPerWorker: 1,
-    memoryLimit: 0,
-  });
-  await using client = await Client.connect(cluster);
-  const answer = (given: Buffer, i: number) => Buffer.alloc(given.length, i);
-  const given = (i: number) => Buffer.alloc(MB, i);
-  let [next, right, peakBytes] = [0, 0, 0];
-  const request = async () => {
-    while (next < 800) {
-      const i = next++;
-      const future = client.submit(answer, [given(i), i]);
-      if ((await future.result()).equals(given(i))) right += 1;
-      future.release();
-      peakBytes = Math.max(peakBytes, residentBytes(cluster.workerPids[0] ?? 0));
-    }
-  };
-  await Promise.all(Array.from({ length: 10 }, request));
-  console.info("released", { peakBytes });
-  expect(right).toBe(800);
-  expect(peakBytes).toBeLessThan(600 * MB);
-});
+itInSoak(
+  "keeps nothing of answers and arguments that nobody holds, without any limit",
+  async () => {
+    await using cluster = await LocalCluster.start({
+      nWorkers: 1,
+      threadsPerWorker: 1,
+      memoryLimit: 0,
+    });
+    await using client = await Client.connect(cluster);
+    const answer = (given: Buffer, i: number) => Buffer.alloc(given.length, i);
+    const given = (i: number) => Buffer.alloc(MB, i);
+    let [next, right, peakBytes] = [0, 0, 0];
+    const request = async () => {
+      while (next < 800) {
+        const i = next++;
+        const future = client.submit(answer, [given(i), i]);
+        if ((await future.result()).equals(given(i))) right += 1;
+        future.release();
+        peakBytes = Math.max(peakBytes, residentBytes(cluster.workerPids[0] ?? 0));
+      }
+    };
+    await Promise.all(Array.from({ length: 10 }, request));
+    console.info("released", { peakBytes });
+    expect(right).toBe(800);
+    expect(peakBytes).toBeLessThan(600 * MB);
+  },
+);

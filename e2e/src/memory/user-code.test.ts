@@ -6,6 +6,7 @@ import { Client, command, LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { needsProc, type SkippableContext, skipWithReason } from "../skip-with-reason.js";
+import { firstInCi } from "../soak-mode.js";
 import { residentBytes } from "./real-memory.js";
 
 beforeEach(needsProc);
@@ -48,7 +49,7 @@ it("goes on taking new pages where no native addon can be loaded", async (contex
   expect(cluster.workerPids).toEqual(workerPids);
 });
 
-it.for([50_000, MB])(
+it.for(firstInCi(1, [50_000, MB]))(
   "gives back arrays of %i bytes around some that stay",
   async (bytes, context) => {
     needGlibc(context);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { Client, command, getTaskContext, LocalCluster, MPICluster, ParallelMap } from "@acme/acme";
 import { expect, it, vi } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { families, leaveRoot, needLauncher } from "./launchers.js";
 
 leaveRoot();
@@ -72,44 +73,47 @@ it.for(families)("maps on teams of $name", async (family, context) => {
   expect((await sum.result())[2]).toBe(121);
 });
 
-it.for(families)("has the min and max of Math on any rank, with $name", async (family, context) => {
-  needLauncher(context, family);
-  await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: family.launcher });
-  await using client = await Client.connect(cluster);
-  const values = [
-    Number.NaN,
-    -Infinity,
-    -2.5,
-    -1.1,
-    -(1.1 + 2 ** -40),
-    -0,
-    0,
-    5e-324,
-    1.1,
-    Infinity,
-  ];
-  const pairs = values.flatMap((left) => values.map((right) => [left, right]));
-  const extremes = (how: "min" | "max") => {
-    const { comm } = getTaskContext();
-    const mine = pairs.map((pair) => pair[comm.rank]!);
-    const arrays = [
-      comm.allreduce(Float64Array.from(mine), how),
-      comm.reduce(Float32Array.from(mine), how),
+it.for(firstInCi(1, families))(
+  "has the min and max of Math on any rank, with $name",
+  async (family, context) => {
+    needLauncher(context, family);
+    await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: family.launcher });
+    await using client = await Client.connect(cluster);
+    const values = [
+      Number.NaN,
+      -Infinity,
+      -2.5,
+      -1.1,
+      -(1.1 + 2 ** -40),
+      -0,
+      0,
+      5e-324,
+      1.1,
+      Infinity,
     ];
-    return [Float64Array.from(mine, (one) => comm.allreduce(one, how)), ...arrays];
-  };
-  for (const how of ["min", "max"] as const) {
-    const right = Float64Array.from(pairs, (pair) => Math[how](...pair));
-    const found = await client.submit(extremes, [how], { ranks: 2 }).result();
-    expect(found.map((array) => [...array!])).toEqual([
-      [...right],
-      [...right],
-      [...Float32Array.from(right)],
-    ]);
-  }
-});
+    const pairs = values.flatMap((left) => values.map((right) => [left, right]));
+    const extremes = (how: "min" | "max") => {
+      const { comm } = getTaskContext();
+      const mine = pairs.map((pair) => pair[comm.rank]!);
+      const arrays = [
+        comm.allreduce(Float64Array.from(mine), how),
+        comm.reduce(Float32Array.from(mine), how),
+      ];
+      return [Float64Array.from(mine, (one) => comm.allreduce(one, how)), ...arrays];
+    };
+    for (const how of ["min", "max"] as const) {
+      const right = Float64Array.from(pairs, (pair) => Math[how](...pair));
+      const found = await client.submit(extremes, [how], { ranks: 2 }).result();
+      expect(found.map((array) => [...array!])).toEqual([
+        [...right],
+        [...right],
+        [...Float32Array.from(right)],
+      ]);
+    }
+  },
+);
 
-it("leaves a function the array that it has returned", async (context) => {
+itInSoak("leaves a function the array that it has returned", async (context) => {
   needLauncher(context, openMpi);
   await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: openMpi.launcher });
   await using client = await Client.connect(cluster);

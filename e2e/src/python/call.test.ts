@@ -17,6 +17,7 @@ import {
 import * as h5wasm from "h5wasm/node";
 import { afterAll, expect, it } from "vitest";
 import type { SkippableContext } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { pythonFor } from "./site.js";
 
 const connectome = `
@@ -92,7 +93,7 @@ it("calls what Python can import", async (context) => {
   ]);
 });
 
-it("calls functions of a file, whose text travels once", async (context) => {
+itInSoak("calls functions of a file, whose text travels once", async (context) => {
   const client = await connected(context);
   const compute = python(`${file}:compute_connectome`);
   const subjects = Array.from({ length: 100 }, (_, i) => `s${i}`);
@@ -129,7 +130,7 @@ it("passes on what has no form here", async (context) => {
   expect(await client.submit(total, [future]).result()).toBe(2.5);
 });
 
-it("takes futures of Python as arguments, at any depth", async (context) => {
+itInSoak("takes futures of Python as arguments, at any depth", async (context) => {
   const client = await connected(context);
   const add = python<(values: number[]) => number>("builtins:sum");
   const one = client.submit(python<(text: string) => number>("builtins:int"), ["7"]);

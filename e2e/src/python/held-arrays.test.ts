@@ -17,6 +17,7 @@ import { asArray, inspectFile, readDataset } from "@acme/hdf5";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { ChaosSite } from "../map/chaos-site.js";
 import type { SkippableContext } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 import { pythonFor } from "./site.js";
 
 const length = 100_000;
@@ -136,7 +137,7 @@ it("writes arrays alone, in tuples and in dicts, and leaves others to the worker
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 
-it("a kill leaves no file; a slow disk and a changing array do no harm", async (context) => {
+itInSoak("a kill leaves no file; a slow disk and a changing array do no harm", async (context) => {
   const outputDir = join(root, "troubles");
   const cases = ["alone", "changing", "killed", "slow", "alone"];
   const options = { outputDir, timeLimitMs: 1_000, retries: 0 };
@@ -204,19 +205,26 @@ const steps =
     ? allSteps.filter(({ when, call }) => when === "before" && call === "write")
     : allSteps;
 
-it("has the right result when the worker is killed at any step", async (context) => {
-  await using site = await ChaosSite.start();
-  await using own = await Client.connect(site.address);
-  for (const [turn, step] of steps.entries()) {
-    await site.ready();
-    const outputDir = join(site.root, `run-${turn}`);
-    writeFileSync(`${outputDir}.crash`, JSON.stringify(step));
-    const { errors, written, payload } = await run(context, ["alone"], { outputDir, client: own });
-    const what = `${step.when} ${step.call}`;
-    expect(existsSync(`${outputDir}.crashed`), what).toBe(true);
-    expect(errors, what).toEqual({});
-    expect(written[0], what).toBeGreaterThanOrEqual(1);
-    expect(same(await arrayIn(join(payload, "f_0.h5")), counting(0)), what).toBe(true);
-    expect((await verify(outputDir)).problems, what).toEqual([]);
-  }
-}, 180_000);
+itInSoak(
+  "has the right result when the worker is killed at any step",
+  async (context) => {
+    await using site = await ChaosSite.start();
+    await using own = await Client.connect(site.address);
+    for (const [turn, step] of steps.entries()) {
+      await site.ready();
+      const outputDir = join(site.root, `run-${turn}`);
+      writeFileSync(`${outputDir}.crash`, JSON.stringify(step));
+      const { errors, written, payload } = await run(context, ["alone"], {
+        outputDir,
+        client: own,
+      });
+      const what = `${step.when} ${step.call}`;
+      expect(existsSync(`${outputDir}.crashed`), what).toBe(true);
+      expect(errors, what).toEqual({});
+      expect(written[0], what).toBeGreaterThanOrEqual(1);
+      expect(same(await arrayIn(join(payload, "f_0.h5")), counting(0)), what).toBe(true);
+      expect((await verify(outputDir)).problems, what).toEqual([]);
+    }
+  },
+  180_000,
+);

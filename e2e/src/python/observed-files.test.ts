@@ -4,6 +4,7 @@ import { execFileSync } from "node:child_process";
 import { rmSync, utimesSync } from "node:fs";
 import { Client, LocalCluster, ParallelMap, python, readResults } from "@acme/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { FunctionProject } from "./function-project.js";
 import { pythonFor } from "./site.js";
 import { testedPython } from "./tested-python.js";
@@ -86,7 +87,7 @@ def f(name):
   expect(await map.outdated()).toEqual({ "optional.txt": [2] });
 });
 
-it("calls run the submitted modules, and others are recorded as they ran", async () => {
+itInSoak("calls run the submitted modules, and others are recorded as they ran", async () => {
   using project = new FunctionProject({
     "lib/stored.py": "VALUE = 1",
     "lib/late.py": "VALUE = 10",
@@ -115,24 +116,27 @@ def f(x):
   expect(await map.outdated()).toEqual({});
 });
 
-it("after an undone edit, a result counts again unless its failed call wrote something", async () => {
-  // Only Linux counts what a process writes.
-  const kept = process.platform === "linux" ? 1 : 0;
-  const good = `${start}def f(x): return x`;
-  using project = new FunctionProject({ "f.py": good });
-  const map = mapIn(project, ["prints", "writes"]);
-  await map.update();
-  const writes = `if x == "writes": os.write(DESCRIPTOR, b"x")`;
-  const opens = `DESCRIPTOR = os.open(HERE / "made", os.O_WRONLY | os.O_CREAT)`;
-  project.write("f.py", `${start}${opens}\ndef f(x):\n  print(x)\n  ${writes}\n  oops`);
-  await expect(map.update()).rejects.toThrow("oops");
-  project.write("f.py", good);
-  const again = new ParallelMap(python(`${project.path("f.py")}:f`), ["prints", "writes"]);
-  const plan = await again.plan({ outputDir: project.path("out"), python: testedPython() });
-  expect(plan).toMatchObject({ kept, unfinished: 2 - kept });
-});
+itInSoak(
+  "after an undone edit, a result counts again unless its failed call wrote something",
+  async () => {
+    // Only Linux counts what a process writes.
+    const kept = process.platform === "linux" ? 1 : 0;
+    const good = `${start}def f(x): return x`;
+    using project = new FunctionProject({ "f.py": good });
+    const map = mapIn(project, ["prints", "writes"]);
+    await map.update();
+    const writes = `if x == "writes": os.write(DESCRIPTOR, b"x")`;
+    const opens = `DESCRIPTOR = os.open(HERE / "made", os.O_WRONLY | os.O_CREAT)`;
+    project.write("f.py", `${start}${opens}\ndef f(x):\n  print(x)\n  ${writes}\n  oops`);
+    await expect(map.update()).rejects.toThrow("oops");
+    project.write("f.py", good);
+    const again = new ParallelMap(python(`${project.path("f.py")}:f`), ["prints", "writes"]);
+    const plan = await again.plan({ outputDir: project.path("out"), python: testedPython() });
+    expect(plan).toMatchObject({ kept, unfinished: 2 - kept });
+  },
+);
 
-it("a named module is resumed from its stored texts", async () => {
+itInSoak("a named module is resumed from its stored texts", async () => {
   using project = new FunctionProject({
     "lab/__init__.py": "",
     "lab/fit.py": "import os\ndef f(x):\n    assert os.environ.get('GO')\n    return x * 2",

@@ -21,6 +21,7 @@ import {
 } from "@acme/client";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, it } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { pythonFor } from "./site.js";
 import { testedPython } from "./tested-python.js";
 
@@ -219,7 +220,7 @@ def f(x):
   expect(again?.error.message).toContain("path of its .pickle file");
 });
 
-it("a trial and an estimate count the memory of Python", async () => {
+itInSoak("a trial and an estimate count the memory of Python", async () => {
   const map = new ParallelMap(python.source("def f(x):\n    return len(b'x' * x)", "f"), [3e8]);
   expect((await map.dryRun({ python: bare })).memoryBytes).toBeGreaterThan(3e8);
   expect((await map.estimate({ python: bare })).memoryPerTask).toBeGreaterThan(3e8);
@@ -261,29 +262,32 @@ if __name__ == "__main__":
   expect(await scores()).toEqual([`007,300,${env}`, `012,400,${env}`]);
 
   write("broken.py", "def fit(:\n");
-  for (const [target, more, message] of [
+  for (const [target, more, message] of firstInCi(1, [
     ["code/analysis.py#fitt", [], "has no fitt: did you mean fit?"],
     ["code/broken.py#fit", [], "SyntaxError"],
     ["code/analysis.py", [], "as code/analysis.py#compute"],
     ["code/analysis.py#fit", ["--python", "python99"], "there is no python99"],
-  ] as const) {
+  ] as const)) {
     const { exitCode, stderr } = await run({}, "map", target, "-i", "1,2", "-o", "no", ...more);
     expect([exitCode, stderr]).toEqual([2, expect.stringContaining(message)]);
   }
   expect(existsSync(join(cwd, "no", ".acme"))).toBe(false);
 });
 
-it("a lone named input is the parameter's value, and other maps match those of a program", async () => {
-  const cwd = project({ "a.py": "def f(x):\n    return 2 * x\n" });
-  const run = (...words: string[]) =>
-    execa(process.execPath, [program, ...words, "--python", bare, "-w", "1", "--local"], { cwd });
-  await run("map", "a.py#f", "-i", "x=1,2", "-o", "named");
-  await run("resume", "named", "--function", "a.py#f", "--redo", "0");
-  const rows = await (await readResults(join(cwd, "named"))).rows();
-  expect(rows.map((row) => row.result_0)).toEqual([2, 4]);
+itInSoak(
+  "a lone named input is the parameter's value, and other maps match those of a program",
+  async () => {
+    const cwd = project({ "a.py": "def f(x):\n    return 2 * x\n" });
+    const run = (...words: string[]) =>
+      execa(process.execPath, [program, ...words, "--python", bare, "-w", "1", "--local"], { cwd });
+    await run("map", "a.py#f", "-i", "x=1,2", "-o", "named");
+    await run("resume", "named", "--function", "a.py#f", "--redo", "0");
+    const rows = await (await readResults(join(cwd, "named"))).rows();
+    expect(rows.map((row) => row.result_0)).toEqual([2, 4]);
 
-  const options = { client, python: bare, outputDir: join(cwd, "plain"), progress: false };
-  await new ParallelMap(python(`${join(cwd, "a.py")}:f`), [1, 2]).compute(options);
-  const { stderr } = await run("map", "a.py#f", "-i", "1,2", "-o", "plain");
-  expect(stderr).toContain("all 2 results already exist");
-});
+    const options = { client, python: bare, outputDir: join(cwd, "plain"), progress: false };
+    await new ParallelMap(python(`${join(cwd, "a.py")}:f`), [1, 2]).compute(options);
+    const { stderr } = await run("map", "a.py#f", "-i", "1,2", "-o", "plain");
+    expect(stderr).toContain("all 2 results already exist");
+  },
+);

@@ -6,6 +6,7 @@ import { afterAll, afterEach, expect, it, type TestContext, vi } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { slurmFarm } from "../slurm/farm.js";
+import { itInSoak } from "../soak-mode.js";
 import { cannotCode, endGrid, startGrid } from "./grid.js";
 import { liveOnQueue, type QueueUnderTest, rightLife } from "./scenario.js";
 import { gridEngine, slurmQsub } from "./systems.js";
@@ -40,7 +41,7 @@ it("lives on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
 });
 
-it("a detached map outlives its coordinator on Grid Engine", async (context) => {
+itInSoak("a detached map outlives its coordinator on Grid Engine", async (context) => {
   await enterGrid(context);
   const acme = new AcmeCommand(mkdtempSync(`${process.env.ACME_GRID_SHARED}/detach-`), {});
   const call = "sh -c 'echo {0} >> began; until [ -e go ]; do sleep 0.2; done; echo {0}'";
@@ -60,7 +61,7 @@ it("a detached map outlives its coordinator on Grid Engine", async (context) => 
   await expect.poll(async () => (await execa("qstat")).stdout, soon).toBe("");
 });
 
-it("acme map starts jobs of Grid Engine if it is named", async (context) => {
+itInSoak("acme map starts jobs of Grid Engine if it is named", async (context) => {
   const queue = await enterGrid(context);
   const acme = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
   const call = ["-c", "sh -c 'echo $0 $NSLOTS $OMP_NUM_THREADS $FSLDIR'", "--times", "1"];

@@ -10,15 +10,18 @@ import { SmallDisk } from "./small-disk.js";
 const calls = 200;
 const source = `
 import { appendFileSync } from "node:fs";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 export function f(x) {
   appendFileSync("began", x + "\\n");
   return [x * 2, new Float64Array(4000)];
 }`;
 
-test.for([
-  ["bytes of a packed run", "size=1m", ["--pack"]],
-  ["files of a detached run", "nr_inodes=60", ["--detach"]],
-] as const)("no room for the %s", { timeout: 120_000 }, async ([, limit, flags], context) => {
+test.for(
+  firstInCi(1, [
+    ["bytes of a packed run", "size=1m", ["--pack"]],
+    ["files of a detached run", "nr_inodes=60", ["--detach"]],
+  ] as const),
+)("no room for the %s", { timeout: 120_000 }, async ([, limit, flags], context) => {
   await using disk = await SmallDisk.make(context, "64m");
   await execa("mount", ["-o", `remount,${limit}`, disk.path]);
   const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
@@ -41,7 +44,7 @@ test.for([
   expect(values).toEqual(Array.from({ length: calls }, (_, x) => x * 2));
 });
 
-test("no room for the container of a packed run", async (context) => {
+itInSoak("no room for the container of a packed run", async (context) => {
   await using disk = await SmallDisk.make(context, "10m");
   const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));

@@ -16,7 +16,7 @@ import {
 } from "../commands/processes.js";
 import { pythonSite } from "../python/site.js";
 import { needsProc } from "../skip-with-reason.js";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, firstInCi, itInSoak } from "../soak-mode.js";
 
 beforeEach(needsProc);
 
@@ -78,20 +78,23 @@ it("is started again where it was, and its client and workers go on", async () =
   expect(contactOf("killed")).toBeUndefined();
 });
 
-it("is started again where it was although a preload has used the channel to its watcher", async () => {
-  using folder = new TestFolder();
-  const preload = folder.file("reports.cjs");
-  writeFileSync(preload, "setInterval(() => process.send?.({ required: 1 }), 20).unref();");
-  const flags = ["--name", "reported", "--port", "0", "--no-dashboard"];
-  const watcher = command("scheduler", flags, ["--require", preload]);
-  running.push(watcher);
-  await using client = await Client.connect({ name: "reported" }, { timeoutMs: startMs });
-  const { id, address } = await client.schedulerInfo();
-  killScheduler(watcher.pid as number);
-  const now = () => client.schedulerInfo().catch(() => ({ id }));
-  await expect.poll(now).not.toMatchObject({ id });
-  expect(contactOf("reported")?.address).toBe(address);
-});
+itInSoak(
+  "is started again where it was although a preload has used the channel to its watcher",
+  async () => {
+    using folder = new TestFolder();
+    const preload = folder.file("reports.cjs");
+    writeFileSync(preload, "setInterval(() => process.send?.({ required: 1 }), 20).unref();");
+    const flags = ["--name", "reported", "--port", "0", "--no-dashboard"];
+    const watcher = command("scheduler", flags, ["--require", preload]);
+    running.push(watcher);
+    await using client = await Client.connect({ name: "reported" }, { timeoutMs: startMs });
+    const { id, address } = await client.schedulerInfo();
+    killScheduler(watcher.pid as number);
+    const now = () => client.schedulerInfo().catch(() => ({ id }));
+    await expect.poll(now).not.toMatchObject({ id });
+    expect(contactOf("reported")?.address).toBe(address);
+  },
+);
 
 it("is started again, as its worker is, when the folder in which both began is gone", async () => {
   const folder = new TestFolder();
@@ -131,21 +134,25 @@ if __name__ == "__main__":
     client.close()
 `;
 
-it("cancels the futures of a Python client, which goes on", {
-  timeout: 300_000,
-}, async (context) => {
-  // With TLS, Dask's client now and then reaches the port of the dying process, and then stops trying:
-  // tornado raises a ValueError for that, and the client tries again only after an OSError.
-  await using site = await pythonSite(context, { insecure: true });
-  await site.startWorkers(1, { nanny: false });
-  const [pid] = childrenOf(site.scheduler.pid as number);
-  const said = site.run(pythonProgram, [`${pid}`]);
-  // Workers of Dask end with their scheduler.
-  await expect.poll(() => site.workers(), { timeout: startMs }).toEqual([]);
-  await site.startWorkers(1, { nanny: false });
-  const lost = "FutureCancelledError True";
-  expect(await said).toBe(["1", lost, lost, "cancelled True", "2"].join("\n"));
-});
+itInSoak(
+  "cancels the futures of a Python client, which goes on",
+  {
+    timeout: 300_000,
+  },
+  async (context) => {
+    // With TLS, Dask's client now and then reaches the port of the dying process, and then stops trying:
+    // tornado raises a ValueError for that, and the client tries again only after an OSError.
+    await using site = await pythonSite(context, { insecure: true });
+    await site.startWorkers(1, { nanny: false });
+    const [pid] = childrenOf(site.scheduler.pid as number);
+    const said = site.run(pythonProgram, [`${pid}`]);
+    // Workers of Dask end with their scheduler.
+    await expect.poll(() => site.workers(), { timeout: startMs }).toEqual([]);
+    await site.startWorkers(1, { nanny: false });
+    const lost = "FutureCancelledError True";
+    expect(await said).toBe(["1", lost, lost, "cancelled True", "2"].join("\n"));
+  },
+);
 
 it("ends with the process that watches it", async () => {
   const { watcher, pid } = await schedulerOf("left-alone");
@@ -155,7 +162,7 @@ it("ends with the process that watches it", async () => {
   await expect.poll(() => processesWith("left-alone"), { timeout: 5_000 }).toEqual([]);
 });
 
-it("is given up when it dies all the time, with a clear error", async () => {
+itInSoak("is given up when it dies all the time, with a clear error", async () => {
   const { watcher, pid } = await schedulerOf("hopeless");
   const killing = setInterval(() => killScheduler(pid), 50);
   const { exitCode, stderr } = await watcher;
@@ -182,10 +189,12 @@ const dying = (file: string, how: string) => `
     ${how}
   }, 20).unref();`;
 
-it.each([
-  ["makes a mistake", 'throw new TypeError("a mistake");', /a mistake/],
-  ["fills its heap", "for (const all = []; ; ) all.push(new Array(1e6).fill(0.5));", /memory/],
-])("a local cluster goes on when its scheduler %s", async (_, how, why) => {
+it.each(
+  firstInCi(1, [
+    ["makes a mistake", 'throw new TypeError("a mistake");', /a mistake/],
+    ["fills its heap", "for (const all = []; ; ) all.push(new Array(1e6).fill(0.5));", /memory/],
+  ]),
+)("a local cluster goes on when its scheduler %s", async (_, how, why) => {
   using folder = new TestFolder();
   const preload = `data:text/javascript,${encodeURIComponent(dying(folder.file("die"), how))}`;
   const program = `

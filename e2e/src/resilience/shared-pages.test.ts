@@ -4,6 +4,7 @@ import { spawnSync } from "node:child_process";
 import { Client, command, LocalCluster } from "@acme/client";
 import { beforeEach, expect, it } from "vitest";
 import { skipWithReason } from "../skip-with-reason.js";
+import { itInSoak } from "../soak-mode.js";
 
 beforeEach((context) => {
   const tells = "assert 'Pss_File' in open('/proc/self/smaps_rollup').read()";
@@ -40,12 +41,12 @@ it("lets forked processes share their data", async () => {
   expect(await run(forks("pass"))).toEqual([0, 0, 0, 0, 0]);
 });
 
-it("sees when they write to it, which leaves their resident memory as it is", async () => {
+itInSoak("sees when they write to it, which leaves their resident memory as it is", async () => {
   const writing = forks("data[::1000] = bytes(100_000); time.sleep(20)");
   expect(await run(writing)).toMatch(killed);
 });
 
-it("lets a program map a file that is larger than the limit", async () => {
+itInSoak("lets a program map a file that is larger than the limit", async () => {
   // Not in /tmp, which may be memory itself.
   const mapping = `
 import mmap, tempfile, time

@@ -12,7 +12,7 @@ import {
 import { execa } from "execa";
 import { describe, expect, it } from "vitest";
 import { command, TestFolder } from "../commands/processes.js";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, firstInCi, itInSoak } from "../soak-mode.js";
 import { ClusterSite } from "./cluster-site.js";
 
 const hourMs = 3_600_000;
@@ -35,7 +35,7 @@ function program(target: string, env: Readonly<Record<string, string>> = {}) {
 }
 
 describe("the name of a cluster", () => {
-  it("belongs to one scheduler, and to the next when that was killed", async () => {
+  itInSoak("belongs to one scheduler, and to the next when that was killed", async () => {
     await using first = await ClusterSite.start("crown", "--port", "0");
     const { pid } = first.directory.contact()!;
     const second = await command("scheduler", ["--name", "crown", "--port", "0"]);
@@ -64,7 +64,7 @@ describe("the name of a cluster", () => {
 });
 
 describe("loosened file modes", () => {
-  it.each(["key.pem", ""])("of %j are refused", async (file) => {
+  it.each(firstInCi(1, ["key.pem", ""]))("of %j are refused", async (file) => {
     await using site = await ClusterSite.start("loose", "--port", "0");
     const { folder } = site.directory;
     const path = file === "" ? folder : `${folder}/${file}`;
@@ -87,7 +87,7 @@ describe("loosened file modes", () => {
   });
 });
 
-it("keys of the command line that others may read are used, but not in silence", async () => {
+itInSoak("keys of the command line that others may read are used, but not in silence", async () => {
   using folder = new TestFolder();
   const texts = makeCertificates("shown");
   const flags = (["ca", "cert", "key"] as const).flatMap((part) => {
@@ -115,7 +115,7 @@ describe("dates", () => {
     }
   };
 
-  it("a clock that is off by almost an hour does no harm", async () => {
+  itInSoak("a clock that is off by almost an hour does no harm", async () => {
     madeAhead("skewed", 59 * minuteMs, 365 * 24 * hourMs);
     const { security } = openClusterDirectory("skewed");
     await using site = await ClusterSite.start("skewed", "--port", "0");
@@ -124,10 +124,12 @@ describe("dates", () => {
     expect((await program('"skewed"')).stdout).toBe("connected");
   });
 
-  it.each([
-    ["expired", -3 * hourMs, hourMs, /expired at .*acme-scheduler\S* --name/],
-    ["early", 3 * hourMs, hourMs, /are valid from .*Correct its clock/],
-  ])("certificates that are %s are refused, and made anew by the scheduler", async (...given) => {
+  it.each(
+    firstInCi(1, [
+      ["expired", -3 * hourMs, hourMs, /expired at .*acme-scheduler\S* --name/],
+      ["early", 3 * hourMs, hourMs, /are valid from .*Correct its clock/],
+    ]),
+  )("certificates that are %s are refused, and made anew by the scheduler", async (...given) => {
     const [name, aheadMs, forMs, said] = given;
     madeAhead(name, aheadMs, forMs);
     const worker = await command("worker", ["--cluster", name]);
@@ -192,7 +194,7 @@ describe("--insecure", () => {
   });
 });
 
-it("dask's require-encryption goes before --insecure, for everybody who has it", async () => {
+itInSoak("dask's require-encryption goes before --insecure, for everybody who has it", async () => {
   await using site = await ClusterSite.start("lax", "--port", "0", "--insecure");
   const { address } = site.directory.contact()!;
   const env = { DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION: "True" };

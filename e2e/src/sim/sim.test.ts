@@ -5,14 +5,15 @@ import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { transitionTable as schedulerTable } from "@acme/scheduler/core";
 import { describe, expect, it } from "vitest";
+import { firstInCi, isSoak, itInSoak } from "../soak-mode.js";
 import { plantedBugs } from "./planted.js";
 import type { SeedsReport } from "./seeds.js";
 import { untakenEdges } from "./untaken.js";
 
 const main = fileURLToPath(new URL("../../dist/sim/main.js", import.meta.url));
-// The soak runs thousands.
-const seedsPerProcess = 25;
-const restlessSeeds = 15;
+// `pnpm soak simulator` runs thousands.
+const seedsPerProcess = isSoak ? 25 : 6;
+const restlessSeeds = isSoak ? 15 : 4;
 
 /** What one process prints, and what it said about failures. */
 function simulate(...args: string[]): Promise<{ report: SeedsReport; said: string }> {
@@ -43,7 +44,7 @@ describe("the simulator", () => {
       expect(report.fewestFaults).toBeGreaterThanOrEqual(5);
     }
     const reports = runs.map(({ report }) => report);
-    expect(untakenEdges(reports, "few")).toEqual([]);
+    if (isSoak) expect(untakenEdges(reports, "few")).toEqual([]);
     const seeds = reports.reduce((sum, report) => sum + report.seeds, 0);
     expect(seeds).toBe(2 * seedsPerProcess + restlessSeeds);
     console.info(figures(reports));
@@ -58,7 +59,7 @@ describe("the simulator", () => {
     expect(different.report.hash).not.toBe(one.report.hash);
   });
 
-  it("runs without faults as well", async () => {
+  itInSoak("runs without faults as well", async () => {
     const { report, said } = await simulate("--seeds", "10", "--from", "6000", "--calm");
     expect(report.failed, said).toEqual([]);
   });
@@ -67,7 +68,7 @@ describe("the simulator", () => {
   const quick = plantedBugs.flatMap((bug, number) =>
     bug.quick ? [[bug.name, number] as const] : [],
   );
-  it.each(quick)("notices that %s", { timeout: 200_000 }, async (_, number) => {
+  it.each(firstInCi(1, quick))("notices that %s", { timeout: 200_000 }, async (_, number) => {
     const { report, said } = await simulate("--plant", String(number), "--seeds", "60");
     expect(report.failed, said).toHaveLength(1);
     expect(said).toContain(`--plant ${number} --trace`);

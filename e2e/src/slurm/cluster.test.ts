@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ParallelMap } from "@acme/client";
 import { type JobQueueOptions, SLURMCluster } from "@acme/jobqueue";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 
 let farm: SlurmFarm;
@@ -86,7 +86,7 @@ it("submits exactly the script that it shows", async () => {
   expect(script.trimEnd()).toBe(jobs.jobScript().trimEnd());
 });
 
-it("shares a job among processes", async () => {
+itInSoak("shares a job among processes", async () => {
   const jobs = await start({ cores: 2, processes: 2 });
   await jobs.scale({ workers: 3 });
   expect(live(jobs)).toHaveLength(2);
@@ -109,7 +109,7 @@ it("rejects at once what SLURM refuses, with its words and the script", async ()
   });
 });
 
-it("makes do with as many jobs as a site allows at once", async () => {
+itInSoak("makes do with as many jobs as a site allows at once", async () => {
   const folder = join(farm.shared, "strict-site");
   // A farm that was up before may have it from an earlier run.
   rmSync(folder, { recursive: true, force: true });
@@ -128,7 +128,7 @@ it("makes do with as many jobs as a site allows at once", async () => {
   expect(await queued()).toHaveLength(8);
 });
 
-it("says soon that a request can never run, and why", async () => {
+itInSoak("says soon that a request can never run, and why", async () => {
   const jobs = await start({ cores: 64, memory: false });
   const beginMs = performance.now();
   await jobs.scale(2);
@@ -165,7 +165,7 @@ it("replaces a job that somebody cancelled", async () => {
   expect(live(jobs).filter(({ phase }) => phase === "up")).toHaveLength(2);
 });
 
-it("shrinks and grows again without computing anything twice", async () => {
+itInSoak("shrinks and grows again without computing anything twice", async () => {
   const jobs = await start();
   await jobs.scale(8);
   await jobs.waitForWorkers(8, { timeoutMs: 60_000 });
@@ -192,26 +192,29 @@ it("shrinks and grows again without computing anything twice", async () => {
   await client.close();
 });
 
-it("lets what runs end when it is closed so, though nobody can take over what a worker has", async () => {
-  const jobs = await start();
-  await jobs.scale(1);
-  const client = await Client.connect(jobs);
-  const slow = async (x: number, ms: number) => {
-    await new Promise((resolve) => setTimeout(resolve, ms));
-    return x;
-  };
-  const held = client.submit(slow, [1, 0]);
-  await held.result();
-  const running = client.submit(slow, [2, 12_000]).result();
-  const isRunning = async () => [...(await client.processing()).values()].flat().length > 0;
-  await until(isRunning, 10_000);
-  await jobs.close({ drain: true });
-  expect(await running).toBe(2);
-  expect(held.isDone).toBe(true);
-  await client.close();
-});
+itInSoak(
+  "lets what runs end when it is closed so, though nobody can take over what a worker has",
+  async () => {
+    const jobs = await start();
+    await jobs.scale(1);
+    const client = await Client.connect(jobs);
+    const slow = async (x: number, ms: number) => {
+      await new Promise((resolve) => setTimeout(resolve, ms));
+      return x;
+    };
+    const held = client.submit(slow, [1, 0]);
+    await held.result();
+    const running = client.submit(slow, [2, 12_000]).result();
+    const isRunning = async () => [...(await client.processing()).values()].flat().length > 0;
+    await until(isRunning, 10_000);
+    await jobs.close({ drain: true });
+    expect(await running).toBe(2);
+    expect(held.isDone).toBe(true);
+    await client.close();
+  },
+);
 
-it("keeps its workers while the controller is away", async () => {
+itInSoak("keeps its workers while the controller is away", async () => {
   const jobs = await start();
   await jobs.scale(2);
   await jobs.waitForWorkers(2, { timeoutMs: 60_000 });
@@ -232,7 +235,7 @@ it("keeps its workers while the controller is away", async () => {
   await client.close();
 });
 
-it("gives up when every job fails, with what the jobs said", async () => {
+itInSoak("gives up when every job fails, with what the jobs said", async () => {
   const jobs = await start({ nodePath: "/no/such/node" });
   await jobs.scale(4);
   await expect(jobs.waitForWorkers(4, { timeoutMs: 60_000 })).rejects.toMatchObject({
@@ -244,7 +247,7 @@ it("gives up when every job fails, with what the jobs said", async () => {
   expect(logs.size).toBe(4);
 });
 
-it("finds what jobs said where the user has SLURM write it", async () => {
+itInSoak("finds what jobs said where the user has SLURM write it", async () => {
   const folder = mkdtempSync(join(farm.env.ACME_HOME as string, "said here "));
   const jobExtraDirectives = [`--output="${folder}/%x-%j.out"`];
   const jobs = await start({ nodePath: "/no/such/node", jobExtraDirectives });

@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { SLURMCluster } from "@acme/jobqueue";
 import { execa } from "execa";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 
 const require = createRequire(import.meta.url);
@@ -71,7 +72,7 @@ it("says what is wrong, where, and what to do next, and fails", async () => {
   expect(loopback.stdout).toMatch(/Workers will not run here: 1 problem\./);
 });
 
-it("tells programs the same", async () => {
+itInSoak("tells programs the same", async () => {
   const { stdout } = await onNode("--json", "--local-directory", "/dev/null/folder");
   const findings = JSON.parse(stdout) as { about: string; verdict: string; advice: string }[];
   expect(findings.find(({ verdict }) => verdict === "fail")).toMatchObject({

@@ -1,7 +1,7 @@
 // One line that starts workers on a real SLURM, as users write it: in a program of its own, with its
 // own output.
 import { beforeEach, expect, it } from "vitest";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { queued, runUserProgram } from "./user-program.js";
 
@@ -36,7 +36,7 @@ it("starts workers, runs a map on them, and leaves nothing when the client is cl
   expect(await queued(farm)).toEqual([]);
 });
 
-it("ends with its program, and its jobs with it, when nobody closes the client", async () => {
+itInSoak("ends with its program, and its jobs with it, when nobody closes the client", async () => {
   const { stdout, exitCode, stderr } = await runProgram(`
     await esiClusterSetup(4, "8GBXS");
     const slow = async (x) => {
@@ -53,7 +53,7 @@ it("ends with its program, and its jobs with it, when nobody closes the client",
   expect(await queued(farm)).toEqual([]);
 });
 
-it("says at once why no worker can come", async () => {
+itInSoak("says at once why no worker can come", async () => {
   const { stdout } = await runProgram(`
     const request = { partition: "16GBS", walltime: "10:00:00" };
     await slurmClusterSetup(request).catch((error) => console.log(error.code, error.message));
@@ -81,7 +81,7 @@ it("chooses a partition that suffices", async () => {
   expect(exitCode).toBe(0);
 });
 
-it("takes the client that is there, and replaces one that has no workers", async () => {
+itInSoak("takes the client that is there, and replaces one that has no workers", async () => {
   const { stdout, stderr, exitCode } = await runProgram(`
     const first = await localClusterSetup({ nWorkers: 1 });
     await first.waitForWorkers(1);
@@ -128,7 +128,7 @@ it("says what SLURM's commands said where they do not work", async () => {
   expect(stdout).toBe("BATCH_COMMAND true");
 });
 
-it("fails in time when no worker comes, with nobody to ask, and leaves nothing", async () => {
+itInSoak("fails in time when no worker comes, with nobody to ask, and leaves nothing", async () => {
   const { stdout } = await runProgram(`
     const request = { timeout: 2, jobExtra: ["--begin=now+300"] };
     await slurmClusterSetup(request).catch((error) => console.log(error.code, error.message));
@@ -137,7 +137,7 @@ it("fails in time when no worker comes, with nobody to ask, and leaves nothing",
   expect(await queued(farm)).toEqual([]);
 });
 
-it("asks for no more memory than there is, aloud", async () => {
+itInSoak("asks for no more memory than there is, aloud", async () => {
   const { stderr, exitCode } = await runProgram(`
     const client = await slurmClusterSetup({ memPerWorker: "100 GB", coresPerWorker: 1 });
     await client.close();
