@@ -4,10 +4,8 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
-  readdirSync,
   renameSync,
   rmSync,
-  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -141,15 +139,9 @@ it("goes on without a suspended coordinator, which then writes nothing", {
   const { job } = coordinator();
   await farm.run("scontrol", ["suspend", job]);
   await expect.poll(async () => (await status())?.waitingFor?.reason, long).toBe("coordinator");
-  // In place of two minutes of waiting.
-  await sleep(3_000);
-  const [token = ""] = readdirSync(join(acme.cwd, "out/.acme")).filter((name) =>
-    /^owner-/.test(name),
-  );
-  utimesSync(join(acme.cwd, "out/.acme", token), 1, 1);
   const log = () => acme.lines("out/.acme/coordinator.log");
   const soon = { timeout: 30_000, interval: 500 };
-  await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), soon).toHaveLength(2);
+  await expect.poll(() => log().filter((line) => /4 calls of/.test(line)), long).toHaveLength(2);
   // The other job finishes its call and the two that had not begun.
   for (const call of [0, 1]) rmSync(join(acme.cwd, `holds.${call}`));
   await expect.poll(async () => (await acme.describe("out")).done, long).toBeGreaterThan(1);

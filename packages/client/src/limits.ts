@@ -307,6 +307,8 @@ export const detachLimits = Object.freeze({
   silentMs: 30_000,
   /** Each job waits a random time longer, up to this for every job of the run, so that few ask at once. */
   spreadPerJobMs: 500,
+  /** A coordinator whose job is suspended is replaced when it has been silent for this long. */
+  suspendedMs: 15_000,
   /** A coordinator that is warned of its time limit hands over to a job that has at least this much time left. */
   successorMs: 90_000,
   /** Between two attempts of the background process to exceed a full quota, at most, while the run has jobs. */

@@ -1,7 +1,7 @@
 // In the jobs of a detached run, each executor notes the call that it has begun last. If that call exhausts the
 // job's memory and takes the coordinator along, or the job is suspended, the notes are all that the next one has.
 
-import { mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
+import { fdatasync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";
 import { namesInSync } from "@acme/runtime/files";
@@ -18,7 +18,24 @@ const noteChars = 16;
 /** Null: notes cannot be written here. */
 let descriptor: number | null | undefined;
 
-/** Costs no request to a file server: the node writes the note out by itself, also after the job was killed. */
+/** Notes are sent to the file server at most this often, so that short calls cost it little. */
+const flushMs = 1_000;
+let flushedMs = Number.NEGATIVE_INFINITY;
+let flushTimer: NodeJS.Timeout | undefined;
+
+/** The node would write the note out by itself, but only after the next coordinator may have looked for it. */
+function flushSoon(file: number): void {
+  const flush = () => {
+    clearTimeout(flushTimer);
+    flushTimer = undefined;
+    flushedMs = performance.now();
+    fdatasync(file, () => {});
+  };
+  if (performance.now() - flushedMs >= flushMs) flush();
+  else flushTimer ??= setTimeout(flush, flushMs).unref();
+}
+
+/** Does not wait for the file server. */
 export function noteBegun(taskId: number): void {
   const folder = process.env[begunCallsVariable];
   if (folder === undefined || descriptor === null) return;
@@ -28,6 +45,7 @@ export function noteBegun(taskId: number): void {
       descriptor = openSync(join(folder, `${process.pid}-${threadId}`), "w");
     }
     writeSync(descriptor, String(taskId).padEnd(noteChars), 0);
+    flushSoon(descriptor);
   } catch {
     // A full disk must not fail the call; it is merely tried again after such a kill.
     descriptor = null;

@@ -6,7 +6,7 @@ import { heartbeatOf } from "@acme/runs/heartbeat";
 import { systemCodeOf } from "@acme/runtime/files";
 import type { RunJob } from "../../kept-cluster.js";
 import { freeReserve, type Request } from "../status/records.js";
-import { hasStopped } from "./core/handover.js";
+import { hasStopped, staysSuspended } from "./core/handover.js";
 import type { JobPlace } from "./job-place.js";
 
 /** On a full quota the run's reserve makes room, since only a coordinator can stop the run with that cause. */
@@ -41,5 +41,11 @@ export async function claimRun(
   const jobs = await listJobs().catch(() => []);
   // A job that was requeued may have become the owner again under its old name.
   const isSame = (await heartbeatOf(run.records)).beat === silent.beat;
-  return isSame && hasStopped(silent.job, job.name, jobs) ? claim(silent.job) : undefined;
+  if (!isSame) return undefined;
+  if (hasStopped(silent.job, job.name, jobs)) return claim(silent.job);
+  if (!staysSuspended(silent.job, jobs, Date.now() - (silent.atMs ?? 0))) return undefined;
+  const successor = await claim(silent.job);
+  // The suspended coordinator will wake up, and may finish a write that it had begun.
+  if (successor !== undefined) successor.hasDisplaced = true;
+  return successor;
 }

@@ -16,6 +16,11 @@ export function hasStopped(job: string, ownJob: string, jobs: readonly RunJob[])
   return job === ownJob || state === "ended" || state === "pending";
 }
 
+/** Other jobs are billed while they wait for a suspended coordinator, so they do not wait for its full timeout. */
+export const staysSuspended = (job: string, jobs: readonly RunJob[], silentMs: number): boolean =>
+  silentMs >= detachLimits.suspendedMs &&
+  jobs.some(({ name, state }) => name === job && state === "held");
+
 /** Whether another job could take the run over at once, and is not about to reach its own time limit. */
 export const hasSuccessor = (ownJob: string, jobs: readonly RunJob[], nowMs: number): boolean =>
   jobs.some(
