@@ -40,6 +40,8 @@ export interface ClusterHandle {
 export interface JobTime {
   readonly job: string;
   readonly startMs: number;
+  /** When its first worker connected; undefined if that was before this coordinator's time. */
+  readonly readyMs?: number | undefined;
   /** Later than the start plus the time limit if the job was suspended. */
   readonly endMs: number;
   readonly walltimeMs: number;

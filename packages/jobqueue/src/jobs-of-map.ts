@@ -57,6 +57,8 @@ export class JobsOfMap implements BatchJobs {
   readonly #reconciler: MapsReconciler;
   readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
   readonly #jobOfWorker = new Map<string, string>();
+  /** When the first worker of each job connected, unless the job ran under an earlier coordinator. */
+  readonly #readyMs = new Map<string, number>();
   /** Jobs that have lost a call to SIGKILL. */
   readonly #afterKill = new Set<string>();
   readonly #ends = new Map<string, Deferred<JobReport | undefined>>();
@@ -108,7 +110,7 @@ export class JobsOfMap implements BatchJobs {
     const name = this.#jobOfWorker.get(worker);
     const { startMs, endMs, limitMs } = this.#cluster.jobs().find((job) => job.name === name) ?? {};
     if (name === undefined || !startMs || !endMs || !limitMs) return undefined;
-    return { job: name, startMs, endMs, walltimeMs: limitMs };
+    return { job: name, startMs, readyMs: this.#readyMs.get(name), endMs, walltimeMs: limitMs };
   }
 
   get withoutWorkers(): string[] {
@@ -133,12 +135,14 @@ export class JobsOfMap implements BatchJobs {
     }
     if (event.type === "worker" && event.change === "added") {
       this.#jobOfWorker.set(event.address, event.job);
+      const isNew = !this.#ends.has(event.job) && !this.#parts.kept?.running.includes(event.job);
+      if (isNew) this.#readyMs.set(event.job, event.atMs);
       if (!this.#ends.has(event.job)) this.#ends.set(event.job, deferred());
     }
     if (event.type === "job" && event.job.phase === "over") {
       this.#ends.get(event.job.name ?? "")?.resolve(event.job);
     }
-    for (const known of [this.#jobOfWorker, this.#ends, this.#afterKill]) {
+    for (const known of [this.#jobOfWorker, this.#ends, this.#readyMs, this.#afterKill]) {
       if (known.size > shellLimits.workersKept) known.delete(known.keys().next().value as string);
     }
   }
@@ -161,6 +165,8 @@ export class JobsOfMap implements BatchJobs {
     if (limit !== "time" || startMs === null) return undefined;
     const endedMs = endMs ?? report.sinceMs;
     const walltimeMs = report.limitMs || (job.walltimeMs ?? endedMs - startMs);
-    return { limit: "time", job: report.name ?? "", startMs, endMs: endedMs, walltimeMs };
+    const name = report.name ?? "";
+    const readyMs = this.#readyMs.get(name);
+    return { limit: "time", job: name, startMs, readyMs, endMs: endedMs, walltimeMs };
   }
 }

@@ -12,6 +12,11 @@ it.each([1, 3, 5, 7, 60, 1440])("finds a call too long that had all of %i minute
   expect(isNearEnd(job, job.endMs - 15_000)).toBe(true);
 });
 
+it("does not count the time that a job took to start its worker", () => {
+  const slow = { ...jobOf(3 * minute), readyMs: minute };
+  expect(judgeCut(undefined, { worker: "a", beganMs: minute + 1_000 }, slow).isFinal).toBe(true);
+});
+
 it("goes by the end time in the queue, which a suspension moves", () => {
   const resumed = { ...jobOf(10 * minute), endMs: 60 * minute };
   expect([10, 59].map((at) => isNearEnd(resumed, at * minute))).toEqual([false, true]);

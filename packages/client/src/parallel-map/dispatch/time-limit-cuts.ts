@@ -37,7 +37,7 @@ export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "inte
 export function judgeCut(
   earlier: TimeLimitCut | undefined,
   { worker, beganMs }: { readonly worker: string; readonly beganMs: number },
-  { job, startMs, endMs, walltimeMs }: JobTime,
+  { job, startMs, readyMs = startMs, endMs, walltimeMs }: JobTime,
 ): TimeLimitCut {
   const times = { job, startMs, endMs, walltimeMs };
   if (earlier?.worker === worker) return { ...earlier, ...times };
@@ -45,5 +45,5 @@ export function judgeCut(
   const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = mapLimits;
   const share = count === 1 ? jobStartShare : jobEdgeShare;
   const lateMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
-  return { ...times, worker, count, isFinal: beganMs - startMs <= lateMs };
+  return { ...times, worker, count, isFinal: beganMs - Math.max(startMs, readyMs) <= lateMs };
 }

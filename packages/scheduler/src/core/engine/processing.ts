@@ -25,10 +25,19 @@ export function beginProcessing(
     steal: null,
     started: false,
   };
-  worker.processing.add(task);
+  const { formerRuns } = turn.state;
+  if (formerRuns.size > 0 && formerRuns.get(task.key)?.worker === worker) addFirst(worker, task);
+  else worker.processing.add(task);
   book(worker.load, demand, 1);
   loadChanged(turn.state, worker);
   noteLeader(turn, task);
+}
+
+/** A task that the worker has already started is ahead of those sent earlier, which others may therefore steal. */
+function addFirst({ processing }: WorkerState, task: Task): void {
+  const others = [...processing];
+  processing.clear();
+  for (const one of [task, ...others]) processing.add(one);
 }
 
 /** Lists a task on one of our workers if it may begin a chain (policy/chains.ts). */
