@@ -29,8 +29,6 @@ export function itWorksOnNfs(version: NfsVersion): void {
     expect(lines).toEqual(Array(3).fill(expect.stringMatching(`^ada .*,vers=${version},`)));
   });
 
-  itRunsMainFeatures(shell);
-
   it("ends a detached run that lost its coordinator in the job of its last call", slow, () =>
     expectTakeover(shell),
   );
@@ -58,4 +56,6 @@ export function itWorksOnNfs(version: NfsVersion): void {
     expect((await folder.values()).map(Number)).toEqual([...Array(calls).keys()]);
     await expectEmptyQueue(folder);
   });
+
+  itRunsMainFeatures(shell);
 }
