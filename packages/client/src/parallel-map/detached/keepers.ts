@@ -1,11 +1,23 @@
 // What all processes of a detached run that submit jobs tell its clusters, and how they write to its log.
 // Starts nothing.
+import { appendFileSync } from "node:fs";
 import { standardError } from "@acme/runtime";
 import type { JobKeeper } from "../../kept-cluster.js";
-import { coordinatorProgram, progressOf, type Request } from "../status/records.js";
+import { coordinatorProgram, logOf, progressOf, type Request } from "../status/records.js";
+
+const logLine = (text: string): string => `acme: ${new Date().toISOString()} ${text}\n`;
 
 export function say(text: string): void {
-  standardError.write(`acme: ${new Date().toISOString()} ${text}\n`);
+  standardError.write(logLine(text));
+}
+
+/** Like `say`, for a process that must not keep the log open. */
+export function appendToLog(run: Request, text: string): void {
+  try {
+    appendFileSync(logOf(run), logLine(text));
+  } catch {
+    // The folder may be gone, or the quota full.
+  }
 }
 
 /** Arguments of Node that make it the launcher of a job. */

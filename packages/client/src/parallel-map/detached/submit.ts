@@ -239,10 +239,12 @@ function requestOf(
 
 async function startSupervisor(request: Request): Promise<void> {
   const log = await open(logOf(request), "a");
+  // While a host has a file open for writing, NFS shows it zeros for what other hosts append.
+  const output = request.inJob ? "ignore" : log.fd;
   const argv = [coordinatorProgram(), request.kept.folder, "supervisor"];
   const child = spawn(process.execPath, argv, {
     detached: true,
-    stdio: ["ignore", log.fd, log.fd, "ipc"],
+    stdio: ["ignore", output, output, "ipc"],
   });
   await once(child, "disconnect").finally(() => log.close());
   child.unref();

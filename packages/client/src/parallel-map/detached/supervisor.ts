@@ -3,6 +3,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
+import { inspect } from "node:util";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
@@ -27,7 +28,7 @@ import {
   stepSupervisor,
 } from "./core/supervisor.js";
 import { exitCodes, type JobPlace } from "./job-place.js";
-import { say, submittingKeeper } from "./keepers.js";
+import { appendToLog, say, submittingKeeper } from "./keepers.js";
 
 /** @internal */
 export async function supervise(run: Request): Promise<void> {
@@ -69,6 +70,7 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
 }
 
 async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Promise<void> {
+  process.on("uncaughtExceptionMonitor", (error) => appendToLog(run, inspect(error)));
   const state = new SupervisorState(Date.now());
   const events: SupervisorEvent[] = [];
   let underWay: Promise<unknown> = Promise.resolve();
@@ -88,11 +90,11 @@ async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Pr
       underWay = replenish(run, jobs, out.replenish).then((event) => events.push(event));
     }
     if (out.end !== null)
-      await endRun(run, out.end, { handle }).catch((error: Error) => say(error.message));
+      await endRun(run, out.end, { handle }).catch((error: Error) => appendToLog(run, error.message));
   }
   await underWay;
   // Left by nodes that may not cancel, or submitted while the run ended. Running jobs end by themselves.
-  await jobs.cancel((job) => job.state !== "running").catch((error: Error) => say(error.message));
+  await jobs.cancel((job) => job.state !== "running").catch((error: Error) => appendToLog(run, error.message));
 }
 
 /** A file server that is away for a while must not end the process that would outlast it. */
@@ -126,7 +128,7 @@ async function replenish(
       },
     });
     await jobs.replenish(cluster, wanted, keeper);
-    if (obstacle === null) say("the background process has submitted the jobs that were missing");
+    if (obstacle === null) appendToLog(run, "the background process has submitted the jobs that were missing");
   } catch (error) {
     obstacle = {
       kind: "unanswered",
