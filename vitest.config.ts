@@ -51,10 +51,10 @@ const long = [
   "e2e/src/client/{local-setup,nested,polling,process,report,shared}.test.ts",
   "e2e/src/client/{silent-scheduler,surroundings,users-process}.test.ts",
   "e2e/src/front/{activities,dashboard-link,map-command,map-inputs,map-workbook,top}.test.ts",
-  "e2e/src/map/{acme-rules,chaos,folder-troubles,golden,interrupt,many-calls,memory,terminal}.test.ts",
+  "e2e/src/map/{acme-rules,folder-troubles,golden,interrupt,memory,terminal}.test.ts",
   "e2e/src/map/{call-needs,call-requests,detach,packed,stopped-calls,task-context,usage}.test.ts",
   "e2e/src/readme/{pages,readme}.test.ts",
-  "e2e/src/resilience/{busy-loop,kill,shared-file-systems}.test.ts",
+  "e2e/src/resilience/{kill,shared-file-systems}.test.ts",
   "e2e/src/resilience/{full-run-disk,full-spill-disk,scheduler-killed,shared-pages}.test.ts",
   "e2e/src/security/{commands,secrets}.test.ts",
   "e2e/src/tidy/linters.test.ts",
@@ -76,7 +76,6 @@ const longUnits = [
   "packages/comm/src/{slow-handshake,slow-link,transports}.test.ts",
   "packages/hdf5/src/{encode-file,encode-virtual,filled-group,publish-file}.test.ts",
   "packages/jobqueue/src/detached/busy-queue.test.ts",
-  "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
   "packages/scheduler/src/scenarios/chaos.test.ts",
   "packages/serialize/src/acceptance/*.test.ts",
   "packages/serialize/src/functions/{free-variables,sent-often,shipping}.test.ts",
@@ -86,14 +85,18 @@ const longUnits = [
   "packages/worker/src/scenarios/random.test.ts",
 ];
 
-/** Unit tests with bounds on wall-clock time, which only the soak runs. */
-const speed = ["packages/*/src/**/*.speed.test.ts"];
+/** Unit tests that measure speed, which only the soak runs. */
+const speed = [
+  "packages/*/src/**/*.speed.test.ts",
+  "packages/scheduler/src/core/policy/scheduling-cases.test.ts",
+];
 
-/** Gigabytes of data, and minutes of kills or of load. Smaller tests of the same promises are among the long ones. */
+/** Gigabytes of data, minutes of kills or of load, and repeats. CI has smaller tests of the same features. */
 const soak = [
-  "e2e/src/resilience/{gigabytes,much-data,open-files,service,ten-kills}.test.ts",
+  "e2e/src/resilience/{busy-loop,gigabytes,much-data,open-files,service,ten-kills}.test.ts",
+  "e2e/src/python/{conformance,crossing}.test.ts",
   "e2e/src/client/{forgotten-futures,no-idle-slots}.test.ts",
-  "e2e/src/map/{large-report,million-rows,packed-many}.test.ts",
+  "e2e/src/map/{chaos,large-report,many-calls,million-rows,packed-many}.test.ts",
 ];
 
 /** What everybody does on SLURM, and one try of each other batch system. */
@@ -120,8 +123,6 @@ const longest = [
   "fuzz/",
   "sim/sim",
   "functions/newest-node",
-  "python/conformance",
-  "map/chaos",
   "security/com",
   "commands/",
 ];
@@ -193,7 +194,7 @@ export default defineConfig({
           ...endToEnd,
           name: "e2e-long",
           include: long,
-          exclude: ofSystems,
+          exclude: [...soak, ...ofSystems],
           maxWorkers: sideBySide,
           sequence: { groupOrder: 2 },
         },

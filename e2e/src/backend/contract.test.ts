@@ -3,6 +3,7 @@ import { fileURLToPath } from "node:url";
 import { LocalCluster } from "@acme/client";
 import { execa } from "execa";
 import { expect, it } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { contract, program } from "./fixtures/contract.js";
 import { MpiSite } from "./fixtures/launchers.js";
 
@@ -28,10 +29,12 @@ it("holds on a cluster of the system that started it, whatever dask's setting na
   expect(JSON.parse(stdout)).toEqual({ ...contract, size: 1 });
 });
 
-it.for([
-  ["node", "opened"],
-  ["mpirun", "RANKS_IN_USE"],
-])("runs a sampler's methods by %s, and shows what they print", async ([how, second], context) => {
+it.for(
+  firstInCi(1, [
+    ["node", "opened"],
+    ["mpirun", "RANKS_IN_USE"],
+  ]),
+)("runs a sampler's methods by %s, and shows what they print", async ([how, second], context) => {
   const sampler = fileURLToPath(new URL("fixtures/sampler.mjs", import.meta.url));
   using site = how === "mpirun" ? new MpiSite("mpich", context) : undefined;
   const { stdout, stderr } = await (site?.run("mpich", 2, [sampler]) ?? execa("node", [sampler]));
@@ -48,7 +51,7 @@ it.for([
   expect(stderr).toContain("[bound simulate 1] out 2\n[bound simulate 1] error 2\n");
 });
 
-it("holds under a launcher that gives no size, once it is told", async (context) => {
+itInSoak("holds under a launcher that gives no size, once it is told", async (context) => {
   using site = new MpiSite("mpichWithPort", context);
   const untold = await site.run("mpichWithPort", 2, [program], { reject: false });
   expect(untold.stderr).toContain("UnknownLauncherError: a launcher has set PMI_ID");
@@ -59,8 +62,11 @@ it("holds under a launcher that gives no size, once it is told", async (context)
   expect(JSON.parse(stdout)).toEqual({ ...contract, size: 2 });
 });
 
-it.for(["openmpi", "mpich"] as const)("holds under mpirun of %s", async (kind, context) => {
-  using site = new MpiSite(kind, context);
-  const { stdout } = await site.run(kind, 3, [program]);
-  expect(JSON.parse(stdout)).toEqual({ ...contract, size: 2 });
-});
+it.for(firstInCi(1, ["openmpi", "mpich"] as const))(
+  "holds under mpirun of %s",
+  async (kind, context) => {
+    using site = new MpiSite(kind, context);
+    const { stdout } = await site.run(kind, 3, [program]);
+    expect(JSON.parse(stdout)).toEqual({ ...contract, size: 2 });
+  },
+);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { expectFasterInSoak } from "../soak-mode.js";
+import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 
 const fixture = (name: string): string =>
   fileURLToPath(new URL(`./fixtures/${name}`, import.meta.url));
@@ -27,7 +27,7 @@ test("a program that closes nothing ends when no result is waited for any more",
   expectFasterInSoak(endedMs - answeredMs, 2_000);
 });
 
-test("after a program that crashed its workers end and say nothing", async () => {
+itInSoak("after a program that crashed its workers end and say nothing", async () => {
   // Its workers hold its standard error, so this waits for them too.
   const { stderr } = await execa("node", [fixture("crashes.mjs")], {
     reject: false,

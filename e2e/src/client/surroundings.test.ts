@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../commands/processes.js";
+import { itInSoak } from "../soak-mode.js";
 
 const fixture = (name: string) => fileURLToPath(new URL(`fixtures/${name}`, import.meta.url));
 const program = fixture("one-of-each.mjs");
@@ -12,16 +13,19 @@ const right = "got 7 3 2";
 const node = (args: readonly string[], cwd: string) =>
   execa(process.execPath, args, { cwd, timeout: 60_000, reject: false, all: true });
 
-it("works under --watch, where node reports modules on the channels of its children", async () => {
-  using folder = new TestFolder();
-  const watcher = node(["--watch", program], folder.path);
-  const lines = [];
-  for await (const line of watcher) {
-    lines.push(line);
-    if (/Completed|Failed/.test(line)) watcher.kill();
-  }
-  expect(lines).toContain(right);
-});
+itInSoak(
+  "works under --watch, where node reports modules on the channels of its children",
+  async () => {
+    using folder = new TestFolder();
+    const watcher = node(["--watch", program], folder.path);
+    const lines = [];
+    for await (const line of watcher) {
+      lines.push(line);
+      if (/Completed|Failed/.test(line)) watcher.kill();
+    }
+    expect(lines).toContain(right);
+  },
+);
 
 it("works with a preload that patches node, and options whose values are words of their own", async () => {
   using folder = new TestFolder();
@@ -30,14 +34,14 @@ it("works with a preload that patches node, and options whose values are words o
   expect(stdout, all).toBe(right);
 });
 
-it("computes although its progress cannot be written", async () => {
+itInSoak("computes although its progress cannot be written", async () => {
   using folder = new TestFolder();
   const words = ["-c", '"$0" "$1" 2> /dev/full', process.execPath, program];
   const { stdout } = await execa("sh", words, { cwd: folder.path, timeout: 60_000 });
   expect(stdout).toBe(right);
 });
 
-it("gives each process of node:cluster ports of its own", async () => {
+itInSoak("gives each process of node:cluster ports of its own", async () => {
   using folder = new TestFolder();
   const { stdout, all } = await node([fixture("node-cluster.mjs")], folder.path);
   expect(new Set(stdout.match(/tls:\S+/g)).size, all).toBe(2);

@@ -2,26 +2,29 @@
 // program that watches V8's flags, the inspector and forced collections while it drops large futures.
 import { execa } from "execa";
 import { expect, it } from "vitest";
+import { firstInCi } from "../soak-mode.js";
 
 const program = `${import.meta.dirname}/fixtures/watches-process.mjs`;
 const off = { ACME_CLIENT__COLLECT_GARBAGE: "false" };
 
-it.for([
-  {
-    flags: [],
-    options: {},
-    env: {},
-    seen: ["--allow-natives-syntax", "--expose-gc", "collection", "inspector"],
-  },
-  { flags: [], options: { named: true, collectGarbage: false }, env: {}, seen: [] },
-  { flags: [], options: { named: true }, env: off, seen: [] },
-  {
-    flags: ["--expose-gc", "--allow-natives-syntax"],
-    options: { collectGarbage: true },
-    env: off,
-    seen: ["collection", "inspector"],
-  },
-])("does $seen with $flags $options $env", async ({ flags, options, env, seen }) => {
+it.for(
+  firstInCi(2, [
+    {
+      flags: [],
+      options: {},
+      env: {},
+      seen: ["--allow-natives-syntax", "--expose-gc", "collection", "inspector"],
+    },
+    { flags: [], options: { named: true, collectGarbage: false }, env: {}, seen: [] },
+    { flags: [], options: { named: true }, env: off, seen: [] },
+    {
+      flags: ["--expose-gc", "--allow-natives-syntax"],
+      options: { collectGarbage: true },
+      env: off,
+      seen: ["collection", "inspector"],
+    },
+  ]),
+)("does $seen with $flags $options $env", async ({ flags, options, env, seen }) => {
   const args = [...flags, program, JSON.stringify(options)];
   const { stdout } = await execa(process.execPath, args, { env });
   expect(JSON.parse(stdout)).toEqual(seen);

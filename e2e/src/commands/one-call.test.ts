@@ -72,18 +72,21 @@ def f(x, scale):
     expect(failure).not.toContain("BdbQuit");
   });
 
-  it("has its attempts and its whole traceback in the log, and fails alike again", async () => {
-    const before = stampsIn("py");
-    const { stdout: log } = await acme.run("log", "py", "0");
-    const [first, heading, last] = log.split("\n");
-    expect([first, heading]).toEqual([expect.stringContaining(" 1.0 1 "), "--- attempt 2 ---"]);
-    expect(log).toMatch(/^ZeroDivisionError: .*return 1 \/ x/ms);
-    const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
-    expect([again.exitCode, again.stdout]).toEqual([1, last]);
-    expect(again.stderr).toMatch(/^acme: WARNING: call 0 runs again and may overwrite its own/);
-    expect(again.stderr).toMatch(/^Traceback .*:\n {2}File ".*model.py", line 12, in f$/m);
-    expect(stampsIn("py")).toEqual(before);
-  });
+  itInSoak(
+    "has its attempts and its whole traceback in the log, and fails alike again",
+    async () => {
+      const before = stampsIn("py");
+      const { stdout: log } = await acme.run("log", "py", "0");
+      const [first, heading, last] = log.split("\n");
+      expect([first, heading]).toEqual([expect.stringContaining(" 1.0 1 "), "--- attempt 2 ---"]);
+      expect(log).toMatch(/^ZeroDivisionError: .*return 1 \/ x/ms);
+      const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
+      expect([again.exitCode, again.stdout]).toEqual([1, last]);
+      expect(again.stderr).toMatch(/^acme: WARNING: call 0 runs again and may overwrite its own/);
+      expect(again.stderr).toMatch(/^Traceback .*:\n {2}File ".*model.py", line 12, in f$/m);
+      expect(stampsIn("py")).toEqual(before);
+    },
+  );
 
   const debugInTerminal = (call: number, ...answers: [RegExp, string][]) =>
     inTerminal(`${process.execPath} ${program} debug py ${call}`, {
@@ -201,7 +204,7 @@ await new ParallelMap((box) => box.size + more, [new Box()]).compute({ outputDir
   },
 );
 
-it("follows a program of a detached run, and prints a line that runs it again", async () => {
+itInSoak("follows a program of a detached run, and prints a line that runs it again", async () => {
   const script = `echo "began $1" >&2
 while [ -e "hold.$1" ]; do sleep 0.05; done
 said="$GREETING $2 $(cat)"

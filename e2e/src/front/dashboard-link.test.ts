@@ -6,11 +6,12 @@ import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
 import { command } from "../commands/processes.js";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
+import { itInSoak } from "../soak-mode.js";
 import { inTerminal, needTerminal } from "../terminal.js";
 
 const html = { accept: "text/html" };
 
-it("a local cluster has one, and whoever connects knows the link", async () => {
+itInSoak("a local cluster has one, and whoever connects knows the link", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1 });
   await using client = await Client.connect(cluster);
   const link = client.dashboardLink!;

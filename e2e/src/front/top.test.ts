@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { Client, ParallelMap } from "@acme/client";
 import { expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/map-site.js";
+import { itInSoak } from "../soak-mode.js";
 import { inTerminal, needTerminal } from "../terminal.js";
 import { NamedCluster } from "./named-cluster.js";
 
@@ -98,7 +99,7 @@ it("shows tasks, failures, maps and workers, and q ends it", {
   expect(once.stdout).not.toContain("\u001b");
 });
 
-it("says what is wrong where there is no such cluster", async () => {
+itInSoak("says what is wrong where there is no such cluster", async () => {
   await using cluster = new NamedCluster("other");
   const { exitCode, stderr, stdout } = await cluster.acme("top", join("nobody"));
   expect([exitCode, stdout]).toEqual([1, ""]);

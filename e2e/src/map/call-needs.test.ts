@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { afterEach, beforeEach, expect, it } from "vitest";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 const program = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
 const cpus = availableParallelism();
@@ -43,7 +44,7 @@ it("runs one call at a time if each needs all CPUs, with all its GPUs, also when
   expect(linesOf("seen")).toEqual(new Array(3).fill(`${cpus} 3,5`));
 });
 
-it("goes on without GPUs if told so", async () => {
+itInSoak("goes on without GPUs if told so", async () => {
   writeFileSync(join(cwd, "fails.1"), "");
   await acme([...map, "--gpus-per-call", "1"], "3");
   rmSync(join(cwd, "fails.1"));
@@ -57,11 +58,13 @@ it("says how many calls share --mem", async () => {
   expect(Number(sharing)).toBe(cpus);
 });
 
-it.each([
-  [["--gpus-per-call", "1"], /needs 1 GPU, and this machine has 0/],
-  [["--mem-per-call", "4000"], /--mem-per-call is '4000': give a size with its unit/],
-  [["--mem-per-call", "1GB", "--mem", "2GB"], /--mem-per-call and --mem contradict/],
-])("refuses %j before any call", async (flags, message) => {
+it.each(
+  firstInCi(1, [
+    [["--gpus-per-call", "1"], /needs 1 GPU, and this machine has 0/],
+    [["--mem-per-call", "4000"], /--mem-per-call is '4000': give a size with its unit/],
+    [["--mem-per-call", "1GB", "--mem", "2GB"], /--mem-per-call and --mem contradict/],
+  ]),
+)("refuses %j before any call", async (flags, message) => {
   const { stderr, exitCode } = await acme([...map, ...flags]);
   expect([exitCode === 0, stderr]).toEqual([false, expect.stringMatching(message)]);
   expect(() => linesOf("events")).toThrow(/ENOENT/);

@@ -1,7 +1,6 @@
 // A small part of the chaos soak: kills of each kind, and some of the named points.
 import { beforeEach, expect, test } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
-import { firstInCi, isSoak } from "../soak-mode.js";
 import { killsOf, namedPoints } from "./chaos-plan.js";
 import { type Chaos, chaosRun } from "./chaos-run.js";
 import { ChaosSite } from "./chaos-site.js";
@@ -22,8 +21,8 @@ async function runAll(runs: readonly [turn: number, chaos: Chaos][]): Promise<nu
 
 test("interrupted maps are gone on with, and nothing is lost, wrong or left over", async () => {
   const some = namedPoints().filter((_, at) => at % 48 === 3);
-  const runs = [...[...killsOf(3), ...firstInCi(1, some)].entries()];
+  const runs = [...[...killsOf(3), ...some].entries()];
   const lanes = [0, 1].map((lane) => runAll(runs.filter(([turn]) => turn % 2 === lane)));
   const struck = await Promise.all(lanes);
-  expect(struck.reduce((sum, one) => sum + one, 0)).toBeGreaterThan(isSoak ? 3 : 1);
+  expect(struck.reduce((sum, one) => sum + one, 0)).toBeGreaterThan(3);
 }, 180_000);

@@ -9,7 +9,7 @@ import { execa } from "execa";
 import { type Dataset, File, ready } from "h5wasm/node";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
-import { itInSoak } from "../soak-mode.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 
 beforeEach(needsProc);
 
@@ -52,11 +52,13 @@ function processesWith(mark: string): number[] {
   });
 }
 
-test.each([
-  ["SIGINT", 130, "Ctrl-C"],
-  ["SIGTERM", 143, "SIGTERM"],
-  ["SIGHUP", 129, "SIGHUP"],
-] as const)("%s cancels, keeps what is done, and exits with %i", async (signal, code, name) => {
+test.each(
+  firstInCi(1, [
+    ["SIGINT", 130, "Ctrl-C"],
+    ["SIGTERM", 143, "SIGTERM"],
+    ["SIGHUP", 129, "SIGHUP"],
+  ] as const),
+)("%s cancels, keeps what is done, and exits with %i", async (signal, code, name) => {
   const { running, outputDir, mark } = await begun();
   expect(processesWith(mark).length).toBeGreaterThan(1);
   running.kill(signal);
@@ -112,7 +114,7 @@ function completedIn(container: string): boolean[] {
   return Array.from(value as ArrayLike<number>, Boolean);
 }
 
-test("before the first call there is no run to go on with", async () => {
+itInSoak("before the first call there is no run to go on with", async () => {
   const { running, outputDir } = await begun("", (folder) => {
     return existsSync(join(folder, ".acme", "run.json"));
   });

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { inspectFile, readDataset } from "@acme/hdf5";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
+import { itInSoak } from "../soak-mode.js";
 import { killTwiceAndUpdate } from "./packed-kills.js";
 
 let acme: AcmeCommand;
@@ -19,11 +20,15 @@ afterEach(async () => {
   rmSync(acme.cwd, { recursive: true, force: true });
 });
 
-it("has few files and the right values after two kills and an update", {
-  timeout: 180_000,
-}, async () => {
-  expect(await killTwiceAndUpdate(acme, 400)).toBeLessThan(50);
-});
+itInSoak(
+  "has few files and the right values after two kills and an update",
+  {
+    timeout: 180_000,
+  },
+  async () => {
+    expect(await killTwiceAndUpdate(acme, 400)).toBeLessThan(50);
+  },
+);
 
 it("keeps results, failures and logs of programs when its coordinator changes", async () => {
   const script =
@@ -46,7 +51,7 @@ it("keeps results, failures and logs of programs when its coordinator changes", 
   expect(files.filter((name) => !name.endsWith(".pack"))).toEqual([]);
 });
 
-it("has every finished call in the container after Ctrl-C", async () => {
+itInSoak("has every finished call in the container after Ctrl-C", async () => {
   put("f.mjs", "export const f = (x) => new Promise((done) => setTimeout(done, 20, x + 1));");
   const words = ["map", "f.mjs#f", "-i", "0:2000", "-o", "out", "--result-shape", "_"];
   const map = acme.run(...words, "--local", "--pack");

@@ -50,7 +50,7 @@ itInSoak("a resumed run has the seeds that it had", async () => {
   await expect(changed).rejects.toThrow("the seed was 5, not 6");
 });
 
-test("what a call writes is in its own log, and in the report of its failure", async () => {
+itInSoak("what a call writes is in its own log, and in the report of its failure", async () => {
   const outputDir = join(temporaryFolder(), "logs");
   const chatty = (x: number) => {
     console.log("began", x);
@@ -141,7 +141,7 @@ test("a few calls tell what all will take", async () => {
   expect(estimate.memoryPerTask).toBeGreaterThan(2e7);
 });
 
-test("a cluster that is to stay stays, as the current one", async () => {
+itInSoak("a cluster that is to stay stays, as the current one", async () => {
   const pmap = new ParallelMap((x: number) => x, [1]);
   const options = { nWorkers: 1, progress: false, output: "memory" } as const;
   expect(await pmap.compute({ ...options, stopClient: false, setupTimeout: 30 })).toEqual([1]);

@@ -52,7 +52,7 @@ it.each(
   expect(dumped.stdout).toContain(`(1): ${rows[1]?.peak_bytes}`);
 });
 
-it("gives a JavaScript function the CPU time of its thread, and says so", async () => {
+itInSoak("gives a JavaScript function the CPU time of its thread, and says so", async () => {
   const source = `export default async (busy) => {
     if (busy) for (let i = 0, x = 0; i < 5e8 || x < 0; i++) x += i % 3;
     await new Promise((resolve) => setTimeout(resolve, 1000));

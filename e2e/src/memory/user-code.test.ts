@@ -6,7 +6,7 @@ import { Client, command, LocalCluster } from "@acme/client";
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { needsProc, type SkippableContext, skipWithReason } from "../skip-with-reason.js";
-import { firstInCi } from "../soak-mode.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { residentBytes } from "./real-memory.js";
 
 beforeEach(needsProc);
@@ -36,7 +36,7 @@ it("makes arrays from the memory of those that were dropped", async (context) =>
   await expect.poll(pages).toBeLessThan(20_000);
 });
 
-it("goes on taking new pages where no native addon can be loaded", async (context) => {
+itInSoak("goes on taking new pages where no native addon can be loaded", async (context) => {
   needGlibc(context);
   vi.stubEnv("NODE_OPTIONS", "--no-addons");
   await using cluster = await LocalCluster.start(one);

@@ -21,43 +21,49 @@ const sumOfTeam = (x: number) => {
 
 const [openMpi] = families;
 
-it("starts OpenMPI while other launchers clear away the folder that they share", async (context) => {
-  needLauncher(context, openMpi);
-  const folder = mkdtempSync(join(tmpdir(), "mpi-"));
-  vi.stubEnv("TMPDIR", folder);
-  vi.stubEnv("ACME_MPI_LAUNCHER", openMpi.launcher);
-  // OpenMPI 5 shares none.
-  const ask = ["-n", "1", "sh", "-c", 'printf %s "$OMPI_MCA_orte_top_session_dir"'];
-  const workerData = execFileSync(openMpi.launcher, ask, { encoding: "utf8" });
-  // What a launcher does once as it starts, done all the time so as to meet the moment.
-  const clear = `Error.stackTraceLimit = 0;
+itInSoak(
+  "starts OpenMPI while other launchers clear away the folder that they share",
+  async (context) => {
+    needLauncher(context, openMpi);
+    const folder = mkdtempSync(join(tmpdir(), "mpi-"));
+    vi.stubEnv("TMPDIR", folder);
+    vi.stubEnv("ACME_MPI_LAUNCHER", openMpi.launcher);
+    // OpenMPI 5 shares none.
+    const ask = ["-n", "1", "sh", "-c", 'printf %s "$OMPI_MCA_orte_top_session_dir"'];
+    const workerData = execFileSync(openMpi.launcher, ask, { encoding: "utf8" });
+    // What a launcher does once as it starts, done all the time so as to meet the moment.
+    const clear = `Error.stackTraceLimit = 0;
     const { workerData } = require("node:worker_threads");
     for (;;) try { require("node:fs").rmdirSync(workerData) } catch {}`;
-  const others = [0, 1].map(() => new Worker(clear, { eval: true, workerData }));
-  context.onTestFinished(async () => {
-    await Promise.all(others.map((other) => other.terminate()));
-    vi.unstubAllEnvs();
-    rmSync(folder, { recursive: true });
-  });
-  await Promise.all(others.map((other) => once(other, "online")));
-  const echo = command("echo", ["{0}"], { ranks: 1, output: "json" });
-  for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
-});
+    const others = [0, 1].map(() => new Worker(clear, { eval: true, workerData }));
+    context.onTestFinished(async () => {
+      await Promise.all(others.map((other) => other.terminate()));
+      vi.unstubAllEnvs();
+      rmSync(folder, { recursive: true });
+    });
+    await Promise.all(others.map((other) => once(other, "online")));
+    const echo = command("echo", ["{0}"], { ranks: 1, output: "json" });
+    for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
+  },
+);
 
-it.for(families)("follows calls of scale() that overlap, with $name", async (family, context) => {
-  needLauncher(context, family);
-  await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: family.launcher });
-  const reports: unknown[] = [];
-  cluster.on("team", (report) => reports.push(report));
-  await Promise.all([cluster.scale(1), cluster.scale(0)]);
-  expect(reports).toEqual([]);
-  await Promise.all([cluster.scale(1), cluster.scale(1)]);
-  await cluster.scale(0);
-  expect(reports).toEqual([
-    { name: "mpi-0", state: "starting" },
-    { name: "mpi-0", state: "ended", reason: "it was no longer wanted before it was ready" },
-  ]);
-});
+it.for(firstInCi(1, families))(
+  "follows calls of scale() that overlap, with $name",
+  async (family, context) => {
+    needLauncher(context, family);
+    await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: family.launcher });
+    const reports: unknown[] = [];
+    cluster.on("team", (report) => reports.push(report));
+    await Promise.all([cluster.scale(1), cluster.scale(0)]);
+    expect(reports).toEqual([]);
+    await Promise.all([cluster.scale(1), cluster.scale(1)]);
+    await cluster.scale(0);
+    expect(reports).toEqual([
+      { name: "mpi-0", state: "starting" },
+      { name: "mpi-0", state: "ended", reason: "it was no longer wanted before it was ready" },
+    ]);
+  },
+);
 
 it.for(families)("maps on teams of $name", async (family, context) => {
   needLauncher(context, family);

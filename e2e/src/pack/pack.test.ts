@@ -15,7 +15,7 @@ import { build } from "esbuild";
 import { execa } from "execa";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type SkippableContext, skipWithReason } from "../skip-with-reason.js";
-import { firstInCi, itInSoak } from "../soak-mode.js";
+import { firstInCi } from "../soak-mode.js";
 import { expectNone } from "../tidy/offences.js";
 import { readManifest, repositoryRoot } from "../tidy/repository.js";
 import { unpackOlderStudy } from "./older-runs.js";
@@ -249,15 +249,10 @@ describe("installed from the tarballs alone", () => {
     expect(calls).toEqual(["score 2", "closure 2", ...ofProgram]);
   });
 
-  // In CI, from-url.test.ts tries this.
-  itInSoak(
-    "acme spark pack takes all along that a map needs",
-    { timeout: 300_000 },
-    async (context) => {
-      requireSuccess(context, packing, installation);
-      expect(await mapWhenPacked(installed)).toBe("[ 2, 4 ]");
-    },
-  );
+  it("acme spark pack takes all along that a map needs", { timeout: 300_000 }, async (context) => {
+    requireSuccess(context, packing, installation);
+    expect(await mapWhenPacked(installed)).toBe("[ 2, 4 ]");
+  });
 
   const service = `
     import { Client, LocalCluster } from "@acme/acme";

@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { Client } from "@acme/client";
 import { openClusterDirectory } from "@acme/credentials";
 import { afterAll, expect, it } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { SharedSite } from "./shared-site.js";
 import { pythonSite } from "./site.js";
 
@@ -62,19 +63,23 @@ const sharedSite = new SharedSite(async (context) => {
 });
 afterAll(() => sharedSite[Symbol.asyncDispose]());
 
-it("tells a Python client of an error in a task of ours", { timeout: 300_000 }, async (context) => {
-  const site = await sharedSite.for(context);
-  const { security } = openClusterDirectory(site.home.file("clusters/python"));
-  await using client = await Client.connect(site.address, { security });
-  const failed = client.submit(function walk() {
-    throw new RangeError("too far");
-  }, []);
-  await expect(failed.result()).rejects.toThrow("too far");
-  const told = await site.run(awaitsError, [String(failed.key)]);
-  expect(told).toBe("RangeError: too far RangeError True");
-  // Held until now: what nobody wants is forgotten.
-  failed.release();
-});
+itInSoak(
+  "tells a Python client of an error in a task of ours",
+  { timeout: 300_000 },
+  async (context) => {
+    const site = await sharedSite.for(context);
+    const { security } = openClusterDirectory(site.home.file("clusters/python"));
+    await using client = await Client.connect(site.address, { security });
+    const failed = client.submit(function walk() {
+      throw new RangeError("too far");
+    }, []);
+    await expect(failed.result()).rejects.toThrow("too far");
+    const told = await site.run(awaitsError, [String(failed.key)]);
+    expect(told).toBe("RangeError: too far RangeError True");
+    // Held until now: what nobody wants is forgotten.
+    failed.release();
+  },
+);
 
 it("serves Python clients beside workers of ours", { timeout: 300_000 }, async (context) => {
   const site = await sharedSite.for(context);

@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
-import { expectFasterInSoak, isSoak } from "../soak-mode.js";
+import { expectFasterInSoak } from "../soak-mode.js";
 
 const slots = 2;
 const nominalMs = 500;
@@ -19,7 +19,7 @@ it("keeps heartbeats and other clients alive, and frees the slot of a cancelled 
   await client.waitForWorkers(slots);
   const stuck = client.map(forever, [[1, 2]], { pure: false });
   await sleep(1000);
-  const gapsMs = await heartbeatGaps(other, isSoak ? 32 : 6);
+  const gapsMs = await heartbeatGaps(other, 32);
   const p99 = gapsMs.toSorted((a, b) => a - b)[Math.ceil(gapsMs.length * 0.99) - 1] as number;
   console.info(`${gapsMs.length} heartbeat gaps, p99 ${p99.toFixed(0)} ms (nominal ${nominalMs})`);
   expectFasterInSoak(p99, 2 * nominalMs);

@@ -48,7 +48,7 @@ describe("the name of a cluster", () => {
     await third.startWorkers(1);
   });
 
-  it("is given to schedulers without one, which leave nothing behind", async () => {
+  itInSoak("is given to schedulers without one, which leave nothing behind", async () => {
     const args = ["--port", "0", "--no-dashboard"];
     const named = new Set(listClusters());
     const schedulers = [command("scheduler", args), command("scheduler", args)];
@@ -141,7 +141,7 @@ describe("dates", () => {
 });
 
 describe("credentials that do not fit", () => {
-  it("of another cluster are named as that, at once", async () => {
+  itInSoak("of another cluster are named as that, at once", async () => {
     await using site = await ClusterSite.start("ours", "--port", "0");
     await using other = await ClusterSite.start("theirs", "--port", "0");
     const { address } = site.directory.contact()!;
