@@ -4,15 +4,13 @@ import { expect, it, type TestFunction, type TestOptions } from "vitest";
 
 export const isSoak = process.env.ACME_TEST_SOAK === "1";
 
-/** Defines a test only in the soak. Another test of CI must cover the same feature. */
-export function itInSoak(
-  name: string,
-  ...rest: [TestFunction] | [TestOptions, TestFunction]
-): void {
-  if (!isSoak) return;
-  if (rest.length === 1) it(name, rest[0]);
-  else it(name, rest[0], rest[1]);
+interface DefineTest {
+  (name: string, test: TestFunction, timeoutMs?: number): void;
+  (name: string, options: TestOptions, test: TestFunction): void;
 }
+
+/** Like `it`, but defines the test only in the soak. A test in CI must cover the same feature. */
+export const itInSoak: DefineTest = isSoak ? it : () => {};
 
 /** All cases in the soak, and only the first `count` otherwise. */
 export const firstInCi = <T>(count: number, cases: readonly T[]): T[] =>

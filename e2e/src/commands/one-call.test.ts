@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { AcmeCommand, program } from "../harness/acme-command.js";
 import { FunctionProject } from "../python/function-project.js";
 import { pythonFor } from "../python/site.js";
+import { itInSoak } from "../soak-mode.js";
 import { inTerminal, needTerminal } from "../terminal.js";
 import { repositoryRoot } from "../tidy/repository.js";
 
@@ -192,7 +193,6 @@ itInSoak(
     project.write("box.mjs", size(2));
     const script = `import { ParallelMap } from ${JSON.stringify(client)};
 import { Box } from "./box.mjs";
-import { itInSoak } from "../soak-mode.js";
 const more = 5;
 await new ParallelMap((box) => box.size + more, [new Box()]).compute({ outputDir: "boxes", debug: true });
 `;

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
+import { firstInCi, itInSoak } from "../soak-mode.js";
 import { SmallDisk } from "./small-disk.js";
 
 const calls = 200;
 const source = `
 import { appendFileSync } from "node:fs";
-import { firstInCi, itInSoak } from "../soak-mode.js";
 export function f(x) {
   appendFileSync("began", x + "\\n");
   return [x * 2, new Float64Array(4000)];
