@@ -2,9 +2,9 @@
 // the bounds, and how the queue behaves. Grows at once and shrinks late. What may go is named by
 // the scheduler; a job goes as a whole, after its workers have handed over what they hold.
 
-import { isSuspended } from "../drivers/driver.js";
 import { isOwn } from "./detached.js";
 import { cancel, drain, giveUp } from "./job-ends.js";
+import { isSuspended } from "./job-states.js";
 import type { AdaptRules } from "./limits.js";
 import {
   type Adapting,

@@ -1,6 +1,7 @@
 // The reconcile loop's core, as the shell uses it. Pure: no commands, no clock.
 
 export { laterMark } from "./detached.js";
+export { isBlocked, isSuspended } from "./job-states.js";
 export { type AdaptRules, adaptDefaults, type ReconcileLimits, reconcileLimits } from "./limits.js";
 export {
   type AdoptedJob,

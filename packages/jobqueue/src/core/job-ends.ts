@@ -1,8 +1,8 @@
 // How jobs come to their end: asked to leave, cancelled, failed; what that means for the next ones, and what
 // is said of it: two hundred that end in the same way are one line. Must not know who asked the queue.
 import { getOrInsert } from "@acme/runtime/values";
-import { isSuspended } from "../drivers/driver.js";
 import { isOwn } from "./detached.js";
+import { isSuspended } from "./job-states.js";
 import type { ErrorCode } from "./outbox.js";
 import {
   type Ending,

@@ -50,7 +50,7 @@ export const reconcileLimits = {
   fullBackoffMaxMs: 900_000,
   /** A quota that an earlier coordinator has found counts as this many refusals, so that the pauses stay long. */
   inheritedRefusals: 5,
-  /** Whether waiting for room also applies to a cluster without any job, since other clusters of its map may have them all. */
+  /** Whether waiting for room applies to a cluster without jobs too, as others of its map may have them all. */
   sharesQuota: false,
   /**
    * Of a detached run: how long after a job that made no progress its replacement may be submitted, by round.

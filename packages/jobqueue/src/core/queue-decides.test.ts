@@ -65,7 +65,7 @@ it.each([
   [0, 0],
 ])("replaces the job of a map only after its last call, with %i calls left", (left, jobs) => {
   const { bench, see } = busyJob();
-  const rules = { ...adaptDefaults, maximumJobs: 1 };
+  const rules = { ...adaptDefaults, minimumJobs: 1, maximumJobs: 1 };
   bench.do({ type: "serve-map" }, { type: "adapt", rules });
   expect(bench.wait(9.5 * minute).submit).toEqual([]);
   expect(bench.do({ type: "wished", workers: left }).submit).toEqual([]);

@@ -1,7 +1,8 @@
 // All that is known of one group of equal jobs. Plain data; read from outside through view.ts.
 // Must not know commands, processes or the clock.
 import type { SubmitObstacle } from "@acme/client";
-import { isSuspended, type JobRef, type JobStatus } from "../drivers/driver.js";
+import type { JobRef, JobStatus } from "../drivers/driver.js";
+import { isSuspended } from "./job-states.js";
 import { type AdaptRules, type ReconcileLimits, reconcileLimits } from "./limits.js";
 import type {
   Forecast,
@@ -252,11 +253,14 @@ export const isBusyFinishing = (slot: Slot): boolean =>
   isFinishing(slot) && slot.hasWork && !slot.expiring;
 
 /** How many jobs should have a place now. A map replaces a job only if a call is left for the new one. */
-export function neededJobs({ servesMap, adapting, wantedJobs, slots }: ReconcileState): number {
+export function neededJobs(state: ReconcileState): number {
+  const { servesMap, adapting, wantedJobs, slots, detached } = state;
   if (!servesMap || adapting === null) return wantedJobs;
   const { minimumJobs, maximumJobs } = adapting.rules;
   const forCalls = adapting.unbounded + countSlots(slots, isBusyFinishing);
-  return Math.min(wantedJobs, maximumJobs, Math.max(minimumJobs, forCalls));
+  // A detached run needs a job after its last call too, for its coordinator.
+  const least = detached === null ? 0 : minimumJobs;
+  return Math.min(wantedJobs, maximumJobs, Math.max(least, forCalls));
 }
 
 /** Names of the jobs in which tasks may be running or suspended, according to the queue. */

@@ -2,9 +2,10 @@
 // system enforces it: workers stop taking tasks that could not finish, and running tasks go on until the job ends.
 // A replacement is submitted shortly before the limit, so that it can take over the workers' values. A map has
 // no such values, so its replacement is submitted when the last call of the job has ended.
-import { isSuspended } from "../drivers/driver.js";
+
 import { hasJobForEachTask } from "./detached.js";
 import { drain } from "./job-ends.js";
+import { isSuspended } from "./job-states.js";
 import { isFinishing, isLive, type Slot, type Turn } from "./state.js";
 
 export function replaceExpiring(turn: Turn): void {

@@ -1,10 +1,11 @@
 // Deadlines of single slots: workers that never come, that fall silent, that do not leave; and jobs
 // that do not go away.
 import { assertNever } from "@acme/protocol";
-import { type BatchOutcome, isBlocked, isSuspended, type JobStatus } from "../drivers/driver.js";
+import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { hopeless } from "./adapt.js";
 import { isOwn, noteSpent } from "./detached.js";
 import { cancel, drain, fail, nameOf, noteEnd } from "./job-ends.js";
+import { isBlocked, isSuspended } from "./job-states.js";
 import type { JobReport, WorkerSight } from "./outbox.js";
 import { enter, isFinishing, pastJobs, reportOf, type Slot, slotName, type Turn } from "./state.js";
 

@@ -1,8 +1,15 @@
 // What a process of a detached run concludes from the records of its jobs and the answer of the queue.
 // Pure: reads no file and runs no command.
 import type { JobKeeper, RunJob } from "@acme/client";
-import { type AdoptedJob, type DetachedOptions, laterMark, slotName } from "../core/index.js";
-import { isBlocked, isSuspended, type JobStatus } from "../drivers/driver.js";
+import {
+  type AdoptedJob,
+  type DetachedOptions,
+  isBlocked,
+  isSuspended,
+  laterMark,
+  slotName,
+} from "../core/index.js";
+import type { JobStatus } from "../drivers/driver.js";
 import type { RecordedJob } from "./job-records.js";
 
 export const workersTag = (cluster: string): string => `acme:${cluster}`;

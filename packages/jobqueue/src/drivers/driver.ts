@@ -74,7 +74,7 @@ export interface JobStatus {
   readonly word: string;
   /** Why it waits or why it ended: the system's word, and advice where the request must change. */
   readonly reason: string;
-  /** It cannot start unless its request or the configuration of the cluster changes; see {@link isBlocked}. */
+  /** It cannot start unless its request or the configuration of the cluster changes; see `isBlocked`. */
   readonly isHopeless: boolean;
   /** It runs, and has been told to make room for another job; false also where nobody tells. */
   readonly isPreempted: boolean;
@@ -107,17 +107,6 @@ export const unreported = Object.freeze({
   restarts: 0,
   comment: "",
 }) satisfies Partial<JobStatus>;
-
-/** Drivers report a suspended job as running, since it keeps its processes. */
-export const isSuspended = (status: JobStatus | null): boolean =>
-  status?.state === "running" && /SUSP|Susp|^(?:STOPPED|R?[sSTU])$/.test(status.word);
-
-/**
- * Whether a job cannot start only because of a limit or permission, which an administrator may restore. That is an
- * error for a new request, but a request that was possible before keeps waiting.
- */
-export const isBlocked = ({ isHopeless, state, reason }: JobStatus): boolean =>
-  isHopeless && state === "pending" && !/^(?:DependencyNever|ReservationDeleted)/.test(reason);
 
 export interface ScriptContext {
   /** Marks jobs as ours, where the system can keep a comment. */

@@ -124,7 +124,7 @@ export class JobPools {
     }
   }
 
-  /** A job that is suspended or cannot be reached may still finish the calls that it began for an earlier coordinator. */
+  /** A suspended or unreachable job may still finish the calls that it began for an earlier coordinator. */
   async #reserveBegun(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
     const { plan, task } = this.#parts;
     if (plan.coordinator === undefined) return;
