@@ -100,7 +100,10 @@ function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Reade
   const remedy = isProgram
     ? `set it from an input with ${option}`
     : "pass the index as an argument";
-  return `${name} reads ${variable}, which does not number the calls of a map, so all of them may compute the same case: ${remedy}`;
+  return (
+    `${name} reads ${variable}, which does not number the calls of a map, so all of them may ` +
+    `compute the same case: ${remedy}`
+  );
 }
 
 function jobWarning({ name, variable }: Use, isProgram: boolean): string {
