@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { describeRun, ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
 import { readContainer } from "./fixtures/container.js";
+import { itInSoak } from "../soak-mode.js";
 import { Project } from "./fixtures/project.js";
 
 const script = (factor: number) => `echo $1 >> "$CALLS"; echo $((${factor} * $(cat "$1")))`;
@@ -76,34 +77,40 @@ test("an edited script is another version, whose results are told from the old o
   expect(await resultsOf(project)).toEqual([100, 200]);
 });
 
-test("an old result stays on disk, and out of the container, until its successor is written", async () => {
-  const project = new Project({ ...data, "fit.sh": script(10) });
-  await project.succeeds(...mapOf("a.dat,b.dat"));
-  project.write({ "b.dat": "not a (number" });
-  await project.fails(...mapOf("b.dat,a.dat", "--update"));
-  expect(existsSync(project.path("out/sh_payload/sh_1.h5"))).toBe(true);
-  expect(await project.succeeds("results", "out")).toMatch(
-    /done +1 .*call 1 \(argument_1: b\.dat\)/s,
-  );
-  project.write({ "b.dat": "5" });
-  await project.succeeds("resume", "out");
-  expect(await resultsOf(project)).toEqual([50, 10]);
-});
+itInSoak(
+  "an old result stays on disk, and out of the container, until its successor is written",
+  async () => {
+    const project = new Project({ ...data, "fit.sh": script(10) });
+    await project.succeeds(...mapOf("a.dat,b.dat"));
+    project.write({ "b.dat": "not a (number" });
+    await project.fails(...mapOf("b.dat,a.dat", "--update"));
+    expect(existsSync(project.path("out/sh_payload/sh_1.h5"))).toBe(true);
+    expect(await project.succeeds("results", "out")).toMatch(
+      /done +1 .*call 1 \(argument_1: b\.dat\)/s,
+    );
+    project.write({ "b.dat": "5" });
+    await project.succeeds("resume", "out");
+    expect(await resultsOf(project)).toEqual([50, 10]);
+  },
+);
 
-test("the result of a removed input stays until tidy, also if the container had the only copy", async () => {
-  const project = new Project({ ...data, "fit.sh": script(10) });
-  await project.succeeds(...mapOf("a.dat,b.dat", "--cleanup-payload"));
-  await project.succeeds(...mapOf("a.dat", "--update", "--cleanup-payload"));
-  expect(readdirSync(project.path("out/sh_payload"))).toEqual(["sh_1.h5"]);
-  await project.succeeds(...mapOf("b.dat,a.dat", "--update"));
-  expect([project.takeCalls(), await resultsOf(project)]).toEqual([
-    ["a.dat", "b.dat"],
-    [20, 10],
-  ]);
-  await project.succeeds(...mapOf("a.dat", "--update"));
-  await project.succeeds("results", "out", "--tidy");
-  expect(existsSync(project.path("out/sh_payload"))).toBe(false);
-});
+itInSoak(
+  "the result of a removed input stays until tidy, also if the container had the only copy",
+  async () => {
+    const project = new Project({ ...data, "fit.sh": script(10) });
+    await project.succeeds(...mapOf("a.dat,b.dat", "--cleanup-payload"));
+    await project.succeeds(...mapOf("a.dat", "--update", "--cleanup-payload"));
+    expect(readdirSync(project.path("out/sh_payload"))).toEqual(["sh_1.h5"]);
+    await project.succeeds(...mapOf("b.dat,a.dat", "--update"));
+    expect([project.takeCalls(), await resultsOf(project)]).toEqual([
+      ["a.dat", "b.dat"],
+      [20, 10],
+    ]);
+    await project.succeeds(...mapOf("a.dat", "--update"));
+    await project.succeeds("results", "out", "--tidy");
+    expect(existsSync(project.path("out/sh_payload"))).toBe(false);
+  },
+);
 
 test("files that calls write, folders and vanished files are no reason to refuse", async () => {
   const files = { ...data, "log.txt": "", "a.dat.out": "", "figures/x": "" };
@@ -128,7 +135,7 @@ test("files that calls write, folders and vanished files are no reason to refuse
   expect(await project.succeeds(...words)).toMatch(/deleted since .*: b\.dat\n.*all 2 results/);
 });
 
-test("a large file is compared by its content, on a worker", async () => {
+itInSoak("a large file is compared by its content, on a worker", async () => {
   const project = new Project({ "big.dat": "x" });
   truncateSync(project.path("big.dat"), 65 * 2 ** 20);
   const words = ["map", "--command", "head -c 1 {0}", "--input", "big.dat", "-o", "out"];
@@ -174,7 +181,7 @@ const load = createRequire(import.meta.url);
 const { factor } = load(["./settings", "json"].join("."));
 export const read = (name) => Float64Array.of(factor * Number(readFileSync(name, "utf8")));`;
 
-test("a function's run follows its project when that is copied or renamed", async () => {
+itInSoak("a function's run follows its project when that is copied or renamed", async () => {
   const project = new Project({ "a.dat": "1", "load.mjs": load, "settings.json": '{"factor": 2}' });
   const original = project.cwd;
   await project.fails(
@@ -204,17 +211,22 @@ test("a function's run follows its project when that is copied or renamed", asyn
   expect(await project.succeeds(...again)).toContain("all 2 results already exist");
 });
 
-test("a script inside sh -c is code, and one that is edited during the run is reported", async () => {
-  const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
-  const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
-  expect(await project.succeeds(...words)).toContain("fit.sh changed while calls ran: results may");
-  expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
-  await project.succeeds(...words, "--accept-new-code");
-  project.cwd = project.root;
-  expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");
-});
+itInSoak(
+  "a script inside sh -c is code, and one that is edited during the run is reported",
+  async () => {
+    const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
+    const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
+    expect(await project.succeeds(...words)).toContain(
+      "fit.sh changed while calls ran: results may",
+    );
+    expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+    await project.succeeds(...words, "--accept-new-code");
+    project.cwd = project.root;
+    expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");
+  },
+);
 
-test("a program that resumes from another directory reads the same files", async () => {
+itInSoak("a program that resumes from another directory reads the same files", async () => {
   const project = new Project({ "a.dat": "1", "load.mjs": load, "settings.json": '{"factor": 2}' });
   await project.fails("map", "./load.mjs#read", "-i", "a.dat,b.dat", "-o", "out");
   project.write({ "b.dat": "5" });
@@ -236,20 +248,23 @@ test("a file that all calls share makes all outdated, and a long list of words i
   );
 });
 
-test("a refused update changes nothing, and warnings stay with the run until they no longer hold", async () => {
-  const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
-  await project.succeeds(...mapOf("a"));
-  project.write({ "a/x": "2" });
-  await project.fails(...mapOf("a", "--update", "--mem-per-call", "900TB"));
-  expect(await describeRun(project.path("out"))).toMatchObject({ done: 1, warnings: [] });
-  expect(await project.succeeds("resume", "out")).toContain("a/x changed: call 0");
-  expect(await project.succeeds("results", "out")).toMatch(/warning: .*a\/x changed: call 0/);
-  await project.succeeds("resume", "out", "--update", "--ignore", "*.txt");
-  project.write({ "a/notes.txt": "read it" });
-  expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
-  expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
-  expect(await resultsOf(project)).toEqual([2]);
-});
+itInSoak(
+  "a refused update changes nothing, and warnings stay with the run until they no longer hold",
+  async () => {
+    const project = new Project({ "a/x": "1", "a/notes.txt": "", "fit.sh": "cat $1/x" });
+    await project.succeeds(...mapOf("a"));
+    project.write({ "a/x": "2" });
+    await project.fails(...mapOf("a", "--update", "--mem-per-call", "900TB"));
+    expect(await describeRun(project.path("out"))).toMatchObject({ done: 1, warnings: [] });
+    expect(await project.succeeds("resume", "out")).toContain("a/x changed: call 0");
+    expect(await project.succeeds("results", "out")).toMatch(/warning: .*a\/x changed: call 0/);
+    await project.succeeds("resume", "out", "--update", "--ignore", "*.txt");
+    project.write({ "a/notes.txt": "read it" });
+    expect(await project.plan("resume", "out")).toMatchObject({ kept: 1, warnings: [] });
+    expect(await describeRun(project.path("out"))).toMatchObject({ warnings: [] });
+    expect(await resultsOf(project)).toEqual([2]);
+  },
+);
 
 test("a folder among the fixed words of a command is input, unless the calls fill it", async () => {
   const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';

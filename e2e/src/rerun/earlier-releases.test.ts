@@ -5,6 +5,7 @@ import { dirname } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
 import { describeRun, readResults, writeReport } from "@acme/client";
 import { expect, test } from "vitest";
+import { isSoak } from "../soak-mode.js";
 import { numbersIn } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
 
@@ -31,7 +32,10 @@ async function valuesIn(out: string): Promise<number[]> {
   return values.flatMap(numbersIn);
 }
 
-test.each(Object.keys(recorded))("the folder %s", async (name) => {
+/** One folder of each release. The soak opens all. */
+const foldersInCi = ["108219f3-failed", "d310bc3d-updated-tidied", "e9259330-single"];
+
+test.each(isSoak ? Object.keys(recorded) : foldersInCi)("the folder %s", async (name) => {
   const project = unpacked(name);
   const out = project.path("out");
   const description = () => readFileSync(`${out}/.acme/run.json`, "utf8");

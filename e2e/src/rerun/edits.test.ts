@@ -4,6 +4,7 @@ import { existsSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { describeRun } from "@acme/client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { itInSoak } from "../soak-mode.js";
 import { readContainer } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
 
@@ -40,7 +41,7 @@ test("a call that overlapped an edit runs again, and calls wait until the edit i
   expect([await resultsOf(project, "sh"), await warningsOf(project)]).toEqual([[10, 20, 30], ""]);
 });
 
-test("a run whose script stays edited stops without a failed call, and says why", async () => {
+itInSoak("a run whose script stays edited stops without a failed call, and says why", async () => {
   vi.stubEnv("ACME_EDIT_WAIT_SECONDS", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
   const edit = "echo k=20 > helper.sh";
