@@ -7,5 +7,5 @@ import { expectTakeover } from "./takeover.js";
 it("finishes a detached map that loses its coordinator", { timeout: 300_000 }, async (context) => {
   const farm = await slurmFarm(context);
   context.onTestFinished(() => farm.reset());
-  await expectTakeover(farmShell(farm));
+  await expectTakeover(farmShell(farm), 2);
 });

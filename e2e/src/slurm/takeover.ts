@@ -25,13 +25,16 @@ async function callIn(folder: UserFolder, name: string | undefined): Promise<num
   return (await attempts(folder)).find(({ job }) => job === number)?.input;
 }
 
-/** Expects all results, one repeated call, and an end in the job that made the last call. */
-export async function expectTakeover(shell: LoginShell): Promise<void> {
+/**
+ * Expects all results, one repeated call, and an end in the job that made the last call.
+ *
+ * @param nodeCpus - each call asks for all CPUs of a node, so that the jobs have separate caches
+ */
+export async function expectTakeover(shell: LoginShell, nodeCpus: number): Promise<void> {
   const folder = new UserFolder(shell);
   await writeProgram(folder);
   await folder.run(`touch holds/{0..${calls - 1}}`);
-  // Each job has a node of its own, and so another cache of the run folder.
-  const map = `acme map ${programMap} --input 0:${calls} --workers 2 --job-option=--exclusive`;
+  const map = `acme map ${programMap} --input 0:${calls} --workers 2 --cpus-per-call ${nodeCpus}`;
   await folder.run(`${map} --detach --then 'cat > then'`);
   await expect.poll(() => attempts(folder), patiently).toHaveLength(2);
 

@@ -30,7 +30,7 @@ export function itWorksOnNfs(version: NfsVersion): void {
   });
 
   it("ends a detached run that lost its coordinator in the job of its last call", slow, () =>
-    expectTakeover(shell),
+    expectTakeover(shell, 1),
   );
 
   it("stops a detached run at a full quota, and resumes only what is missing", slow, async () => {
