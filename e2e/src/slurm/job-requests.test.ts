@@ -18,10 +18,10 @@ it("hides the index of a worker's job from calls, and keeps the user's", slow, a
   for (const folder of ["local", "allocation"]) expect(await results(folder)).toEqual(["index 9"]);
 });
 
-it.for([[], ["--detach"]])(
-  "submits later jobs without the dependency of the first %j",
+it.for(["attached", "detached"])(
+  "submits later jobs without the dependency of the first, %s",
   slow,
-  async (flags, context) => {
+  async (mode, context) => {
     const { farm, acme, mapOf, results } = await allocationPlace(context);
     const before = await farm.sbatch("true");
     // The first attempt is killed as if for memory, so a larger job follows.
@@ -29,6 +29,7 @@ it.for([[], ["--detach"]])(
       if mkdir killed; then grep -c afterok script > killed/count; kill -9 $$; fi
       echo "$(cat killed/count) then $(grep -c -e afterok -e begin= script)"`;
     const options = [`--job-option=--dependency=afterok:${before}`, "--job-option=--begin=now+2"];
+    const flags = mode === "detached" ? ["--detach"] : [];
     const memory = ["--mem-per-call", "200MB", "--max-mem", "800MB"];
     await acme([...mapOf(script, "0:1"), ...options, ...memory, ...flags]);
     await acme(["results", "out", "--wait"]);

@@ -12,7 +12,7 @@ beforeEach(async (context) => {
 });
 
 const map = (options: string) => `
-  const where = () => process.env.SLURM_ARRAY_TASK_ID ?? (process.env.SLURM_JOB_ID ? "job" : "here");
+  const where = () => (process.env.SLURMD_NODENAME ? "job" : "here");
   const places = await ParallelMap.times(6, where).compute({ output: "memory", ${options} });
   console.log(JSON.stringify([...new Set(places)]));
 `;
