@@ -93,8 +93,8 @@ async function advisedMemory(map: string, folder: UserFolder): Promise<string> {
   return advised as string;
 }
 
-/** @returns the core seconds that it was billed */
-async function run(scenario: Scenario, kind: Kind): Promise<number> {
+/** @returns the core seconds that each of its jobs was billed */
+async function run(scenario: Scenario, kind: Kind): Promise<number[]> {
   const side = await setUp(scenario, `${kind}${scenarios.indexOf(scenario)}`);
   const running = (kind === "array" ? runArray : runMap)(scenario, side, side.folder);
   const [values] = await Promise.all([running, scenario.interfere?.(side)]);
@@ -108,16 +108,18 @@ async function run(scenario: Scenario, kind: Kind): Promise<number> {
   const preempted = expect.stringMatching(/^(?:PREEMPTED|REQUEUED)$/);
   const ends = scenario.preemptMode === undefined ? [] : [preempted, preempted];
   expect(others, `${kind}: ${JSON.stringify(charged)}`).toEqual(ends);
-  return charged.reduce((sum, { coreSeconds }) => sum + coreSeconds, 0);
+  return charged.map(({ coreSeconds }) => coreSeconds);
 }
+
+const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
 it.concurrent.for(scenarios)("$title", { timeout: 900_000 }, async (scenario) => {
   await sleep(scenarios.indexOf(scenario) * spacingMs);
-  const [ofArray, ofMap] = await Promise.all([run(scenario, "array"), run(scenario, "map")]);
+  const jobs = await Promise.all([run(scenario, "array"), run(scenario, "map")]);
+  const [ofArray, ofMap] = [sum(jobs[0]), sum(jobs[1])];
   rows.set(scenario, [scenario.title, `${ofArray}`, `${ofMap}`, (ofMap / ofArray).toFixed(2)]);
   // A suspension hides up to one step of each call.
   expect(ofArray).toBeGreaterThanOrEqual(scenario.calls * (scenario.seconds - 10));
-  expect(ofMap / ofArray, `${ofMap} and ${ofArray} core seconds`).toBeLessThanOrEqual(
-    mostBilledRatio,
-  );
+  const billed = `core seconds of the array and the map: ${JSON.stringify(jobs)}`;
+  expect(ofMap / ofArray, billed).toBeLessThanOrEqual(mostBilledRatio);
 });
