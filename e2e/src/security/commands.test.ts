@@ -48,7 +48,7 @@ describe("the name of a cluster", () => {
     await third.startWorkers(1);
   });
 
-  itInSoak("is given to schedulers without one, which leave nothing behind", async () => {
+  it("is given to schedulers without one, which leave nothing behind", async () => {
     const args = ["--port", "0", "--no-dashboard"];
     const named = new Set(listClusters());
     const schedulers = [command("scheduler", args), command("scheduler", args)];
