@@ -13,8 +13,8 @@ import {
 import { join } from "node:path";
 import { describeRun, ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
-import { readContainer } from "./fixtures/container.js";
 import { itInSoak } from "../soak-mode.js";
+import { readContainer } from "./fixtures/container.js";
 import { Project } from "./fixtures/project.js";
 
 const script = (factor: number) => `echo $1 >> "$CALLS"; echo $((${factor} * $(cat "$1")))`;

@@ -90,11 +90,15 @@ async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Pr
       underWay = replenish(run, jobs, out.replenish).then((event) => events.push(event));
     }
     if (out.end !== null)
-      await endRun(run, out.end, { handle }).catch((error: Error) => appendToLog(run, error.message));
+      await endRun(run, out.end, { handle }).catch((error: Error) =>
+        appendToLog(run, error.message),
+      );
   }
   await underWay;
   // Left by nodes that may not cancel, or submitted while the run ended. Running jobs end by themselves.
-  await jobs.cancel((job) => job.state !== "running").catch((error: Error) => appendToLog(run, error.message));
+  await jobs
+    .cancel((job) => job.state !== "running")
+    .catch((error: Error) => appendToLog(run, error.message));
 }
 
 /** A file server that is away for a while must not end the process that would outlast it. */
@@ -128,7 +132,8 @@ async function replenish(
       },
     });
     await jobs.replenish(cluster, wanted, keeper);
-    if (obstacle === null) appendToLog(run, "the background process has submitted the jobs that were missing");
+    if (obstacle === null)
+      appendToLog(run, "the background process has submitted the jobs that were missing");
   } catch (error) {
     obstacle = {
       kind: "unanswered",
