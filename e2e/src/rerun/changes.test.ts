@@ -307,13 +307,16 @@ test("a needed file that changes during a detached run is reported by results an
 
 test.each([
   ["a reference", "load(0)", [0, -8, -7]],
-  ["the day before", "load(max(day - 1, 0))", [0, -8, 1]],
+  ["the day before", "Days().load(max(day - 1, 0))", [0, -8, 1]],
 ])(
   "a file that lru_cache holds counts for the calls that use it as %s",
   async (_, other, expected) => {
     const source = `import functools
-@functools.cache
-def load(day): return int(open(f"day{day}.txt").read())
+class Days:
+    @staticmethod
+    @functools.cache
+    def load(day): return int(open(f"day{day}.txt").read())
+load = Days.load
 def change(day): return load(day) - ${other}`;
     const project = new Project({
       "f.py": source,
@@ -328,3 +331,28 @@ def change(day): return load(day) - ${other}`;
     expect(await resultsOf(project, "change")).toEqual(expected);
   },
 );
+
+test("files of a shared folder stay input after a touch, and after a correction during the run", async () => {
+  // The last call stands for a person who corrects the first call's file just then.
+  const script = "cat $1/$2; [ $2 != c ] || [ ! -e correction ] || mv correction $1/a";
+  const files = { "data/a": "1", "data/b": "2", "data/c": "3", correction: "10" };
+  const project = new Project({ ...files, "fit.sh": script });
+  const map = [
+    "map",
+    "-c",
+    "sh fit.sh data {0}",
+    "--reads",
+    "numbers",
+    "-i",
+    "a,b,c",
+    "-o",
+    "out",
+    "--update",
+  ];
+  expect(await project.succeeds(...map)).toContain("some results are outdated (data/a changed");
+  for (const name of ["b", "c"]) utimesSync(project.path(`data/${name}`), 1, 1);
+  expect(await project.succeeds(...map)).not.toContain("counts as output");
+  expect(await resultsOf(project)).toEqual([10, 2, 3]);
+  project.write({ "data/c": "30" });
+  expect(await project.plan(...map)).toMatchObject({ kept: 0 });
+});

@@ -152,7 +152,7 @@ function readList(text: string, rules: RowRules): List {
   const words = text.replace(/,$/, "").split(/\s*,\s*|\n/);
   const hint = words.length === 1 ? hintFor(text) : undefined;
   if (hint !== undefined) rules.warn(`--input ${text} makes one call, with that ${hint}`);
-  else if (isArrayIndices(text)) rules.warn(arrayIndicesText(text, words.length));
+  else if (isArrayIndices(text)) rules.warn(arrayIndicesText(text, words));
   return wordValues(
     words.map((word) => word.trim()),
     rules,
@@ -170,9 +170,14 @@ function isArrayIndices(text: string): boolean {
   return !ranges.includes(null) && ranges.some(isRising);
 }
 
-const arrayIndicesText = (text: string, calls: number): string =>
-  `--input ${text} makes ${counted(calls, "call")}, with ranges as text: sbatch's form is not read. ` +
-  "Write 1:4 for the numbers from 1 to 3, 0:21:2 for steps, or list the numbers as in 1,2,3,7";
+function arrayIndicesText(text: string, words: readonly string[]): string {
+  const [range = "", first, last, step] = /(\d+)-(\d+)(:\d+)?/.exec(text) ?? [];
+  return (
+    `--input ${text} makes ${counted(words.length, "call")}, with ranges as text: sbatch's form is not ` +
+    `read. The numbers ${range} are written ${first}:${Number(last) + 1}${step ?? ""}; others can be ` +
+    `listed, as in 1,2,3,7. If texts are meant, write them as JSON: '["${words[0]}", …]'`
+  );
+}
 
 /** For a single value that was probably meant as several. */
 function hintFor(text: string): string | undefined {
@@ -215,9 +220,11 @@ const isDataFile = (text: string): boolean => isTable(text) || isJsonFile(text);
 function readRange(text: string, rules: ValueRules): List {
   const words = text.split(":");
   if (words.length > 3 || !words.every((word) => /^-?(?:\d+(?:\.\d*)?|\.\d+)$/.test(word))) {
+    const [, first, last, step] = /^(\d+)-(\d+):(\d+)$/.exec(text) ?? [];
+    const example = step ? `${first}:${Number(last) + 1}:${step} for sbatch's form` : "0:1:0.25";
     throw new MapUsageError(
       `--input ${text} is not a valid range: give first:end or first:end:step, as in ` +
-        `0:1:0.25, or a list if it is a text: ["${text}"]`,
+        `${example}, or a list if it is a text: ["${text}"]`,
     );
   }
   const places = Math.max(...words.map((word) => word.split(".")[1]?.length ?? 0));

@@ -51,6 +51,7 @@ class Observer:
 
     def install(self, openers: Any) -> None:
         openers.install(self)
+        self.caches.install()
         os.register_at_fork(after_in_child=lambda: setattr(self, "is_child", True))
 
     def opening(
@@ -144,13 +145,29 @@ class Caches:
     def __init__(self) -> None:
         self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count()
+        #: By the file and line of the function that they wrap.
+        self._by_place: dict[tuple[str, int], weakref.WeakSet[Any]] = {}
+
+    def install(self) -> None:
+        """Learns of each new cache, also of a method or a closure, without changing it."""
+        original = functools.update_wrapper
+
+        @functools.wraps(original)
+        def update_wrapper(wrapper: Any, wrapped: Any, *args: Any, **keywords: Any) -> Any:
+            code = getattr(wrapped, "__code__", None) if type(wrapper) is self._KIND else None
+            if isinstance(code, types.CodeType):
+                place = (code.co_filename, code.co_firstlineno)
+                self._by_place.setdefault(place, weakref.WeakSet()).add(wrapper)
+            return original(wrapper, wrapped, *args, **keywords)
+
+        vars(functools)["update_wrapper"] = update_wrapper
 
     def note(self, path: str) -> None:
         """Adds a file to the caches whose functions are running now."""
         frame: types.FrameType | None = sys._getframe()
         while frame is not None:
-            cache: Any = frame.f_globals.get(frame.f_code.co_name)
-            if type(cache) is self._KIND:
+            place = (frame.f_code.co_filename, frame.f_code.co_firstlineno)
+            for cache in list(self._by_place.get(place, ())):
                 if cache not in self._reports:
                     self._reports[cache] = {"id": next(self._numbers), "hits": 0, "paths": []}
                 self._reports[cache]["paths"].append(path)

@@ -32,6 +32,7 @@ export {
 export { Observations } from "./core/observations.js";
 export {
   anyCall,
+  anyEditor,
   type FilesLine,
   type ObservedLine,
   type PythonEnvironment,

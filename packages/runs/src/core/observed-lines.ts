@@ -52,3 +52,6 @@ export type ObservedLine = StartLine | FilesLine;
 
 /** Stands for the number of a call where a change is known only of the run as a whole. */
 export const anyCall = -1;
+
+/** The same where so few files have changed that somebody has probably edited them. */
+export const anyEditor = -2;

@@ -4,7 +4,7 @@
 import { addTo, getOrInsert } from "@acme/runtime/values";
 import type { FileGroup, Fingerprint } from "./file-facts.js";
 import type { Observations, ObservedCall } from "./observations.js";
-import { anyCall } from "./observed-lines.js";
+import { anyCall, anyEditor } from "./observed-lines.js";
 
 /** The first, second, … file or folder that the calls of one revision name. */
 interface Argument {
@@ -82,6 +82,7 @@ export class RunOutputs {
     const changes = this.#observations.changed.get(path);
     if (changes === undefined) return false;
     if (changes.isRepeated || changes.calls.has(anyCall)) return true;
+    if (changes.calls.has(anyEditor) && changes.calls.size === 1) return false;
     const isOutput = ({ calls, touched }: Argument) => 2 * touched > calls;
     const isSeenByMost = 2 * changes.calls.size > (this.#uses.get(path) ?? 0);
     return isSeenByMost && (this.#argumentsOf.get(path)?.some(isOutput) ?? true);

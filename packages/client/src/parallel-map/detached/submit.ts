@@ -79,6 +79,10 @@ export async function detachRun(
   const plan = { ...given, options };
   const say: Say = (text) => options.progress === false || standardError.write(`acme: ${text}\n`);
   const folder = await RunFolder.open(plan);
+  // As in an attached run, `--quiet` does not hide these.
+  if (options.progress !== false || (options.advice ?? "program") !== "program") {
+    for (const text of folder.habits) standardError.write(`acme: WARNING: ${text}\n`);
+  }
   let submitted: Submitted;
   try {
     const { options: own, note } = isResumed

@@ -31,6 +31,7 @@ test.each([
     /^job.sh reads SLURM_ARRAY_TASK_ID.*--env SLURM_ARRAY_TASK_ID=\{0\}$/,
   ],
   ["job.sh", "SLURM_ARRAY_TASK_ID=$SLURM_ARRAY_TASK_ID ./fit", /reads SLURM_ARRAY_TASK_ID/],
+  ["job.sh", "fit --of $SLURM_ARRAY_TASK_COUNT", /reads SLURM_ARRAY_TASK_COUNT, which is not set/],
   ["job.sh", "Rscript inner.R", /^inner.R reads SGE_TASK_ID/],
   ["job.py", "i = int(os.environ.get('PBS_ARRAY_INDEX', 0))", /reads PBS_ARRAY_INDEX/],
   ["job.sh", "mkdir /scratch/$SLURM_JOB_ID", /reads SLURM_JOB_ID, but calls share jobs/],
@@ -50,8 +51,14 @@ test.each([
   "SLURM_ARRAY_TASK_ID=$1\nfit $SLURM_ARRAY_TASK_ID",
   'echo "job $SLURM_JOB_ID has started"',
   "JOB_ID=$1; fit $JOB_ID",
+  'echo "job $SLURM_JOB_ID" >&2',
+  "fit $" + "{1:-$SLURM_ARRAY_TASK_ID}",
 ])("no warning for %j", (text) => {
   expect(ofScript("job.sh", text)).toEqual([]);
+});
+
+test("no warning about the job's id once the program gets the number of its call", () => {
+  expect(ofScript("job.sh", "mkdir $SLURM_JOB_ID.$N", { env: { N: "{taskId}" } })).toEqual([]);
 });
 
 test("no warning for an index that the user provides", () => {

@@ -13,6 +13,12 @@ const indexVariables = [
   ...["SLURM_ARRAY_TASK_ID", "PBS_ARRAY_INDEX", "PBS_ARRAYID", "SGE_TASK_ID", "LSB_JOBINDEX"],
   ...["MOAB_JOBARRAYINDEX", "OAR_ARRAY_INDEX", "OAR_ARRAYINDEX"],
 ];
+const arrayVariables = [
+  ...["TASK_COUNT", "TASK_MAX", "TASK_MIN", "TASK_STEP", "JOB_ID"].map(
+    (name) => `SLURM_ARRAY_${name}`,
+  ),
+  ...["SGE_TASK_FIRST", "SGE_TASK_LAST", "SGE_TASK_STEPSIZE", "LSB_JOBINDEX_END"],
+];
 const jobVariables = [
   ...["SLURM_JOB_ID", "SLURM_JOBID", "SLURM_TMPDIR", "PBS_JOBID", "JOB_ID", "LSB_JOBID"],
   ...["OAR_JOB_ID", "OAR_JOBID"],
@@ -22,7 +28,9 @@ const jobVariables = [
 const directive = /^#(?:SBATCH|PBS|\$|BSUB|MSUB|OAR)(?=[ \t]+-)/m;
 const commentLine = /^\s*(?:#|\/\/|%|\*)/;
 /** Nearly every job script prints its job's id, which does no harm. */
-const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*$/;
+const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*(?:>&2\s*)?$/;
+/** `${1:-$SLURM_ARRAY_TASK_ID}`: the script prefers its argument. */
+const fallback = /\$\{\d:?-/;
 
 interface CodeText {
   /** What messages call it. */
@@ -38,11 +46,21 @@ export function batchHabitWarnings(plan: MapPlan, known?: CodeFiles): string[] {
   const given = spec?.env.map(([name]) => name) ?? [];
   // With these options, calls inherit the index of the user's own array job.
   const inherited = options.local || options.allocation ? Object.keys(process.env) : [];
-  const index = firstUse(texts, indexVariables, [...given, ...inherited]);
-  const job = inputs.count > 1 ? firstUse(texts, jobVariables, given, printingLine) : undefined;
+  const index = firstUse(texts, indexVariables, [...given, ...inherited], fallback);
+  const ofArray = firstUse(texts, arrayVariables, [...given, ...inherited], printingLine);
+  const getsTaskId = [...(spec?.args ?? []), ...(spec?.env.map(([, value]) => value) ?? [])]
+    .flat()
+    .some((part) => typeof part !== "string" && part.fields[0] === "taskId");
+  const job =
+    inputs.count > 1 && !getsTaskId
+      ? firstUse(texts, jobVariables, given, printingLine)
+      : undefined;
   const isProgram = spec !== undefined;
   return [
     ...(index ? [indexWarning(index, isProgram, options.advice)] : []),
+    ...(ofArray
+      ? [`${ofArray.name} reads ${ofArray.variable}, which is not set for the calls of a map`]
+      : []),
     ...(job ? [jobWarning(job, isProgram)] : []),
     ...(isProgram ? directiveWarnings(texts, options.advice) : []),
   ];

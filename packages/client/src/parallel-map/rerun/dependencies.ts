@@ -10,8 +10,10 @@ import {
   type FileRecord,
   type FileSurvey,
   type FilesLine,
+  type FileVersion,
   filesInFolder,
   folderListing,
+  hasSameContent,
   hasSameSizeAndTime,
   type KnownRun,
   type Observations,
@@ -39,6 +41,10 @@ interface Looking {
   /** Scripts and data count as code, also where a call names them. */
   readonly code: Pick<CodeFiles, "scripts" | "data" | "folders">;
 }
+
+/** The table keeps the old times of a file that was only touched or copied before the plan. */
+const isRewritten = (before: FileVersion, now: FileVersion): boolean =>
+  !hasSameSizeAndTime(before, now) && !hasSameContent(before, now);
 
 export class Dependencies {
   /** By position, for the calls that declare any. */
@@ -225,7 +231,7 @@ export class Dependencies {
         const now = survey.present.get(path);
         if (now === undefined || (now.ctimeMs ?? 0) > untilMs) continue;
         if (before === undefined && kind === "folder") appeared.push(path);
-        else if (before !== undefined && !hasSameSizeAndTime(before, now)) changed.push(path);
+        else if (before !== undefined && isRewritten(before, now)) changed.push(path);
       }
     }
     return { appeared, changed };

@@ -4,6 +4,7 @@ import { isAbsolute } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   anyCall,
+  anyEditor,
   type FileFacts,
   type FileRecord,
   FileSurvey,
@@ -113,12 +114,29 @@ export async function lookAtFiles(request: FilesRequest): Promise<RunFiles> {
   };
 }
 
+/**
+ * Nobody knows who has changed these files. They are taken for output if there are enough of them for most calls
+ * to have written one, or if they changed during an earlier revision too. Otherwise they stay input.
+ */
 function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
-  const { map, known, activeUntilMs } = request;
+  const { map, known, activeUntilMs, results, observations } = request;
   const { appeared = [], changed = [] } = dependencies.unwatchedChanges(activeUntilMs);
-  if (appeared.length + changed.length === 0) return [];
   const revision = known.run.revision ?? 0;
-  return [{ state: "failed", i: anyCall, revision, cwd: map.cwd, appeared, changed }];
+  const calls = [...results.values()].filter((result) => result.revision === revision).length;
+  const isFirstChange = (path: string) => {
+    const seen = observations.changed.get(path)?.calls;
+    if (seen === undefined) return !observations.appeared.has(path);
+    return seen.size === 1 && seen.get(anyEditor) === revision;
+  };
+  const first = changed.filter(isFirstChange);
+  // Earlier versions did not record which files their calls wrote.
+  const areEdits = 2 * first.length <= calls && request.record.watched !== undefined;
+  const edited = new Set(areEdits ? first : []);
+  const line = { state: "failed", revision, cwd: map.cwd } as const;
+  return [
+    { ...line, i: anyCall, appeared, changed: changed.filter((path) => !edited.has(path)) },
+    { ...line, i: anyEditor, appeared: [], changed: [...edited] },
+  ].filter((one) => one.appeared.length + one.changed.length > 0);
 }
 
 /** Calls that were removed from the inputs and are back: others may have overwritten their outputs. */

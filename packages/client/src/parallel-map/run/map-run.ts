@@ -342,8 +342,8 @@ export class MapRun<R, O extends Output = "files">
     if (log !== undefined) this.#printer.log = new LogFile(log);
     const known = this.#folder?.found ?? 0;
     this.#showWarnings();
-    const habits = this.#folder === undefined ? batchHabitWarnings(this.#plan) : [];
-    for (const text of habits) this.#printer.say(text, "WARNING");
+    const habits = this.#folder?.habits ?? batchHabitWarnings(this.#plan);
+    for (const text of habits) this.#printer.warnOfResults(text);
     for (const line of this.#folder?.planLines ?? []) this.#printer.say(line);
     if (inputs.isLazy && known > 0) {
       this.#printer.say(uncomparedText(known, options.advice), "WARNING");

@@ -195,13 +195,13 @@ export class RunFolder {
   /** What makes the results doubtful, and what was wrong with their files; each only once. */
   takeWarnings(): string[] {
     const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#opened.map, this.#run)];
-    const all = [
-      ...warningsOf(this.#stored.run),
-      ...notes,
-      ...this.#run.sizeNotes,
-      ...this.#opened.habits,
-    ];
+    const all = [...warningsOf(this.#stored.run), ...notes, ...this.#run.sizeNotes];
     return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
+  }
+
+  /** Warnings about habits from batch scripts in the code. */
+  get habits(): readonly string[] {
+    return this.#opened.habits;
   }
 
   /** Stores a warning about the calls of this session, which has been shown. */
