@@ -41,7 +41,7 @@ it("lives on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
 });
 
-itInSoak("a detached map outlives its coordinator on Grid Engine", async (context) => {
+it("a detached map outlives its coordinator on Grid Engine", async (context) => {
   await enterGrid(context);
   const acme = new AcmeCommand(mkdtempSync(`${process.env.ACME_GRID_SHARED}/detach-`), {});
   const call = "sh -c 'echo {0} >> began; until [ -e go ]; do sleep 0.2; done; echo {0}'";
