@@ -71,6 +71,8 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
   await release?.().catch(() => {});
   const run = isInItsFolder(given) ? given : handle?.moved();
   const place = run ?? handle?.place;
+  // A node may be unable to follow a renamed folder, as on FUSE. The submitting machine may still find it.
+  if (job !== undefined && run === undefined && (await isOwned(given.kept.folder))) return;
   // A full disk or a command that cannot start must not keep the run from ending.
   const isOpen = run === undefined || read(run, "-end") === undefined;
   const report = isOpen
