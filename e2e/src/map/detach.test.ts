@@ -40,7 +40,9 @@ async function detachAndHold(): Promise<void> {
 
 it("goes on after a logout and a crash, and refuses a second run meanwhile", async () => {
   await detachAndHold();
-  expect((await acme.describe("out")).detached).toMatchObject({
+  // The coordinator writes its progress in batches, so the pace may follow the first results.
+  const status = async () => (await acme.describe("out")).detached;
+  await expect.poll(status, soon).toMatchObject({
     state: "running",
     secondsLeft: expect.any(Number),
     dashboard: { link: expect.stringContaining("token=") },
