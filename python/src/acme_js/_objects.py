@@ -2,9 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
-import dataclasses
-import datetime
 import functools
 import io
 import json
@@ -27,6 +24,7 @@ import numpy
 
 from acme_js._arguments import Calls
 from acme_js._fingerprint import CACHED_FUNCTION, Fingerprints, is_imported, place_of
+from acme_js._labels import describe_arguments
 from acme_js._settings import changed_settings
 
 #: Memory of this size gets a file of its own, which workers map instead of reading it.
@@ -35,12 +33,6 @@ MAPPED_BYTES = 2**20
 CAPTURED_BYTES = 100_000_000
 #: A longer text is pickled like any other object.
 LITERAL_CHARS = 200
-#: A label shows a list or dict of at most so many entries, to this depth; any other value in short.
-LABEL_ENTRIES = 100
-LABEL_DEPTH = 3
-LABEL_CHARS = 80
-#: More than any path has.
-LABEL_TEXT_CHARS = 16_384
 
 
 class PickledMap:
@@ -58,14 +50,9 @@ class PickledMap:
         # Those of the shared values first, since only they give all calls the same numbers.
         order = sorted(calls.columns.items(), key=lambda one: not one[1].is_shared)
         repeated = set(found.generators)
-        described = {}
+        references = {}
         for argument, column in order:
-            described[argument] = {
-                "name": argument,
-                "isShared": column.is_shared,
-                "references": [self._reference(argument, one) for one in column.values],
-                "labels": [_label(one, LABEL_DEPTH) for one in column.values],
-            }
+            references[argument] = [self._reference(argument, one) for one in column.values]
             repeated |= found.generators if column.is_shared else set()
         if repeated and calls.count > 1:
             warnings.warn(
@@ -85,7 +72,7 @@ class PickledMap:
             "name": name,
             "imports": sorted(filter(_is_module_name, found.modules)),
             "count": calls.count,
-            "arguments": [described[argument] for argument in calls.columns],
+            "arguments": describe_arguments(calls, references),
             "pickled": {**self._pickled, "folder": "", "files": []},
         }
 
@@ -182,40 +169,6 @@ def _publish(path: str, write: Callable[[IO[bytes]], object], syncs: bool) -> No
     finally:
         if os.path.exists(temporary):
             os.remove(temporary)
-
-
-def _label(value: Any, depth: int) -> Any:
-    """What the table shows, and where acme looks for the names of input files."""
-    if isinstance(value, numpy.generic) and value.dtype.kind in "biufU":
-        value = value.item()
-    if value is None or isinstance(value, bool):
-        return value
-    if isinstance(value, str):
-        return value[:LABEL_TEXT_CHARS]
-    if isinstance(value, float):
-        is_plain = math.isfinite(value) and not value.is_integer()
-        return value if is_plain else {"$float": repr(float(value))}
-    if isinstance(value, int) and abs(value) <= 2**53:
-        return value
-    if isinstance(value, (os.PathLike, datetime.date)):
-        return str(value)
-    if dataclasses.is_dataclass(value) and not isinstance(value, type):
-        value = {one.name: getattr(value, one.name, None) for one in dataclasses.fields(value)}
-    if isinstance(value, (list, tuple, dict)) and depth > 0 and len(value) <= LABEL_ENTRIES:
-        if isinstance(value, dict):
-            return {str(key).lstrip("$"): _label(one, depth - 1) for key, one in value.items()}
-        return [_label(one, depth - 1) for one in value]
-    kind = type(value).__name__
-    if isinstance(getattr(value, "shape", None), tuple) and not isinstance(value, numpy.generic):
-        return f"{kind} {value.shape}"
-    if isinstance(value, (list, tuple, dict, set, frozenset, bytes, bytearray)):
-        return f"{kind} of {len(value)}"
-    # The user's classes may raise.
-    with contextlib.suppress(Exception):
-        text = value.__name__ if isinstance(value, (type, types.FunctionType)) else repr(value)
-        if len(text) <= LABEL_CHARS and " at 0x" not in text:
-            return text
-    return kind
 
 
 def _users_folders() -> list[str]:

@@ -1,11 +1,12 @@
 // `acme serve`: answers the requests on standard input, one after the other, until that ends or the parent
 // process dies. Messages for people go to standard error, as in every other command.
 import { createInterface } from "node:readline";
-import { currentClient, MapError, makeObjectsFolder, type ObjectsFolder } from "@acme/client";
-import { ArgumentError, isAcmeError, type ServeRequest } from "@acme/protocol";
+import { currentClient, makeObjectsFolder, type ObjectsFolder } from "@acme/client";
+import { ArgumentError, type ServeRequest } from "@acme/protocol";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
 import { Answers } from "./answers.js";
+import { errorFacts } from "./error-facts.js";
 import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
@@ -112,12 +113,4 @@ function unlessInterrupted<T>(work: Promise<T>, signal: AbortSignal): Promise<T>
     work.then(resolve, reject);
     signal.throwIfAborted();
   });
-}
-
-function errorFacts(error: unknown, signal: AbortSignal): object {
-  if (error === signal.reason) return { code: "INTERRUPTED", message: "it was interrupted" };
-  const { code = "UNEXPECTED", message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
-  if (!isAcmeError(error)) return { code, message: code === "UNEXPECTED" ? stack : message };
-  const failed = error instanceof MapError ? error.failedIndexes : undefined;
-  return { code, message: error.pythonMessage ?? message, failed };
 }

@@ -1,0 +1,12 @@
+// Turns an error into the `error` field of an answer of `acme serve`.
+// Messages use Python's spelling of options.
+import { MapError } from "@acme/client";
+import { isAcmeError } from "@acme/protocol";
+
+export function errorFacts(error: unknown, signal: AbortSignal): object {
+  if (error === signal.reason) return { code: "INTERRUPTED", message: "it was interrupted" };
+  const { code = "UNEXPECTED", message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
+  if (!isAcmeError(error)) return { code, message: code === "UNEXPECTED" ? stack : message };
+  const failed = error instanceof MapError ? error.failedIndexes : undefined;
+  return { code, message: error.pythonMessage ?? message, failed };
+}
