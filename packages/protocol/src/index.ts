@@ -150,6 +150,8 @@ export type {
   PlaceRequest,
   ServeEvent,
   ServeRequest,
+  StoredRequest,
+  VariablesRequest,
 } from "./serve-messages.js";
 export {
   LongValue,

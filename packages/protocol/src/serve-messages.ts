@@ -3,8 +3,14 @@
 
 /** A function that Python has pickled, together with the arguments of its calls. */
 export interface PickledFunction {
+  /** Of the archive and the fingerprints. Version 0.3.0 did not state one. */
+  readonly format?: number | undefined;
+  /** Present if version 0.3.0 began the run. `isSameCode`: the function has not changed since. */
+  readonly migration?: { readonly isSameCode: boolean } | undefined;
   /** Fingerprints of the function and of all that it captures, by name. They alone identify its code. */
   readonly parts: Readonly<Record<string, string>>;
+  /** By part, or by the fingerprint of an argument: short fingerprints of its attributes, by path. */
+  readonly details?: Readonly<Record<string, Readonly<Record<string, string>>>> | undefined;
   /** Where the files are, and their names. The first is the archive; the others are its large buffers. */
   readonly folder: string;
   readonly files: readonly string[];
@@ -12,6 +18,10 @@ export interface PickledFunction {
   readonly positional: readonly string[];
   /** Folders with the user's modules; relative ones begin in the working directory. */
   readonly path: readonly string[];
+  /** The files of the user's modules that the kernel has loaded, by module name. */
+  readonly modules?: Readonly<Record<string, string>> | undefined;
+  /** The names of those modules that an import would not find. */
+  readonly pinned?: readonly string[] | undefined;
   /** The texts in its code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
 }
@@ -22,7 +32,7 @@ export interface MappedArgument {
   readonly isShared: boolean;
   /** What tables and messages show. `{ $float: "1.0" }` stands for a float that JSON has no form for. */
   readonly labels: readonly unknown[];
-  /** What identifies the values, and what Python gets them from. */
+  /** What identifies the values, and what Python gets them from. Empty: only the table has this column. */
   readonly references: readonly string[];
 }
 
@@ -34,6 +44,26 @@ export interface PickledMap {
   readonly pickled: PickledFunction;
   readonly count: number;
   readonly arguments: readonly MappedArgument[];
+  /** What version 0.3.0 would have sent, if it began the run. `references` are by argument. */
+  readonly former?: {
+    readonly parts?: PickledFunction["parts"];
+    readonly references: Readonly<Record<string, readonly string[]>>;
+  };
+}
+
+/** Asks for the function that a folder holds under a name. */
+export interface StoredRequest {
+  readonly function: string;
+  readonly outputDir?: string | undefined;
+}
+
+/** Asks for the environment variables of a map's calls. */
+export interface VariablesRequest extends StoredRequest {
+  /** Undefined if it cannot be pickled. Its calls are then taken to be those of the run. */
+  readonly map?: PickledMap | undefined;
+  readonly count: number;
+  /** Applies if the folder holds no run. */
+  readonly seed: number;
 }
 
 /** Asks where the pickles of the next map belong. */
@@ -59,6 +89,8 @@ interface OfRun {
 /** A line that `acme serve` reads. */
 export type ServeRequest = { readonly id: number; readonly cwd?: string | undefined } & (
   | ({ readonly op: "place" } & PlaceRequest)
+  | ({ readonly op: "stored" } & StoredRequest)
+  | ({ readonly op: "variables" } & VariablesRequest)
   | {
       readonly op: "compute" | "detach" | "plan";
       readonly map: PickledMap;

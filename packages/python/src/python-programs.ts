@@ -30,7 +30,6 @@ export type PythonTextName =
   | "modules"
   | "observe"
   | "openers"
-  | "pickled"
   | "places"
   | "pools"
   | "results"

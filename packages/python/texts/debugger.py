@@ -20,7 +20,8 @@ VALUE_CHARS = 1000
 
 NO_TERMINAL = (
     "the call reached a breakpoint, but a worker has no terminal: "
-    "`acme debug FOLDER CALL` runs one call of a stored run with yours"
+    "`acme debug FOLDER CALL` runs one call of a stored run with yours, and `pmap.debug(CALL)` in "
+    "a notebook"
 )
 
 

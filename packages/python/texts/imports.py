@@ -89,7 +89,8 @@ class Search:
                     continue
                 if name == first:
                     self._usual.add(_root_of(path, spec))
-                is_near = is_neighbour and _root_of(path, spec) in self._usual
+                is_usual = _root_of(path, spec) in self._usual or spec.name in self._stored.paths
+                is_near = is_neighbour and is_usual
                 if path not in self.found or (is_near and not self.found[path]):
                     self.found[path] = is_near
                     pending.append((self._imported_by(path, spec.parent), is_near))

@@ -131,7 +131,7 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
         if package is not None:
             sys.path.append(package["root"])
         name = _free_name(stem)
-        return name, StoredModules(texts, {name: path})
+        return name, StoredModules(texts, {**_loaded_by_path(facts), name: path})
 
     # As `python -m package.module`. The file's folder comes last, since its modules may have the
     # names of others.
@@ -156,6 +156,12 @@ def project_of(facts: dict[str, Any]) -> list[str]:
 def _users_folders(facts: dict[str, Any]) -> list[str]:
     """Those on ``sys.path`` of the process that has pickled the function."""
     return [os.path.abspath(one) for one in facts.get("pickled", {}).get("path", ())]
+
+
+def _loaded_by_path(facts: dict[str, Any]) -> dict[str, str]:
+    """The files of the kernel's modules that an import would not find, by module name."""
+    pickled = facts.get("pickled", {})
+    return {name: os.path.abspath(pickled["modules"][name]) for name in pickled.get("pinned", ())}
 
 
 def _free_name(wanted: str) -> str:

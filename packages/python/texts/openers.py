@@ -109,38 +109,44 @@ def install(observer: Any) -> None:
         for name, value in list(getattr(holder, "__dict__", {}).items()):
             if type(value) is types.BuiltinFunctionType and id(value) in replaced:
                 setattr(holder, name, replaced[id(value)])
-    for name in RULES.keys() & sys.modules.keys() - {"io", "os"}:
-        _wrap(sys.modules[name], observer)
-    sys.meta_path.insert(0, _LibraryFinder(observer))
+    sys.meta_path.insert(0, _LibraryFinder())
+
+    def wrap_library(module: types.ModuleType) -> None:
+        # A module of the user's may have the name of a library.
+        with contextlib.suppress(AttributeError):
+            _wrap(module, observer)
+
+    for name in RULES.keys() - {"io", "os"}:
+        after_import(name, wrap_library)
+
+
+_callbacks: dict[str, list[Callable[[types.ModuleType], None]]] = {}
+
+
+def after_import(name: str, callback: Callable[[types.ModuleType], None]) -> None:
+    """Passes a module to the callback before its importer gets it, or at once if it is loaded."""
+    _callbacks.setdefault(name, []).append(callback)
+    if name in sys.modules:
+        callback(sys.modules[name])
 
 
 class _LibraryFinder:
-    """Has a library wrapped before whoever imports it can take its functions."""
-
-    def __init__(self, observer: Any) -> None:
-        self._observer = observer
-
     def find_spec(self, name: str, path: Any = None, target: Any = None) -> ModuleSpec | None:
-        if name not in RULES:
+        if name not in _callbacks:
             return None
         later = [one for one in sys.meta_path if hasattr(one, "find_spec")]
         later = later[later.index(self) + 1 :]
         spec = next(filter(None, (one.find_spec(name, path, target) for one in later)), None)
         if spec is not None and spec.origin and type(spec.loader) is SourceFileLoader:
-            spec.loader = _WrappingLoader(name, spec.origin, self._observer)
+            spec.loader = _NotifyingLoader(name, spec.origin)
         return spec
 
 
-class _WrappingLoader(SourceFileLoader):
-    def __init__(self, name: str, path: str, observer: Any) -> None:
-        super().__init__(name, path)
-        self._observer = observer
-
+class _NotifyingLoader(SourceFileLoader):
     def exec_module(self, module: types.ModuleType) -> None:
         super().exec_module(module)
-        # A module of the user's may have the name of a library.
-        with contextlib.suppress(AttributeError):
-            _wrap(module, self._observer)
+        for callback in _callbacks[self.name]:
+            callback(module)
 
 
 def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:

@@ -1,26 +1,17 @@
-"""Calls a function that ``acme_js`` has pickled, and stores results with their exact types.
+"""Stores the results of a function that ``acme_js`` has pickled, with their exact types.
 
-``docs/reference/serve.md`` describes the archive, the references and the recipes. NumPy and
-cloudpickle are imported only if there is such a function.
+``docs/reference/serve.md`` describes the recipes.
 """
 
 from __future__ import annotations
 
-import ast
 import binascii
-import gc
 import io
 import itertools
 import json
-import linecache
 import math
-import mmap
 import numbers
-import os
-import pickle
-import sys
-import weakref
-from collections.abc import Mapping
+from collections.abc import Callable
 from typing import Any
 
 #: A recipe is kept in the journal and in an attribute. With a longer one the result is a pickle.
@@ -31,101 +22,16 @@ COLUMNS_MAX = 1500
 EXACT_INTEGERS = 2**53
 
 
-class Function:
-    """Each call gets the function and its arguments anew, so none sees what another has changed."""
-
-    def __init__(self, source: Any, facts: dict[str, Any]) -> None:
-        self._source = source
-        self._facts = facts["pickled"]
-        self._name = facts["name"]
-        #: The entries of the archive that the last call has used, and those of this one.
-        self._last: dict[str, bytes] = {}
-        self._entries: dict[str, bytes] = {}
-        self._maps: list[weakref.ref[mmap.mmap]] = []
-
-    def find(self) -> None:
-        """Imports what the function needs, which is not to count as the first call's doing."""
-        import zipfile
-
-        version = self._facts["parts"]["the Python version"]
-        if version != "{}.{}".format(*sys.version_info):
-            raise RuntimeError(
-                f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
-                "cannot run: use that version, or run the map again from this one"
-            )
-        with self._open(self._facts["files"][0]) as file:
-            self._archive = zipfile.ZipFile(file)
-        for filename, lines in json.loads(self._read("sources")).items():
-            linecache.cache[filename] = (0, None, lines, filename)
-        self._load("function")
-
-    def call(self, references: Mapping[str, str]) -> Any:
-        self._unmap()
-        self._last, self._entries = self._entries, {}
-        keywords = {name: self._resolve(reference) for name, reference in references.items()}
-        args = [keywords.pop(name) for name in self._facts["positional"]]
-        function = self._source.Function(None, {"name": self._name})
-        function._found = self._load("function")
-        return function.call(*args, **keywords)
-
-    def _resolve(self, reference: str) -> Any:
-        kind, text = reference[0], reference[1:]
-        if kind == "#":
-            return self._load(text)
-        if kind == "=":
-            return ast.literal_eval(text)
-        import numpy
-
-        dtype, _, digits = text.partition(" ")
-        return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
-
-    def _load(self, name: str) -> Any:
-        entry = self._entries[name] = self._last.get(name) or self._read(name)
-        end = entry.index(b"\n")
-        buffers = [self._map(file) for file in json.loads(entry[:end])]
-        return pickle.loads(memoryview(entry)[end + 1 :], buffers=buffers)
-
-    def _read(self, name: str) -> bytes:
-        """The archive is closed in between, since NFS cannot delete a folder with an open file."""
-        with self._open(self._facts["files"][0]) as self._archive.fp:
-            return self._archive.read(name)
-
-    def _map(self, name: str) -> mmap.mmap:
-        """All processes share the pages, until one writes to its own copy."""
-        with self._open(name) as file:
-            mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
-        self._maps.append(weakref.ref(mapped))
-        return mapped
-
-    def _unmap(self) -> None:
-        """Functions and their globals are cycles, which would keep each call's changed pages."""
-        for generation in (1, 2):
-            if any(one() is not None for one in self._maps):
-                gc.collect(generation)
-        self._maps.clear()
-
-    def _open(self, name: str) -> io.BufferedReader:
-        path = os.path.join(self._facts["folder"], name)
-        try:
-            return open(path, "rb")
-        except FileNotFoundError:
-            raise FileNotFoundError(
-                f"{path}, which holds the function or its arguments, is missing here: work in a "
-                "folder that all nodes share, and run the map again from Python"
-            ) from None
-
-
 class Results:
     """``rank`` is the number of dimensions of one result, if results are stacked."""
 
-    def __init__(self, rules: Any, rank: int | None) -> None:
+    def __init__(self, rules: Any, dumps: Callable[[Any], bytes], rank: int | None) -> None:
+        self._dumps = dumps
         self._rules = rules
         self._rank = rank
 
     def stored(self, value: Any, form: str) -> tuple[str, Any]:
         """As ``stored`` of ``results.py``, by ACME's own rule for what becomes a dataset."""
-        import cloudpickle
-
         if form == "nothing":
             return "value", None
         if form in ("datasets", "stacked"):
@@ -133,7 +39,7 @@ class Results:
                 return "typed", self._typed(value)
             except self._rules.Unstorable:
                 pass
-        return "value" if form == "bytes" else "pickle", cloudpickle.dumps(value)
+        return "value" if form == "bytes" else "pickle", self._dumps(value)
 
     def _typed(self, value: Any) -> list[Any]:
         members = list(value) if isinstance(value, (list, tuple)) else [value]
@@ -171,7 +77,6 @@ class Results:
         return is_list and (not members or numpy.ndim(members[0]) == self._rank - 1)
 
     def _outputs(self, members: list[Any]) -> tuple[list[Any], dict[int, Any]]:
-        import cloudpickle
         import numpy
 
         datasets, references = [], {}
@@ -186,7 +91,7 @@ class Results:
             except self._rules.Unstorable:
                 if self._rank is None or at == 0:
                     raise
-                datasets.append(numpy.frombuffer(cloudpickle.dumps(member), "u1"))
+                datasets.append(numpy.frombuffer(self._dumps(member), "u1"))
                 references[id(member)] = [at, datasets[at].shape, "pickle"]
         return datasets, references
 

@@ -23,6 +23,9 @@ VARIABLES_BYTES = 65_536
 #: Evaluated by a new interpreter, which can import nothing of ours.
 BOOTSTRAP = "exec(compile(text, path, 'exec'), scope) or scope['adopt'](**state)"
 
+#: Of a function from a notebook: its archive, and the references of the running call's arguments.
+current_call: tuple[dict[str, Any], dict[str, str]] | None = None
+
 
 class Variables:
     """The variables of the current call, in a nameless file that all descendants have open."""
@@ -69,7 +72,7 @@ def share(programs: dict[str, Any], stored: Any, project: list[str]) -> tuple[Va
 
     ``programs`` has the modules ``modules``, ``places``, ``openers`` and ``observe``.
     """
-    texts = {name: _program_named(name) for name in (*programs, "pools")}
+    texts = {name: _program_named(name) for name in (*programs, "archive", "pools")}
     variables = Variables(_nameless_file())
     observer = _install(programs, stored, project, _nameless_file())
     _hand_down(texts, stored, variables, observer)
@@ -91,8 +94,10 @@ def adopt(
     descriptor: Any,
     applied: bytes,
     environment: dict[str, str] | None,
+    call: tuple[dict[str, Any], dict[str, str]] | None,
 ) -> Callable[..., Any]:
     """Runs in a spawned process, before anything of the user's is unpickled."""
+    global current_call
     import multiprocessing.connection  # noqa: F401
 
     loaded = {name: types.ModuleType(f"_acme_{name}") for name in programs if name != "pools"}
@@ -110,6 +115,13 @@ def adopt(
     variables = Variables(descriptor.detach(), applied)
     variables.follow()
     _hand_down(programs, finder, variables, observer)
+    if call is not None:
+        # The pool's tasks name functions and classes of the call's `__main__`.
+        facts, references = call
+        archive = loaded["archive"].Archive(facts)
+        archive.initialize()
+        archive.load(references)
+        current_call = call
     return _call
 
 
@@ -134,6 +146,8 @@ def _hand_down(
                 "applied": variables.applied,
                 # The fork server may have been started by an earlier call.
                 "environment": dict(os.environ) if method == "forkserver" else None,
+                # joblib sends functions whole.
+                "call": None if method == "loky" else current_call,
             }
             path, text = programs["pools"]
             scope = {"__name__": "_acme_pools"}

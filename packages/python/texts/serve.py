@@ -10,6 +10,7 @@ import contextlib
 import faulthandler
 import functools
 import importlib
+import importlib.util
 import json
 import os
 import pickle
@@ -31,8 +32,20 @@ OWN_FILES = (
 )
 
 
+@functools.cache
+def program(name: str) -> Any:
+    """Another file of this folder, as a module."""
+    module_name = f"_acme_{name}"
+    if module_name not in sys.modules:
+        path = os.path.join(OWN_FILES[0], f"{name}.py")
+        spec: Any = importlib.util.spec_from_file_location(module_name, path)
+        sys.modules[module_name] = importlib.util.module_from_spec(spec)
+        spec.loader.exec_module(sys.modules[module_name])
+    return sys.modules[module_name]
+
+
 def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others: Any) -> None:
-    modules, pools, draws, endings, places, openers, observe, pickled, debugger = others
+    modules, pools, draws, endings, places, openers, observe, debugger = others
     holder = held.Holder(wire)
     faulthandler.enable()
     flush = _output_flusher()
@@ -47,8 +60,9 @@ def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others:
 
     def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
         if "pickled" in facts:
-            function = pickled.Function(source, facts)
-            stored = pickled.Results(results, facts.get("rank")).stored
+            function = program("notebook").Function(facts, program)
+            dumps = program("definitions").dumps
+            stored = program("pickled").Results(results, dumps, facts.get("rank")).stored
         else:
             function, stored = source.Function(None, facts), results.stored
         if is_attached:
@@ -73,7 +87,7 @@ def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others:
         except BaseException as error:
             sent, kept = [], []
             head.update(outcome="failed", buffers=[])
-            described = _described(error, source)
+            described = _described(error, source, calls.notebook)
             if debugger.has_quit(error):
                 described.update(debugger.quit_facts(is_attached))
             elif is_attached and not ending.has_begun and os.getpid() == pid:
@@ -113,6 +127,8 @@ class Calls:
         #: The programs that process pools get too.
         self._shared = shared
         self.reports: Any = None
+        #: The function, if it comes from a notebook.
+        self.notebook: Any = None
         #: Whether the worker lets this process write the large arrays of the current call.
         self.holds_arrays = False
         self._pools = pools
@@ -130,6 +146,7 @@ class Calls:
         self.reports = self._shared["observe"].Reports(observer, finder)
         self.draws = self._draws.Draws(module)
         self._function, self._stored = self._function_of({**facts, "module": module})
+        self.notebook = self._function if "pickled" in facts else None
         try:
             if "text" in facts and "pickled" not in facts:
                 # Without the advice for a missing module, which is to name its file.
@@ -174,7 +191,7 @@ def _awaiting_signal(ending: Any) -> Iterator[None]:
         time.sleep(min((time.perf_counter() - start) * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
 
 
-def _described(error: BaseException, source: Any, depth: int = 0) -> dict[str, Any]:
+def _described(error: BaseException, source: Any, notebook: Any, depth: int = 0) -> dict[str, Any]:
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if not frame.filename.startswith(OWN_FILES)]
     message = type(error).__name__
@@ -185,15 +202,22 @@ def _described(error: BaseException, source: Any, depth: int = 0) -> dict[str, A
     notes = [str(note) for note in getattr(error, "__notes__", ())]
     if isinstance(error, TypeError) and not own and "unexpected keyword" in message:
         notes.append("Named inputs and columns are keyword arguments: **_ takes those not needed.")
+    lines = "".join(traceback.format_list(own)).rstrip()
+    if notebook is not None:
+        notes += notebook.advice(error, message) if depth == 0 else []
+        for filename, cell in notebook.cells.items():
+            lines = lines.replace(f'File "{filename}"', cell)
     cause = error.__cause__ or (None if error.__suppress_context__ else error.__context__)
     return {
         "module": type(error).__module__,
         "name": type(error).__name__,
         "message": message,
         "args": list(_plain_arguments(error)),
-        "traceback": "".join(traceback.format_list(own)).rstrip(),
+        "traceback": lines,
         "notes": notes,
-        "cause": _described(cause, source, depth + 1) if cause and depth < CAUSES_MAX else None,
+        "cause": (
+            _described(cause, source, notebook, depth + 1) if cause and depth < CAUSES_MAX else None
+        ),
     }
 
 

@@ -1,264 +1,413 @@
 """Fingerprints of functions and values that are the same in every process.
 
 A pickle will not do: its bytes depend on comments, on the name of a cell and on the order of sets.
+
+- The code of a map has one fingerprint per part: the function, and each variable that it uses,
+  directly or through other functions. An argument has a single one.
+- Identity counts where a call can observe it. In ``[row, row]`` the second entry is marked as an
+  object that was seen before, and so is an argument that is also a variable of the function.
+- ``_libraries.py`` says what to leave out of the objects of well-known libraries.
 """
 
 from __future__ import annotations
 
 import collections
-import contextlib
+import copyreg
+import dataclasses
+import datetime
 import dis
-import functools
 import hashlib
 import marshal
 import pickle
 import sys
 import types
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 import cloudpickle
 import numpy
 
+from acme_js import _arrays, _bytecode, _libraries
+from acme_js._modules import UsersModules
+from acme_js._programs import definitions
+
 #: Hexadecimal digits of a fingerprint.
 DIGITS = 32
-CACHED_FUNCTION: Any = type(functools.cache(len))
+#: A refusal can name an attribute down to this depth, among this many for each map.
+DETAIL_DEPTH = 4
+DETAILS_MAX = 5000
+#: The entries of a longer list or dict are not named.
+DETAIL_ENTRIES = 100
 
-_PLAIN = {type(None), bool, int, float, complex, str, bytes}
-_HEAP_TYPE = 1 << 9
-#: ``from random import gauss`` and ``from scipy.stats import norm`` capture such a generator.
-_OF_PROCESS = (("random", "_inst"), ("numpy.random.mtrand", "_rand"), ("os", "environ"))
-#: Caches and line numbers, which say nothing of what a class does.
-_INCIDENTAL = {"__dict__", "__weakref__", "__firstlineno__", "__slotnames__", "_abc_impl"}
-_INCIDENTAL |= {"__annotate_func__", "__annotations_cache__", "__builtins__", "__spec__"}
-_INCIDENTAL |= {"__loader__", "__cached__", "__file__", "__warningregistry__"}
+#: These say nothing of what a class, module or object does.
+_INCIDENTAL = {"__doc__", "__firstlineno__", "__static_attributes__", "__file__"}
+#: Docstrings and type hints count only for code that mentions one of these.
+_READS_DOCSTRINGS = {"__doc__", "getdoc", "model_json_schema"}
+_READS_HINTS = {"__annotations__", "annotation", "get_annotations", "get_type_hints"}
+
+#: The step from an object to one of its parts, such as ``.rate`` or ``[0]``, and that part.
+Field = tuple[str, Any]
+
+
+@dataclasses.dataclass
+class Fingerprint:
+    digest: str
+    #: Says which object it is, for each object with an identity of its own, by its id.
+    marks: dict[int, str]
 
 
 class Fingerprints:
     """Also notes what it comes across. It keeps all values alive, so it serves one map only."""
 
     def __init__(self) -> None:
+        self.users_modules = UsersModules()
         #: The modules that workers have to import, and the files of the code that travels.
         self.modules: set[str] = set()
         self.sources: set[str] = set()
+        #: The functions, classes and modules that travel, and those that are imported, by id.
+        self.definitions: dict[int, Any] = {}
+        self.imported: dict[int, Any] = {}
+        #: The variables and attributes that the user's code names, and the variables alone.
+        self.mentioned: set[str] = set()
+        self.global_names: set[str] = set()
         #: The texts in that code that look like names of environment variables.
         self.variable_names: set[str] = set()
-        #: By the name of a captured variable.
+        #: The variables that the initializer sets, by the id of their scope and by name.
+        self.initialized: set[tuple[int, str]] = set()
+        #: By the name of a captured variable or an argument.
         self.sizes: dict[str, int] = {}
         self.generators: set[str] = set()
-        self._buffers: dict[int, tuple[Any, str]] = {}
-        self._definitions: dict[int, tuple[Any, str]] = {}
+        self.writable_files: set[str] = set()
+        #: By part or by argument's digest: short digests of its attributes, by their paths.
+        self.details: dict[str, dict[str, str]] = {}
+        self.details_left = DETAILS_MAX
+        self.code = _Walk(self, collections.deque())
+        self._read_by_code: set[str] = set()
+        self._digests: dict[int, tuple[Any, str]] = {}
+        self._definitions: dict[int, Fingerprint] = {}
+        #: An id stands for an object only while that exists.
+        self.alive: list[Any] = []
 
-    def of(self, name: str, value: Any) -> str:
-        return _Walk(self, None).named(name, value)
-
-    def parts(self, name: str, value: Any) -> dict[str, str]:
-        """Of a function or class, and of each variable that it uses, directly or through others."""
-        pending = collections.deque([(name, value)])
-        walk = _Walk(self, pending)
-        parts = {"the Python version": "{}.{}".format(*sys.version_info)}
-        while pending:
-            name, value = pending.popleft()
-            before = walk.bytes
-            parts[name] = parts.get(name, "") + walk.named(name, value)
-            self.sizes[name] = max(self.sizes.get(name, 0), walk.bytes - before)
+    def parts(self, roots: Mapping[str, Any]) -> dict[str, str]:
+        """Of the code of a map. To be called once, before the arguments are looked at."""
+        parts = self.code.parts(roots)
+        self._read_by_code = self.mentioned & (_READS_DOCSTRINGS | _READS_HINTS)
+        if self._read_by_code:
+            notes = sorted(map(self.notes_of, self.definitions.values()))
+            parts["a docstring or type hint"] = _joined(notes)
+        self.details.update(self.code.details)
         return parts
 
-    def of_definition(self, value: Any) -> str:
+    def of(self, name: str, value: Any, others: Sequence[Fingerprint] = ()) -> Fingerprint:
+        """Of an argument, which may share objects with the code and with the other arguments."""
+        walk = _Walk(self, None, [self.code.marks, *(one.marks for one in others)])
+        digest = _joined(["argument", walk.named(name, value)])
+        if walk.details:
+            self.details[digest] = {**walk.details[name], "": type(value).__name__}
+        return Fingerprint(digest, walk.marks)
+
+    def of_definition(self, value: Any) -> Fingerprint:
         """Of a function or class together with all that it uses."""
         if id(value) not in self._definitions:
-            parts = sorted(self.parts(value.__name__, value).items())
-            self._definitions[id(value)] = value, _hash(marshal.dumps(parts, 2))
-        return self._definitions[id(value)][1]
+            walk = _Walk(self, collections.deque())
+            parts = sorted(walk.parts({getattr(value, "__name__", ""): value}).items())
+            self._definitions[id(value)] = Fingerprint(_joined(map(str, parts)), walk.marks)
+        return self._definitions[id(value)]
 
-    def of_buffer(self, owner: Any, memory: Any) -> str:
-        if id(owner) not in self._buffers:
-            self._buffers[id(owner)] = owner, _hash(memory)
-        return self._buffers[id(owner)][1]
+    def notes_of(self, definition: Any) -> str:
+        """The docstring and type hints, as far as the code of the map reads such."""
+        notes = [definition.__doc__] if self._read_by_code & _READS_DOCSTRINGS else []
+        if self._read_by_code & _READS_HINTS and isinstance(definition, types.FunctionType):
+            notes.append(definitions.annotations_of(definition))
+        return ascii([getattr(definition, "__name__", ""), notes])
+
+    def of_buffer(self, owner: Any, memory: Any = None) -> str:
+        """Of some memory, or without that of the array ``owner``."""
+        if id(owner) not in self._digests:
+            data = _arrays.memory_of(owner) if memory is None else memory
+            self._digests[id(owner)] = owner, _hash(data)
+        return self._digests[id(owner)][1]
+
+    def of_code(self, code: types.CodeType, is_users: bool) -> str:
+        if id(code) not in self._digests:
+            self._digests[id(code)] = code, _bytecode.digest(code)
+            if is_users:
+                self._note_code(code)
+        return self._digests[id(code)][1]
+
+    def _note_code(self, code: types.CodeType) -> None:
+        self.sources.add(code.co_filename)
+        self.global_names.update(definitions.global_names(code))
+        for inner in definitions.nested_codes(code):
+            for step in dis.get_instructions(inner):
+                if step.opname == "IMPORT_NAME":
+                    self.modules.add(step.argval)
+                elif step.opname == "LOAD_CONST" and _is_variable_name(step.argval):
+                    self.variable_names.add(step.argval)
+                elif step.opname in ("LOAD_GLOBAL", "LOAD_ATTR", "LOAD_METHOD", "IMPORT_FROM"):
+                    self.mentioned.add(step.argval)
 
 
 class _Walk:
-    """``pending`` gets the variables that functions use; if it is None, they count as one."""
+    """Visits the objects below some values.
 
-    def __init__(self, shared: Fingerprints, pending: Any) -> None:
-        self._shared = shared
+    ``pending`` gets the variables that functions use. If it is None, as for an argument, they count
+    as part of the function. ``outer`` has the marks of objects that other walks have visited.
+    """
+
+    def __init__(
+        self, found: Fingerprints, pending: Any, outer: Sequence[dict[int, str]] = ()
+    ) -> None:
+        self._found = found
         self._pending = pending
+        self._outer = list(outer)
         self._known: dict[int, tuple[Any, str]] = {}
-        #: By name: the ids of the scopes and cells that have a variable of that name.
-        self._variables: dict[str, dict[int, int]] = collections.defaultdict(dict)
+        #: Numbers the things that look alike, such as two closures' variables of one name, by id.
+        self._twins: dict[str, dict[int, int]] = {}
+        self.marks: dict[int, str] = {}
+        self.details: dict[str, dict[str, str]] = {}
         self._name = ""
-        self._depth = 0
-        self.bytes = 0
+        self._path: list[str] = []
+        #: How many of the objects around the current one are sets, and belong to libraries.
+        self._sets = self._libraries = 0
+        self._bytes = 0
+
+    def parts(self, roots: Mapping[str, Any]) -> dict[str, str]:
+        self._pending.extend(roots.items())
+        parts = {"the Python version": "{}.{}".format(*sys.version_info)}
+        while self._pending:
+            name, value = self._pending.popleft()
+            self._bytes = 0
+            parts[name] = parts.get(name, "") + self.named(name, value)
+            self._found.sizes[name] = max(self._found.sizes.get(name, 0), self._bytes)
+        return parts
 
     def named(self, name: str, value: Any) -> str:
         self._name = name
         try:
             return self._digest(value)
         except Exception as error:
+            place = name + "".join(self._path[:DETAIL_DEPTH]).partition("?")[0]
             raise TypeError(
-                f"{name} cannot be sent to the workers ({error}): make it inside the function"
+                f"{place} cannot be sent to the workers ({error}): make it inside the function, "
+                "or once for each process with initializer="
             ) from error
+
+    def _field(self, step: str, value: Any) -> str:
+        """The step ``?`` leads to a part that has no name."""
+        self._path.append(step)
+        digest = self._digest(value)
+        is_named = len(self._path) <= DETAIL_DEPTH and "?" not in self._path
+        is_shown = self._pending is None or self is self._found.code
+        if is_named and is_shown and self._found.details_left > 0:
+            self._found.details_left -= 1
+            self.details.setdefault(self._name, {})["".join(self._path)] = _joined([digest])[:8]
+        self._path.pop()
+        return step + digest
 
     def _digest(self, value: Any) -> str:
         kind = type(value)
-        if kind in _PLAIN or (kind in (list, tuple) and _PLAIN.issuperset(map(type, value))):
-            # This version writes no references, which depend on what else refers to a value.
-            data = marshal.dumps(value, 2)
-            self.bytes += len(data)
-            return _hash(data)
+        if kind in definitions.PLAIN:
+            return self._plain(value)
         if id(value) not in self._known:
             # Stands for the value wherever it contains itself.
-            self._known[id(value)] = value, f"cycle {self._depth}"
-            self._depth += 1
-            self._known[id(value)] = value, _hash(" ".join(self._pieces(value)).encode())
-            self._depth -= 1
-        return self._known[id(value)][1]
+            self._known[id(value)] = value, f"cycle {len(self._path)}"
+            self._known[id(value)] = value, _joined([kind.__name__, *self._pieces(value)])
+        digest = self._known[id(value)][1]
+        # The order in which a set's entries are visited differs between processes.
+        if self._sets or digest.startswith("cycle") or not has_identity(value):
+            return digest
+        # Whether a model still shares its training data with a variable says nothing about it.
+        if self._libraries and kind.__hash__ is None:
+            return digest
+        for marks in (*self._outer, self.marks):
+            if id(value) in marks:
+                return _joined([digest, "again", marks[id(value)]])
+        self._found.alive.append(value)
+        self.marks[id(value)] = f"{digest} {self._number(digest, value)}"
+        return digest
 
-    def _pieces(self, value: Any) -> Iterator[str]:
+    def _plain(self, value: Any) -> str:
+        # This version writes no references, which depend on what else refers to a value.
+        data = marshal.dumps(value, 2)
+        self._bytes += len(data)
+        return _hash(data)
+
+    def _number(self, likeness: str, thing: Any) -> int:
+        twins = self._twins.setdefault(likeness, {})
+        return twins.setdefault(id(thing), len(twins))
+
+    def _pieces(self, value: Any) -> list[str]:
         kind = type(value)
-        yield kind.__name__
+        if kind in (list, tuple) and definitions.PLAIN.issuperset(map(type, value)):
+            return [self._plain(value)]
+        if kind in (list, tuple, dict):
+            return self._fields(_entries(value))
         if kind in (set, frozenset):
-            yield from sorted(map(self._digest, value))
-        elif kind in (numpy.ndarray, numpy.memmap) and not value.dtype.hasobject:
-            is_transposed = value.flags.f_contiguous and not value.flags.c_contiguous
-            flat = numpy.ascontiguousarray(value.T if is_transposed else value).reshape(-1)
-            self.bytes += value.nbytes
-            yield f"{value.dtype!r} {value.shape} {is_transposed}"
-            yield self._shared.of_buffer(value, flat.view("u1") if value.nbytes else b"")
-        elif kind in (bytearray, memoryview, pickle.PickleBuffer):
-            self.bytes += memoryview(value).nbytes
-            yield _hash(memoryview(value).tobytes())
-        elif isinstance(value, (types.FunctionType, type, types.ModuleType, CACHED_FUNCTION)):
-            yield from self._definition(value)
-        else:
-            yield from map(self._digest, self._contents(value))
+            self._sets += 1
+            pieces = sorted(self._field("?", one) for one in value)
+            self._sets -= 1
+            return pieces
+        if kind in (numpy.ndarray, numpy.memmap):
+            return self._array(value)
+        if kind in (bytearray, memoryview, pickle.PickleBuffer):
+            self._bytes += memoryview(value).nbytes
+            return [_hash(memoryview(value).tobytes())]
+        if kind is types.CodeType:
+            return [self._found.of_code(value, is_users=False)]
+        if issubclass(kind, definitions.DEFINITIONS):
+            return self._definition(value)
+        is_own = not definitions.is_imported(kind)
+        is_library = not is_own and kind.__module__ not in self._found.users_modules.files
+        self._libraries += is_library
+        pieces = self._fields(self._contents(value))
+        self._libraries -= is_library
+        return pieces
 
-    def _definition(self, value: Any) -> Iterator[str]:
-        module = value.__name__ if isinstance(value, types.ModuleType) else value.__module__
-        if is_imported(value):
-            self._shared.modules.add(module)
-            yield f"{module} {getattr(value, '__qualname__', '')}"
-        elif self._pending is None:
-            yield self._shared.of_definition(value)
-        elif isinstance(value, CACHED_FUNCTION):
-            yield self._digest(value.__wrapped__)
-        elif isinstance(value, types.FunctionType):
-            yield from self._function(value)
+    def _fields(self, fields: Iterable[Field]) -> list[str]:
+        return [self._field(step, part) for step, part in fields]
+
+    def _array(self, array: Any) -> list[str]:
+        layout = _arrays.layout_of(array)
+        if array.dtype.hasobject:
+            return [layout, self._field("?", array.ravel().tolist())]
+        if _arrays.writes_to_file(array):
+            self._found.writable_files.add(self._name)
+        self._bytes += _arrays.stored_bytes(array)
+        return [layout, self._found.of_buffer(array)]
+
+    def _definition(self, value: Any) -> list[str]:
+        found = self._found
+        is_module = isinstance(value, types.ModuleType)
+        name = "" if is_module else getattr(value, "__qualname__", "")
+        if definitions.is_imported(value) or value is sys.modules["__main__"]:
+            module = value.__name__ if is_module else str(value.__module__)
+            found.modules.add(module)
+            found.imported[id(value)] = value
+            return [module, name, found.users_modules.pinned.get(module, "")]
+        found.definitions[id(value)] = value
+        # A cell that is run again makes an equal class, of which old objects are no instances.
+        likeness = f"definition {name}"
+        if isinstance(value, types.FunctionType):
+            likeness += found.of_code(value.__code__, is_users=not definitions.library_of(value))
+        if self._pending is None:
+            whole = found.of_definition(value)
+            self._outer.append(whole.marks)
+            self._twins.setdefault(likeness, dict(found.code._twins.get(likeness, {})))
+            pieces = [whole.digest, found.notes_of(value)]
         else:
-            members = {k: one for k, one in vars(value).items() if k not in _INCIDENTAL}
-            bases = getattr(value, "__bases__", ())
-            yield self._digest([value.__name__, type(value), bases, sorted(members.items())])
+            pieces = self._members(value)
+        return [likeness, str(0 if self._sets else self._number(likeness, value)), *pieces]
+
+    def _members(self, value: Any) -> list[str]:
+        members = _libraries.class_members(definitions.members_of(value))
+        # Asking a class for its annotations gives it an empty dict of them.
+        if not isinstance(value, type) or not members.get("__annotations__"):
+            members.pop("__annotations__", None)
+        # Methods may be moved, but `vars(Settings)` shows the order of the data.
+        order = [k for k, one in members.items() if k[:1] != "_" and not hasattr(one, "__get__")]
+        pieces = [*order, *self._fields(_attributes(dict(sorted(members.items()))))]
+        if isinstance(value, type):
+            family = (type(value), value.__bases__, definitions.virtual_subclasses(value))
+            pieces.append(self._field("?", family))
+        elif isinstance(value, types.FunctionType):
+            pieces += self._function(value)
+        return pieces
 
     def _function(self, function: Any) -> Iterator[str]:
-        code = function.__code__
-        self._shared.sources.add(code.co_filename)
         scope = function.__globals__
-        for step in _all_instructions(code):
-            if step.opname.endswith("_GLOBAL") and step.argval in scope:
-                yield self._variable(step.argval, scope, scope[step.argval])
-            elif step.opname == "IMPORT_NAME":
-                self._shared.modules.add(step.argval)
-            elif step.opname == "LOAD_CONST" and _is_variable_name(step.argval):
-                self._shared.variable_names.add(step.argval)
-        for name, cell in zip(code.co_freevars, function.__closure__ or (), strict=True):
-            # A cell is empty until its variable is set.
-            with contextlib.suppress(ValueError):
-                yield self._variable(name, cell, cell.cell_contents)
-        own = [function.__name__, function.__defaults__, function.__kwdefaults__, vars(function)]
-        yield self._digest([code, *own])
+        for name, value in definitions.globals_of(function).items():
+            if (id(scope), name) not in self._found.initialized:
+                yield self._variable(name, scope, value)
+        is_wrapper = definitions.library_of(function) is not None
+        for name, cell, value in definitions.closure_of(function):
+            # The names inside a library's decorator would mean nothing to the user.
+            yield self._field("?", value) if is_wrapper else self._variable(name, cell, value)
+        yield self._field("?", (function.__name__, function.__defaults__, function.__kwdefaults__))
 
     def _variable(self, name: str, holder: Any, value: Any) -> str:
-        """Says which of the variables of that name it is: two closures may each have one."""
-        known = self._variables[name]
-        if id(holder) not in known:
-            known[id(holder)] = len(known)
+        if id(holder) not in self._twins.get(f"variable {name}", ()):
             self._pending.append((name, value))
-        return f"{name} {known[id(holder)]}"
+        return f"{name} {self._number(f'variable {name}', holder)}"
 
-    def _contents(self, value: Any) -> Any:
-        kind, pandas = type(value), sys.modules.get("pandas")
-        if kind in (list, tuple):
-            return value
-        if kind is dict:
-            return [list(value), list(value.values())]
-        if kind is types.CodeType:
-            return _code_contents(value)
-        if kind in (numpy.ndarray, numpy.memmap):
-            return [repr(value.dtype), value.shape, value.ravel().tolist()]
-        # How pandas arranges columns in memory depends on how a frame was made.
-        if pandas and kind is pandas.DataFrame:
-            return [
-                value.columns,
-                value.index,
-                value.attrs,
-                *(_column(c) for _, c in value.items()),
-            ]
-        if pandas and kind is pandas.Series:
-            return [value.name, value.index, value.attrs, _column(value)]
-        if pandas and isinstance(value, pandas.Index):
-            return [list(value.names), str(getattr(value, "freq", "")), _column(value)]
-        # The type of Cython's functions, such as NumPy's, has a descriptor as its module.
-        if str(kind.__module__).startswith("numba.") and hasattr(value, "py_func"):
-            return [value.py_func, value.targetoptions]
-        if place := place_of(value):
-            return place
-        if kind.__name__ in ("Generator", "RandomState", "Random"):
-            self._shared.generators.add(self._name)
-        reducer = cloudpickle.Pickler.dispatch_table.get(kind)
-        reduced = reducer(value) if reducer else value.__reduce_ex__(5)
-        if isinstance(reduced, str):
-            return [getattr(value, "__module__", None), reduced]
-        return [list(one) if isinstance(one, Iterator) else one for one in reduced]
+    def _contents(self, value: Any) -> Iterator[Field]:
+        kind = type(value)
+        if issubclass(kind, property):
+            yield "?", (kind, value.fget, value.fset, value.fdel)
+            yield from _attributes(getattr(value, "__dict__", {}))
+        elif definitions.is_own_member(value):
+            yield "?", kind
+            yield from _attributes(definitions.members_of(value))
+        elif reduced := definitions.reduce_machinery(value):
+            yield from _reduced_fields(value, reduced)
+        elif (state := _libraries.whole_state(value)) is not None:
+            yield "?", kind
+            yield from _attributes(state)
+        else:
+            if kind.__name__ in ("Generator", "RandomState", "Random"):
+                self._found.generators.add(self._name)
+            yield "?", self._found.users_modules.home_of(value)
+            reducer = cloudpickle.Pickler.dispatch_table.get(kind)
+            reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)
+            yield from _reduced_fields(value, reduced)
 
 
-def is_imported(value: Any) -> bool:
-    """Whether a function, class or module travels by its name."""
-    is_module = isinstance(value, types.ModuleType)
-    name = (value.__name__ if is_module else value.__module__) or "__main__"
-    if any(f"{name}.".startswith(f"{one}.") for one in cloudpickle.list_registry_pickle_by_value()):
+def has_identity(value: Any) -> bool:
+    """Whether a copy could be told from the object: it is mutable, or compared by identity."""
+    kind = type(value)
+    if issubclass(kind, (*definitions.DEFINITIONS, numpy.ufunc, datetime.tzinfo)):
         return False
-    if is_module or (isinstance(value, type) and not value.__flags__ & _HEAP_TYPE):
-        return True
-    found = None if name == "__main__" else sys.modules.get(name)
-    for part in value.__qualname__.split("."):
-        found = getattr(found, part, None)
-    return found is value
+    if kind.__module__ == "builtins":
+        return kind in (list, dict, set, bytearray, object)
+    if kind.__hash__ is None or kind.__hash__ is object.__hash__:
+        return not definitions.home_of(value)
+    # A frozen dataclass is often told by `is`, and a tensor's own hash is its id.
+    is_tensor = issubclass(kind, getattr(sys.modules.get("torch"), "Tensor", ()))
+    return is_tensor or hasattr(kind, "__dataclass_fields__")
 
 
-def place_of(value: Any) -> tuple[str, str] | None:
-    """The module and name of an object of which each process has to use its own."""
-    found = (one for one in _OF_PROCESS if getattr(sys.modules.get(one[0]), one[1], None) is value)
-    return next(found, None)
+def _reduced_fields(value: Any, reduced: Any) -> Iterator[Field]:
+    if isinstance(reduced, str):
+        yield "?", (getattr(value, "__module__", None), reduced)
+        return
+    make, args, state, items, entries = (*reduced, None, None, None)[:5]
+    if isinstance(value, (set, frozenset)) and make is type(value):
+        args = set(value)
+    yield "?", (make, args, list(items or ()))
+    yield from _entries(dict(entries)) if entries else ()
+    has_slots = make is vars(copyreg)["__newobj__"] and not hasattr(type(value), "__setstate__")
+    if has_slots and type(state) is tuple:
+        state = {**(state[0] or {}), **state[1]}
+    if type(state) is dict and all(type(name) is str for name in state):
+        yield from _attributes(_libraries.without_caches(value, state))
+    elif state is not None:
+        yield "?", state
 
 
-def _column(values: Any) -> list[Any]:
-    is_plain = isinstance(values.dtype, numpy.dtype)
-    return [values.to_numpy()] if is_plain else [values.dtype, values.tolist()]
+def _attributes(state: Mapping[str, Any]) -> Iterator[Field]:
+    for name, value in state.items():
+        if name not in _INCIDENTAL:
+            yield name if name.startswith(("[", "?")) else f".{name}", value
+
+
+def _entries(collection: Any) -> Iterator[Field]:
+    is_dict = type(collection) is dict
+    is_short = len(collection) <= DETAIL_ENTRIES
+    if is_dict:
+        yield "?", tuple(collection)
+        if not is_short:
+            yield "?", tuple(collection.values())
+            return
+    for key, value in collection.items() if is_dict else enumerate(collection):
+        yield f"[{key!r}]" if is_short and type(key) in (str, int) else "?", value
 
 
 def _is_variable_name(constant: object) -> bool:
     return isinstance(constant, str) and constant.isidentifier() and constant.isupper()
 
 
-def _all_instructions(code: types.CodeType) -> Iterator[dis.Instruction]:
-    yield from dis.get_instructions(code)
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            yield from _all_instructions(constant)
-
-
-def _code_contents(code: types.CodeType) -> list[Any]:
-    """Bytecode rather than source, which may be missing, or edited since it was run."""
-    steps: list[Any] = []
-    for step in dis.get_instructions(code):
-        if step.opname == "STORE_NAME" and step.argval == "__firstlineno__":
-            steps.pop()
-        else:
-            is_constant = step.opcode in dis.hasconst and step.arg is not None
-            constant = code.co_consts[step.arg or 0] if is_constant else step.argrepr or step.arg
-            steps.append((step.opname, constant))
-    counts = [code.co_argcount, code.co_posonlyargcount, code.co_kwonlyargcount, code.co_flags]
-    return [code.co_varnames, counts, getattr(code, "co_exceptiontable", b""), steps]
+def _joined(pieces: Iterable[str]) -> str:
+    return _hash("\n".join(pieces).encode(errors="surrogatepass"))
 
 
 def _hash(data: Any) -> str:

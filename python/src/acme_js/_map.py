@@ -4,22 +4,25 @@ from __future__ import annotations
 
 import contextlib
 import copy
+import operator
 import os
 import random
 import sys
-import time
 import warnings
-from collections.abc import Callable, Iterator
-from typing import Any, NoReturn
+from collections.abc import Callable, Iterator, Sequence
+from typing import TYPE_CHECKING, Any, NoReturn
 
 from acme_js import _clusters
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._connection import Connection, Event
 from acme_js._display import Display, in_notebook
 from acme_js._errors import AcmeError
-from acme_js._options import OF_ACME, OF_DETACH, OURS, checked, for_node, refuse_unknown
+from acme_js._options import OF_ACME, OF_CODE, OF_DETACH, OURS, checked, for_node, refuse_unknown
 from acme_js._report import Report
 from acme_js._run import Results, Run
+
+if TYPE_CHECKING:
+    from acme_js._objects import PickledMap
 
 #: They mean nothing without files, where ACME ignores them too.
 _OF_FILES = ("outputDir", "resultShape", "resultDtype", "cleanupThresholdDays")
@@ -55,32 +58,53 @@ class ParallelMap:
         self._was_defined = self._is_defined()
         self._run: Run | None = None
         self._values: list[Any] | None = None
+        #: The options of the last computation, with its folder or seed, for ``debug()``.
+        self._last_options: dict[str, Any] = {}
+        self._seed = _new_seed()
 
     def compute(self, debug: bool = False, **options: Any) -> Any:
         """Makes the calls that have no result yet, and returns the paths of the results.
 
         With ``write_worker_results=False`` it returns the values. So it does with ``debug=True``,
-        which makes the calls here, one after the other, and stores nothing.
+        which makes the calls here, one after the other, and stores nothing; ``redo`` selects some.
         """
+        if debug:
+            options = self._with({**self._last_options, **options}, "compute()")
+            values = self._call_here(options, None)
+            if options.get("redo") is None:
+                self._run, self._values, self.results_container = None, values, None
+            return values
         options = self._with(options, "compute()")
         writes = options.get("write_worker_results", True)
         calls = self._calls if writes else self._with_task_ids()
         self._run = self._values = self.results_container = None
-        if debug:
-            self._values = [self._call_here(calls, at) for at in range(calls.count)]
-            return self._values
-        if options.get("dryrun") and not self._try_one(calls, options):
+        if options.get("dryrun") and not self._try_one(options):
             return None
         if writes:
-            answer = self._submit("compute", calls, for_node(options, calls))
+            answer = self._submit("compute", calls, options, for_node(options, calls))
             self.results_container = answer["container"]
             return answer["computed"]
         for_memory = {k: one for k, one in for_node(options, calls).items() if k not in _OF_FILES}
         # As in ACME, a function that is told its number saves its results itself.
         for_memory["output"] = "memory" if calls is self._calls else "none"
+        self._seed = for_memory.setdefault("seed", _new_seed())
         events: list[Event] = []
-        self._submit("compute", calls, for_memory, events.append)
+        self._submit("compute", calls, options, for_memory, events.append)
         return self._collect(events, options) if calls is self._calls else None
+
+    def debug(self, position: int) -> Any:
+        """Makes the call of ``results[position]`` here, so that ``%debug`` and breakpoints work.
+
+        As on a worker, it gets its ``ACME_SEED`` and copies of its arguments and variables. Its
+        value is returned, and not stored.
+
+        >>> pmap.debug(5)  # doctest: +SKIP
+        """
+        __tracebackhide__ = True
+        if not -self.n_inputs <= operator.index(position) < self.n_inputs:
+            raise IndexError(f"there is no call {position}: the map has {self.n_inputs} calls")
+        self._warn_if_redefined()
+        return self._call_here(self._with(self._last_options, "debug()"), position)[0]
 
     def detach(self, **options: Any) -> Run:
         """Submits the calls to go on without Python. :func:`open_run` finds them again later."""
@@ -88,15 +112,14 @@ class ParallelMap:
         if not options.get("write_worker_results", True):
             raise ValueError("a detached run keeps its results in files: write_worker_results=True")
         self._run = self._values = None
-        answer = self._submit("detach", self._calls, for_node(options, self._calls))
+        answer = self._submit("detach", self._calls, options, for_node(options, self._calls))
         self.results_container = answer.get("resultsContainer")
         return self.run
 
     def plan(self, **options: Any) -> dict[str, Any]:
         """What ``update=True`` would keep and compute, and why. Changes nothing."""
-        return self._submit(
-            "plan", self._calls, for_node(self._with(options, "plan()"), self._calls)
-        )
+        options = self._with(options, "plan()")
+        return self._submit("plan", self._calls, options, for_node(options, self._calls))
 
     @property
     def run(self) -> Run:
@@ -156,25 +179,40 @@ class ParallelMap:
         calls.columns = {**calls.columns, "taskID": Column(list(range(calls.count)))}
         return calls
 
+    def _warn_if_redefined(self) -> None:
+        if self._was_defined and not self._is_defined():
+            _warn(
+                f"{self._name} was defined again after this map was made, and the map still has "
+                "the earlier function: make a new ParallelMap for the new one"
+            )
+
+    def _pickled(self, calls: Calls, given: dict[str, Any], connection: Connection) -> PickledMap:
+        from acme_js._objects import PickledMap
+
+        pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+        pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
+        return pickled
+
+    def _place(self, given: dict[str, Any]) -> dict[str, Any]:
+        folder = given.get("write_worker_results", True) and given.get("output_dir")
+        return {"function": self._name, **({"outputDir": folder} if folder else {})}
+
     def _submit(
         self,
         op: str,
         calls: Calls,
+        given: dict[str, Any],
         options: dict[str, Any],
         on_value: Callable[[Event], None] | None = None,
     ) -> Any:
+        """``given`` has the options under their Python names, and ``options`` those for Node."""
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
-        if self._was_defined and not self._is_defined():
-            warnings.warn(
-                f"{self._name} was defined again after this map was made, and the map still has "
-                "the earlier function: make a new ParallelMap for the new one",
-                stacklevel=3,
-            )
+        self._warn_if_redefined()
         # Node starts while NumPy is imported and the fingerprints are made.
         with _connected(op) as connection, Display(self._name, shows_progress) as display:
-            from acme_js._objects import PickledMap
-
-            pickled = PickledMap(self.func, self._name, calls)
+            pickled = self._pickled(calls, given, connection)
+            for text in pickled.warnings:
+                _warn(text)
             if op == "plan":
                 return connection.ask(
                     {"op": op, "map": pickled.request, "options": options}, display
@@ -187,6 +225,9 @@ class ParallelMap:
             pickled.write(place["objects"], on_value is None and options.get("fsync", True))
             run = place["folder"] and Run(place["folder"], place["name"])
             options.update({"outputDir": run.folder} if run else {})
+            kept = ("write_worker_results", "seed", *OF_CODE)
+            self._last_options = {name: given[name] for name in kept if name in given}
+            self._last_options["output_dir"] = place["folder"]
             try:
                 request = {"op": op, "map": pickled.request, "options": options}
                 answer = connection.ask(request, display, on_value)
@@ -226,17 +267,72 @@ class ParallelMap:
             others += rest
         return [stacked, *others] if others else stacked
 
-    def _call_here(self, calls: Calls, position: int) -> Any:
-        args, keywords = copy.deepcopy(calls.arguments(position))
-        return self.func(*args, **keywords)
+    def _call_here(self, options: dict[str, Any], position: int | None) -> list[Any]:
+        """Makes one call as a worker would, or else all calls or those of ``redo`` as a loop."""
+        __tracebackhide__ = True
+        from acme_js._here import LocalCalls
 
-    def _try_one(self, calls: Calls, options: dict[str, Any]) -> bool:
-        position, start = random.Random().randrange(calls.count), time.perf_counter()
-        self._call_here(calls, position)
-        sys.stderr.write(f"acme: call {position} took {time.perf_counter() - start:.2f} s here\n")
+        calls = self._calls if options.get("write_worker_results", True) else self._with_task_ids()
+        seed = self._seed if options.get("seed") is None else options["seed"]
+        request = {"op": "variables", "count": calls.count, "seed": seed, **self._place(options)}
+        found = None
+        with contextlib.closing(Connection()) as connection:
+            # What cannot be sent to workers can still be called here.
+            with contextlib.suppress(TypeError):
+                pickled = self._pickled(calls, options, connection)
+                found, request["map"] = pickled.found, pickled.request
+            variables = connection.ask(request, Display())
+        for text in pickled.module_warnings if found else ():
+            _warn(text)
+        positions = _chosen(variables, options.get("redo")) if position is None else [position]
+        initializer, args = _initializer(options)
+        if initializer is not None:
+            initializer(*args)
+        local = LocalCalls(self.func, calls, found, isolates=position is not None)
+        values = []
+        for at in positions:
+            values.append(local.call(at, variables[at]))
+        self._seconds_here = local.seconds
+        return values
+
+    def _try_one(self, options: dict[str, Any]) -> bool:
+        position = random.Random().randrange(self.n_inputs)
+        self._call_here(options, position)
+        sys.stderr.write(f"acme: call {position} took {self._seconds_here:.2f} s here\n")
         if not options.get("setup_interactive", True) or not (in_notebook() or sys.stdin.isatty()):
             return True
-        return not input(f"Run all {calls.count} calls? [Y/n] ").lower().startswith("n")
+        return not input(f"Run all {self.n_inputs} calls? [Y/n] ").lower().startswith("n")
+
+
+def _new_seed() -> int:
+    """Leaves the global generator as it is."""
+    return random.Random().getrandbits(31)
+
+
+def _initializer(options: dict[str, Any]) -> tuple[Any, tuple[Any, ...]]:
+    initializer, args = options.get("initializer"), tuple(options.get("initargs", ()))
+    if initializer is None and args:
+        raise TypeError("initargs are the arguments of an initializer: give initializer= too")
+    return initializer, args
+
+
+def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
+    """The positions of the calls whose numbers are in ``redo``, or of all calls."""
+    positions = {int(one["ACME_TASK_ID"]): at for at, one in enumerate(variables)}
+    if redo is not None and not hasattr(redo, "__iter__"):
+        raise TypeError(f"redo is {redo!r}: give a list of the calls' numbers")
+    try:
+        return range(len(variables)) if redo is None else [positions[one] for one in redo]
+    except KeyError as error:
+        raise ValueError(f"redo names the call {error}, which this map does not have") from None
+
+
+def _warn(text: str) -> None:
+    """Attributes the warning to the user's line."""
+    frame, level = sys._getframe(), 1
+    while frame.f_back is not None and frame.f_code.co_filename == __file__:
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, stacklevel=level)
 
 
 @contextlib.contextmanager

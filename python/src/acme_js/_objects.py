@@ -1,34 +1,26 @@
-"""Describes the function and arguments of a map to ``acme serve``, and writes their pickles."""
+"""Describes the function and arguments of a map to ``acme serve``."""
 
 from __future__ import annotations
 
-import functools
-import io
-import json
 import keyword
-import linecache
-import marshal
 import math
-import os
-import pickle
 import sys
 import types
-import uuid
-import warnings
-import zipfile
 from collections.abc import Callable
-from typing import IO, Any
+from typing import Any
 
-import cloudpickle
 import numpy
 
+from acme_js import _bytecode, _fingerprint_0_3
+from acme_js._archive import Archive
 from acme_js._arguments import Calls
-from acme_js._fingerprint import CACHED_FUNCTION, Fingerprints, is_imported, place_of
+from acme_js._differences import differences, module_differences
+from acme_js._fingerprint import Fingerprint, Fingerprints
 from acme_js._labels import describe_arguments
-from acme_js._settings import changed_settings
+from acme_js._programs import program
 
-#: Memory of this size gets a file of its own, which workers map instead of reading it.
-MAPPED_BYTES = 2**20
+#: Of the archive and the fingerprints. Version 0.3.0 did not state one.
+FORMAT = 2
 #: A captured variable of more is named in a warning.
 CAPTURED_BYTES = 100_000_000
 #: A longer text is pickled like any other object.
@@ -36,150 +28,172 @@ LITERAL_CHARS = 200
 
 
 class PickledMap:
-    def __init__(self, function: Callable[..., Any], name: str, calls: Calls) -> None:
-        self._fingerprints = found = Fingerprints()
-        self._objects: dict[str, Any] = {"function": function}
-        parts = found.parts(name, function)
-        for variable, size in found.sizes.items():
-            if size > CAPTURED_BYTES:
-                warnings.warn(
-                    f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored "
-                    "with the run and read by every worker; if calls need only a part, pass that",
-                    stacklevel=4,
-                )
-        # Those of the shared values first, since only they give all calls the same numbers.
-        order = sorted(calls.columns.items(), key=lambda one: not one[1].is_shared)
-        repeated = set(found.generators)
-        references = {}
-        for argument, column in order:
-            references[argument] = [self._reference(argument, one) for one in column.values]
-            repeated |= found.generators if column.is_shared else set()
-        if repeated and calls.count > 1:
-            warnings.warn(
-                f"every call gets the random generator in {min(repeated)} in the same state, and "
-                'draws the same numbers: make one in the function, from os.environ["ACME_SEED"]',
-                stacklevel=4,
-            )
-        folders = _users_folders()
-        for setting in changed_settings(found.modules, folders):
-            warnings.warn(
-                f"{setting}, which workers import: pass the value as an argument, or edit the "
-                "file and reload the module",
-                stacklevel=4,
-            )
-        self._pickled = {"parts": parts, "positional": calls.positional, "path": folders}
-        self.request = {
+    """``initializer`` is that function, or None, and its arguments."""
+
+    def __init__(
+        self, function: Callable[..., Any], name: str, calls: Calls, initializer: tuple[Any, Any]
+    ) -> None:
+        self._function, self._name, self._calls = function, name, calls
+        self._initializer = initializer
+        self.found = found = Fingerprints()
+        #: For the user, before the first call.
+        self.warnings: list[str] = []
+        self._code_parts = found.parts({name: function, **self._initializer_roots()})
+        self._references = self._refer_to_arguments()
+        self._settings = self._read_settings()
+        self.module_warnings = list(module_differences(found.users_modules, initializer[0]))
+        self.warnings += [*self.module_warnings, *differences(found, initializer[0])]
+        self.warnings += [
+            f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "
+            "run and read by every worker; if calls need only a part, pass that"
+            for variable, size in found.sizes.items()
+            if size > CAPTURED_BYTES and variable in self._code_parts
+        ]
+        self._pickled = {
+            "format": FORMAT,
+            "parts": {**self._code_parts, **self._setting_parts()},
+            "details": found.details,
+            "positional": calls.positional,
+            "path": found.users_modules.folders,
+            "modules": found.users_modules.files,
+            "pinned": list(found.users_modules.pinned),
+            "variableNames": sorted(found.variable_names),
+            "folder": "",
+            "files": [],
+        }
+        self.request: dict[str, Any] = {
             "name": name,
             "imports": sorted(filter(_is_module_name, found.modules)),
             "count": calls.count,
-            "arguments": describe_arguments(calls, references),
-            "pickled": {**self._pickled, "folder": "", "files": []},
+            "arguments": describe_arguments(calls, self._references),
+            "pickled": self._pickled,
         }
 
-    def _reference(self, name: str, value: Any) -> str:
-        kind = type(value)
-        if kind in (type(None), bool) or (kind is float and math.isfinite(value)):
-            return f"={value!r}"
-        is_short = kind is str and len(value) <= LITERAL_CHARS
-        if is_short or (kind is int and value.bit_length() <= 64):
-            return f"={value!a}"
-        if isinstance(value, (numpy.number, numpy.bool_)) and kind is value.dtype.type:
-            return f"~{value.dtype.str} {value.tobytes().hex()}"
-        fingerprint = self._fingerprints.of(name, value)
-        self._objects[fingerprint] = value
-        return f"#{fingerprint}"
+    def _initializer_roots(self) -> dict[str, Any]:
+        initializer, args = self._initializer
+        if isinstance(initializer, types.FunctionType):
+            # The kernel's own values of these, such as an open connection, are of no concern.
+            names = _bytecode.assigned_first(initializer.__code__)
+            self.found.initialized.update((id(initializer.__globals__), name) for name in names)
+        return {} if initializer is None else {"the initializer": initializer, "initargs": args}
+
+    def _refer_to_arguments(self) -> dict[str, list[str]]:
+        columns = sorted(self._calls.columns.items())
+        shared: list[Fingerprint] = []
+        references: dict[str, list[str]] = {name: [] for name, _ in columns}
+        for name, column in columns:
+            if column.is_shared:
+                reference = _literal(column.values[0])
+                if reference is None:
+                    shared.append(self.found.of(name, column.values[0], shared))
+                references[name].append(reference or f"#{shared[-1].digest}")
+        if self.found.generators and self._calls.count > 1:
+            self.warnings.append(
+                f"every call gets the random generator in {min(self.found.generators)} in the same "
+                "state, and draws the same numbers: make one in the function, from "
+                'os.environ["ACME_SEED"]'
+            )
+        own = {name: column.values for name, column in columns if not column.is_shared}
+        known: dict[int, Fingerprint] = {}
+        for row in zip(*own.values(), strict=True):
+            earlier: list[Fingerprint] = []
+            for name, value in zip(own, row, strict=True):
+                reference = _literal(value)
+                if reference is None:
+                    if id(value) not in known:
+                        known[id(value)] = self.found.of(name, value, shared)
+                    alone = known[id(value)]
+                    # An optimizer, for example, holds the parameters of the model beside it.
+                    linked = [x for x in earlier if not x.marks.keys().isdisjoint(alone.marks)]
+                    earlier.append(self.found.of(name, value, shared + linked) if linked else alone)
+                references[name].append(reference or f"#{earlier[-1].digest}")
+        return references
+
+    def _read_settings(self) -> dict[str, dict[str, Any]]:
+        settings = {}
+        for name, library in program("settings").LIBRARIES.items():
+            try:
+                settings[name] = library.read(sys.modules[name]) if name in sys.modules else {}
+            except Exception as error:
+                self.warnings.append(
+                    f"the settings of this version of {name} cannot be read ({error!r}), so calls "
+                    "get its defaults: pass a function that sets them as initializer="
+                )
+        return {name: values for name, values in settings.items() if values}
+
+    def _setting_parts(self) -> dict[str, str]:
+        return {
+            f"the setting {key} of {name}": self.found.of(key, value).digest
+            for name, values in self._settings.items()
+            for key, value in values.items()
+            if program("settings").LIBRARIES[name].counts(key)
+        }
+
+    def continue_from(self, stored: dict[str, Any] | None) -> None:
+        """Lets the map match a run that version 0.3.0 has begun, if ``stored`` describes one."""
+        if stored is None or ("format" in stored and "migration" not in stored):
+            return
+        old = _fingerprint_0_3.Fingerprints()
+        former: dict[str, Any] = {"references": {}}
+        for name, references in self._references.items():
+            pairs = zip(references, self._calls.columns[name].values, strict=True)
+            former["references"][name] = [_former_reference(old, *pair) for pair in pairs]
+        # That version did not compare the contents of a module that was loaded by its path.
+        modules = [x for x in self.found.definitions.values() if isinstance(x, types.ModuleType)]
+        if self._initializer[0] is None and not any(map(_fingerprint_0_3.is_imported, modules)):
+            try:
+                former["parts"] = old.parts(self._name, self._function)
+            except TypeError:
+                pass
+        if "format" in stored:
+            is_same = stored["migration"]["isSameCode"] and stored["parts"] == self._code_parts
+        else:
+            is_same = stored["parts"] == former.get("parts")
+        settings = self._setting_parts()
+        if is_same and settings:
+            self._drop_settings(min(settings))
+        elif settings:
+            former.pop("parts", None)
+        self._pickled["migration"] = {"isSameCode": is_same}
+        self.request["former"] = former
+
+    def _drop_settings(self, example: str) -> None:
+        """The calls that remain are made like those whose results the run already has."""
+        self._pickled["parts"] = self._code_parts
+        for name, values in list(self._settings.items()):
+            if any(map(program("settings").LIBRARIES[name].counts, values)):
+                del self._settings[name]
+        self.warnings.append(
+            f"acme 0.3.0 began this run without {example}, and it goes on without: to compute it "
+            "with the settings of this process, give another output_dir"
+        )
 
     def write(self, folder: str, syncs: bool) -> None:
-        """Only large buffers are reused from earlier maps: the pickles of one belong together."""
-        archive = f"{uuid.uuid4().hex}.zip"
-        files = {archive: None}
-
-        def store(buffer: pickle.PickleBuffer) -> str:
-            # The hash of a whole array is known already.
-            owner: Any = memoryview(buffer).obj
-            is_array = type(owner) is numpy.ndarray and owner.nbytes == buffer.raw().nbytes
-            name = (
-                f"{self._fingerprints.of_buffer(owner if is_array else buffer, buffer.raw())}.bin"
-            )
-            if not os.path.exists(os.path.join(folder, name)):
-                _publish(os.path.join(folder, name), lambda file: file.write(buffer.raw()), syncs)
-            files[name] = None
-            return name
-
-        def write_archive(file: IO[bytes]) -> None:
-            with zipfile.ZipFile(file, "w") as entries:
-                for name, value in self._objects.items():
-                    pickler = _Pickler(self._fingerprints)
-                    pickler.dump(value)
-                    head = json.dumps([store(buffer) for buffer in pickler.large]).encode()
-                    entries.writestr(name, head + b"\n" + pickler.file.getvalue())
-                sources = {name: linecache.getlines(name) for name in self._fingerprints.sources}
-                entries.writestr("sources", json.dumps(sources))
-
-        _publish(os.path.join(folder, archive), write_archive, syncs)
-        names = sorted(self._fingerprints.variable_names)
-        place = {"folder": folder, "files": list(files)}
-        self.request["pickled"] = {**self._pickled, **place, "variableNames": names}
+        code = (self._function, self._initializer)
+        archive = Archive(self.found, folder, syncs)
+        files = archive.write(code, self._calls, self._references, self._settings)
+        self._pickled.update(folder=folder, files=files)
 
 
-class _Pickler(cloudpickle.Pickler):
-    def __init__(self, fingerprints: Fingerprints) -> None:
-        self._fingerprints = fingerprints
-        self.file = io.BytesIO()
-        self.large: list[pickle.PickleBuffer] = []
-        super().__init__(self.file, protocol=5, buffer_callback=self._stays_inside)
-
-    def _stays_inside(self, buffer: pickle.PickleBuffer) -> bool:
-        if buffer.raw().nbytes >= MAPPED_BYTES:
-            self.large.append(buffer)
-        return buffer.raw().nbytes < MAPPED_BYTES
-
-    def reducer_override(self, value: Any) -> Any:
-        kind = type(value)
-        if kind is numpy.memmap:
-            return numpy.asarray(value).__reduce_ex__(5)
-        if kind is numpy.ndarray and not value.flags.forc:
-            # NumPy would put its elements into the pickle.
-            return numpy.ascontiguousarray(value).__reduce_ex__(5)
-        if kind is types.CodeType:
-            # cloudpickle drops the file name, by which tracebacks find their lines.
-            return marshal.loads, (marshal.dumps(value),)
-        if place := place_of(value):
-            return getattr, (sys.modules[place[0]], place[1])
-        if kind is CACHED_FUNCTION and not is_imported(value):
-            return functools.lru_cache(**value.cache_parameters()), (value.__wrapped__,)
-        reduced = super().reducer_override(value)
-        if isinstance(reduced, tuple) and reduced[0].__name__.startswith("_make_skeleton"):
-            # In place of cloudpickle's random id, so that a result finds its class in any kernel.
-            args = (*reduced[1][:-2], self._fingerprints.of_definition(value), reduced[1][-1])
-            return (reduced[0], args, *reduced[2:])
-        return reduced
+def _literal(value: Any) -> str | None:
+    """The reference of a value that needs no pickle."""
+    kind = type(value)
+    if kind in (type(None), bool) or (kind is float and math.isfinite(value)):
+        return f"={value!r}"
+    is_short = kind is str and len(value) <= LITERAL_CHARS
+    if is_short or (kind is int and value.bit_length() <= 64):
+        return f"={value!a}"
+    if isinstance(value, (numpy.number, numpy.bool_)) and kind is value.dtype.type:
+        return f"~{value.dtype.str} {value.tobytes().hex()}"
+    return None
 
 
-def _publish(path: str, write: Callable[[IO[bytes]], object], syncs: bool) -> None:
-    """A file that has its name is whole, also after a power failure."""
-    temporary = f"{path}.{uuid.uuid4().hex}.tmp"
+def _former_reference(old: _fingerprint_0_3.Fingerprints, reference: str, value: Any) -> str:
     try:
-        with open(temporary, "wb") as file:
-            write(file)
-            file.flush()
-            if syncs:
-                os.fsync(file.fileno())
-        os.replace(temporary, path)
-    finally:
-        if os.path.exists(temporary):
-            os.remove(temporary)
-
-
-def _users_folders() -> list[str]:
-    """Those on ``sys.path`` that the interpreter of a worker would not have by itself."""
-    cwd = os.getcwd()
-    own = tuple(os.path.join(prefix, "lib") for prefix in (sys.prefix, sys.base_prefix))
-    folders = [os.path.abspath(one) for one in sys.path if isinstance(one, str)]
-    users = [one for one in folders if os.path.isdir(one) and not one.startswith(own)]
-    users = [one for one in dict.fromkeys(users) if "-packages/" not in f"{one}/"]
-    # So that the project can be moved.
-    return [os.path.relpath(one) if f"{one}/".startswith(f"{cwd}/") else one for one in users]
+        return f"#{old.of('', value)}" if reference[0] == "#" else reference
+    except TypeError:
+        # That version refused such a value, so no run of it has one.
+        return reference
 
 
 def _is_module_name(name: str) -> bool:

@@ -21,9 +21,11 @@ OURS = frozenset(
     """cpus_per_call mem_per_call gpus_per_call time_limit grace_period walltime max_mem
     max_walltime account prologue job_options batch_system allocation local parallelism retries
     on_error seed needs makes ignore calls_per_process python result_dims units container pack
-    cleanup_payload fsync attributes update accept_new_code redo progress""".split()
+    cleanup_payload fsync attributes update accept_new_code redo progress initializer initargs""".split()
 )
 OF_DETACH = frozenset(["then", "coordinator", "coordinator_options"])
+#: These are pickled with the function, so a stored run cannot be given others.
+OF_CODE = ("initializer", "initargs")
 
 _PER_CALL = ("cpus_per_call", "mem_per_call", "gpus_per_call", "time_limit")
 _IN_SECONDS = ("time_limit", "grace_period")
@@ -49,6 +51,10 @@ def checked(options: dict[str, Any]) -> dict[str, Any]:
             raise TypeError(f"{name} is {options[name]!r}: give True or False")
     if not isinstance(options.get("output_dir") or "", (str, os.PathLike)):
         raise TypeError(f"output_dir is {options['output_dir']!r}: give a path")
+    if options.get("initializer") is not None and not callable(options["initializer"]):
+        raise TypeError(f"initializer is {options['initializer']!r}: give a function, uncalled")
+    if not isinstance(options.get("initargs", ()), (tuple, list)):
+        raise TypeError("initargs must be a tuple, as in initargs=(path,)")
     shape = options.get("result_shape")
     if shape is not None:
         if not isinstance(shape, (list, tuple)) or shape.count(None) != 1:
@@ -66,7 +72,7 @@ def camel_case(name: str) -> str:
 def for_node(given: Mapping[str, Any], calls: Calls | None = None) -> dict[str, Any]:
     """Everything but the choice of memory or files, which depends on the function."""
     options = {name: value for name, value in given.items() if value is not None}
-    for name in ("n_inputs", "write_worker_results", "setup_interactive", "dryrun"):
+    for name in ("n_inputs", "write_worker_results", "setup_interactive", "dryrun", *OF_CODE):
         options.pop(name, None)
     for name in ("n_workers", "mem_per_worker"):
         if options.get(name) == "auto":

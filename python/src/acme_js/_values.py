@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import binascii
+import contextlib
+import functools
 import io
 import json
 import pickle
@@ -12,6 +14,7 @@ from typing import Any
 
 import numpy
 
+from acme_js import _fingerprint_0_3
 from acme_js._errors import AcmeError
 from acme_js._fingerprint import Fingerprints
 
@@ -21,8 +24,13 @@ _PYTHON_TYPES = {kind.__name__: kind for kind in (bool, int, float, complex, str
 class Values:
     """Serves one request, during which the classes of the notebook do not change."""
 
-    def __init__(self) -> None:
-        self.fingerprints = Fingerprints()
+    @functools.cached_property
+    def fingerprints(self) -> Fingerprints:
+        return Fingerprints()
+
+    @functools.cached_property
+    def former_fingerprints(self) -> _fingerprint_0_3.Fingerprints:
+        return _fingerprint_0_3.Fingerprints()
 
     def of(self, event: dict[str, Any]) -> Any:
         # Either the user's own pickle, which is sent only if it is trusted, or one that acme made.
@@ -59,24 +67,31 @@ class _Unpickler(pickle.Unpickler):
             )
         found = super().find_class(module, name)
         if module.startswith("cloudpickle.") and name.startswith("_make_skeleton"):
-            return lambda *args: self._own_class(args[1], args[-2]) or found(*args)
+            return lambda *args: self._own_class(_qualified_name(args), args[-2]) or found(*args)
         if module.startswith("cloudpickle.") and name == "_class_setstate":
             return lambda kind, state: kind if kind in self._own else found(kind, state)
         return found
 
     def _own_class(self, name: str, fingerprint: str) -> type | None:
         """The class of a cell, if it is the one that made the result. It is left as it is."""
-        kind = getattr(sys.modules["__main__"], name, None)
-        try:
-            if (
-                isinstance(kind, type)
-                and self._values.fingerprints.of_definition(kind) == fingerprint
+        kind: Any = sys.modules["__main__"]
+        for part in name.split("."):
+            kind = getattr(kind, part, None)
+        values = self._values
+        with contextlib.suppress(TypeError):
+            if isinstance(kind, type) and (
+                values.fingerprints.of_definition(kind).digest == fingerprint
+                or values.former_fingerprints.of_definition(kind) == fingerprint
             ):
                 self._own.append(kind)
                 return kind
-        except TypeError:
-            pass
         return None
+
+
+def _qualified_name(skeleton: Sequence[Any]) -> str:
+    """From the arguments with which cloudpickle makes an empty class or enum."""
+    _, name, _, members, *_ = skeleton
+    return members.get("__qualname__", name)
 
 
 def _rebuilt(array: Any, description: Any) -> Any:

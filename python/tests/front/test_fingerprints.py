@@ -48,18 +48,18 @@ PROGRAM = """
 import json, sys
 from acme_js._fingerprint import Fingerprints
 exec(compile(sys.argv[1], sys.argv[2], "exec"))
-print(json.dumps(Fingerprints().parts("fit", fit)))
+print(json.dumps(Fingerprints().parts({"fit": fit})))
 """
 
 
 def parts(cell):
     scope = {"__name__": "__main__"}
     exec(cell, scope)
-    return Fingerprints().parts("fit", scope["fit"])
+    return Fingerprints().parts({"fit": scope["fit"]})
 
 
 def of(value):
-    return Fingerprints().of("value", value)
+    return Fingerprints().of("value", value).digest
 
 
 class Functions(unittest.TestCase):
@@ -94,13 +94,25 @@ class Functions(unittest.TestCase):
             after = parts(CELL.replace(old, new))
             self.assertEqual([one for one in before if before[one] != after[one]], [name], new)
 
+    def test_a_script_equals_its_cells(self):
+        cells = ["import math", "def fit(x):\n try: return x or math.sqrt(x)\n except: math.exp(1)"]
+        scope = {"__name__": "__main__"}
+        for cell in cells:
+            exec(cell, scope)
+        self.assertEqual(Fingerprints().parts({"fit": scope["fit"]}), parts("\n".join(cells)))
+
+    def test_docstrings_count_only_for_code_that_reads_them(self):
+        cell = "class Model:\n '{0}'\n @property\n def size(_): '{0}'\nfit = lambda: Model{1}"
+        self.assertEqual(parts(cell.format("a", "")), parts(cell.format("b", "")))
+        self.assertNotEqual(*(parts(cell.format(one, ".__doc__")) for one in "ab"))
+
     def test_closures_with_equal_code_are_told_apart(self):
         def constant(k):
             return lambda: k
 
         one, two = constant(1), constant(2)
         lists = [[one, two, one], [one, two, two], [two, one, two], [one, one, two]]
-        found = {str(Fingerprints().parts("f", lambda x=steps: x)) for steps in lists}
+        found = {str(Fingerprints().parts({"f": lambda x=steps: x})) for steps in lists}
         self.assertEqual(len(found), len(lists))
 
     def test_the_state_of_global_generators_is_no_part(self):
@@ -113,7 +125,7 @@ class Functions(unittest.TestCase):
     def test_what_cannot_be_sent_is_named(self):
         lock = threading.Lock()
         with self.assertRaisesRegex(TypeError, "^lock cannot be sent"):
-            Fingerprints().parts("f", lambda: lock)
+            Fingerprints().parts({"f": lambda: lock})
 
 
 class Values(unittest.TestCase):
@@ -142,5 +154,16 @@ class Values(unittest.TestCase):
         grown["b"] = 2.0
         self.assertEqual(of(grown), of(pd.DataFrame([[1.0, 2.0]], columns=["a", "b"])))
         self.assertEqual(of(np.arange(6)[::2]), of(np.array([0, 2, 4])))
-        row = [[1]]
-        self.assertEqual(of([row, row]), of([[[1]], [[1]]]))
+        row = ((1,),)
+        self.assertEqual(of([row, row]), of([tuple([tuple([1])]) for _ in "ab"]))
+
+    def test_one_list_twice_is_not_two_lists(self):
+        self.assertNotEqual(of([[0]] * 2), of([[0], [0]]))
+
+    def test_windows_differ_by_their_step_and_their_data(self):
+        def windows(data):
+            return np.lib.stride_tricks.sliding_window_view(data, 5)
+
+        signal = np.arange(20)
+        values = [windows(signal), windows(signal)[::-1], windows(signal + 1), windows(signal).T]
+        self.assertEqual(len(set(map(of, values))), len(values))

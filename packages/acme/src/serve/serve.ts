@@ -1,7 +1,13 @@
 // `acme serve`: answers the requests on standard input, one after the other, until that ends or the parent
 // process dies. Messages for people go to standard error, as in every other command.
 import { createInterface } from "node:readline";
-import { currentClient, makeObjectsFolder, type ObjectsFolder } from "@acme/client";
+import {
+  currentClient,
+  makeObjectsFolder,
+  type ObjectsFolder,
+  storedFunctionIn,
+  variablesOfCalls,
+} from "@acme/client";
 import { ArgumentError, type ServeRequest } from "@acme/protocol";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
@@ -75,6 +81,10 @@ class Session {
         await this.release();
         this.#place = await makeObjectsFolder(request);
         return this.#place;
+      case "stored":
+        return storedFunctionIn(request);
+      case "variables":
+        return variablesOfCalls(request);
       case "compute":
       case "detach":
       case "plan":

@@ -78,6 +78,7 @@ export { debugCall } from "./run/debug-call.js";
 export { MapRun } from "./run/map-run.js";
 export type { DryRunReport, EstimateOptions, MapEstimate } from "./run/trial-calls.js";
 export { makeObjectsFolder, type ObjectsFolder } from "./session/objects-folder.js";
+export { storedFunctionIn, variablesOfCalls } from "./session/pickled-run.js";
 export { type CallOutcome, readCallLog } from "./status/call-log.js";
 export { describeRun, type RunDescription } from "./status/describe-run.js";
 export { cancelRun, waitForRun } from "./status/end-run.js";

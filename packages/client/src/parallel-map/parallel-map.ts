@@ -8,7 +8,6 @@ import { standardError } from "@acme/runtime";
 import { spellingFor } from "@acme/runtime/text";
 import { Snapshot } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
-import { pythonFromText } from "../python/python-function.js";
 import { type DetachedRun, type DetachOptions, detachRun } from "./detached/submit.js";
 import { MapError } from "./errors/map-errors.js";
 import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
@@ -32,6 +31,7 @@ import {
 import { type ResumePlace, resumedOptions } from "./options/earlier-options.js";
 import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
 import { adviseReader } from "./report/advice.js";
+import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredRun, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
@@ -193,10 +193,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
 
   /** @internal The map of a function and arguments that Python has pickled. */
   static fromPython(map: PickledMap): ParallelMap<readonly unknown[], unknown> {
-    const { name, imports, pickled, count } = map;
-    const text = imports.map((module) => `import ${module}\n`).join("");
-    const fn = pythonFromText({ text, filename: "<pickled function>", name, pickled });
-    return ParallelMap.#of(fn, () => labelledInputs(count, map.arguments));
+    return ParallelMap.#of(pickledFunction(map), () => labelledInputs(map.count, map.arguments));
   }
 
   static #of<A extends readonly unknown[], R>(

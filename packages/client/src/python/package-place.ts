@@ -10,6 +10,11 @@ import { sourceFile } from "./python-function.js";
 export function placedFunction(facts: PythonFacts, cwd: string) {
   const { target } = facts;
   const path = sourceFile(target);
+  if (target.type === "source" && target.source.pickled !== undefined) {
+    // The details only explain refusals, and may be large.
+    const { details: _, ...pickled } = target.source.pickled;
+    return { ...target.source, pickled };
+  }
   if (target.type === "module" || path === undefined) return namedIn(facts);
   return { ...target.source, path, package: packagePlace(path, target.source.text, cwd) };
 }

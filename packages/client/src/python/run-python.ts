@@ -57,16 +57,22 @@ export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context
   const given = own === undefined ? inputs : inputs.slice(0, -1);
   // The others only label what the last one refers to.
   const args = "pickled" in spec.served ? given.slice(-1) : given;
-  const { taskId, seed, seed31, attempt, outputDir = "" } = context;
-  const environment = {
-    ACME_TASK_ID: `${taskId}`,
-    ACME_SEED: `${seed}`,
-    ACME_SEED31: `${seed31}`,
-    ACME_ATTEMPT: `${attempt}`,
-    ACME_OUTPUT_DIR: outputDir,
-  };
+  const environment = callEnvironment(context);
   const keywords = { ...spec.keywords, ...own };
   return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
+}
+
+/** The environment variables that tell a call which one it is. */
+export function callEnvironment(
+  call: Pick<ProgramContext, "taskId" | "seed" | "seed31" | "attempt" | "outputDir">,
+): Record<string, string> {
+  return {
+    ACME_TASK_ID: `${call.taskId}`,
+    ACME_SEED: `${call.seed}`,
+    ACME_SEED31: `${call.seed31}`,
+    ACME_ATTEMPT: `${call.attempt}`,
+    ACME_OUTPUT_DIR: call.outputDir ?? "",
+  };
 }
 
 type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;

@@ -135,7 +135,7 @@ export class CallProcess {
       onSaid: isAttached ? undefined : onSaid,
       programs: [
         ...(["serve", "held", "source", "results", "fields", "modules", "pools", "draws"] as const),
-        ...(["ending", "places", "openers", "observe", "pickled", "debugger"] as const),
+        ...(["ending", "places", "openers", "observe", "debugger"] as const),
       ],
       onAnswer: (answer) => {
         this.#answers.push(answer);

@@ -51,8 +51,16 @@ export interface MatchedCalls extends CallList {
   readonly firstChanged: number | undefined;
 }
 
-/** Equal arguments match by occurrence: the second call with them is the second of before. */
-export function matchCalls(before: EarlierCalls, keys: readonly string[]): MatchedCalls {
+/**
+ * Equal arguments match by occurrence: the second call with them is the second of before.
+ *
+ * @param formerKeys - the keys that an earlier version of acme gave the same calls
+ */
+export function matchCalls(
+  before: EarlierCalls,
+  keys: readonly string[],
+  formerKeys: readonly string[] = [],
+): MatchedCalls {
   const { revision, movedKeys = [] } = before;
   const present = before.keys.map((key, at) => ({ id: taskIdAt(before, at), key, revision }));
   const moved = movedKeys.map((key, at) => ({ id: taskIdAt(before, at), key }));
@@ -64,10 +72,13 @@ export function matchCalls(before: EarlierCalls, keys: readonly string[]): Match
   }
   const taken = new Set<number>();
   const added = new Set<number>();
-  const ids = keys.map((key) => {
-    const stack = waiting.get(key) ?? [];
+  const take = (key: string | undefined) => {
+    const stack = (key !== undefined && waiting.get(key)) || [];
     while (taken.has(stack.at(-1) as number)) stack.pop();
-    const id = stack.pop() ?? earlier.length + added.size;
+    return stack.pop();
+  };
+  const ids = keys.map((key, at) => {
+    const id = take(key) ?? take(formerKeys[at]) ?? earlier.length + added.size;
     (id < earlier.length ? taken : added).add(id);
     return id;
   });

@@ -15,10 +15,12 @@ import {
 } from "@acme/runs";
 import { shownPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
+import { type PickledPair, switchedModules } from "./pickled-changes.js";
 import { type Code, codeDifferences } from "./stored-code.js";
 
 interface CodeRequest {
   readonly code: Code;
+  readonly pickled: PickledPair | undefined;
   readonly files: CodeFiles;
   readonly known: KnownRun;
   readonly cwd: string;
@@ -37,10 +39,10 @@ export interface ComparedCode {
 }
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
-  const { code, files, known, cwd, record, survey, isDecided } = request;
+  const { code, pickled, files, known, cwd, record, survey, isDecided } = request;
   const { place, code: accepted } = known.run;
   const isMoved = isSameProject(place, placeOf(cwd, known.paths.folder));
-  const hash = hashOf(request);
+  const hash = hashOf(code.hash, request);
   const edited = (paths: readonly string[]) =>
     paths.flatMap((path) => {
       const before = record.table.latest(path);
@@ -49,10 +51,14 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
     });
   const direct = files.scripts.filter((path) => !files.sourced.includes(path));
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
-  const blocking = [...(await codeDifferences(code, known, move)), ...edited(direct)];
+  const switched = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
+  const blocking = [...(await codeDifferences(code, known, move)), ...switched, ...edited(direct)];
   const changes = [...blocking, ...edited(files.sourced)];
   const last = accepted.at(-1);
-  const again = accepted.findLast(({ sha256, alias }) => sha256 === hash || alias === hash);
+  const former = code.formerParts && hashOf(code.formerHash as string, request);
+  const again = accepted.findLast(
+    ({ sha256, alias }) => sha256 === hash || alias === hash || sha256 === former,
+  );
   const version = (changes.length === 0 ? last : again)?.sha256 ?? hash;
   const isSame = version === last?.sha256;
   const change = isSame || last === undefined ? undefined : firstOf(changes, "; ");
@@ -76,14 +82,14 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
 }
 
 /** The hash of the function alone, as long as no other file belongs to the code. */
-function hashOf({ code, files, cwd, survey }: CodeRequest): string {
-  if (files.scripts.length === 0) return code.hash;
+function hashOf(ofFunction: string, { files, cwd, survey }: CodeRequest): string {
+  if (files.scripts.length === 0) return ofFunction;
   const parts = files.scripts.map((path) => {
     const sha256 = survey.hashOf(path);
     const { bytes, mtimeMs } = survey.present.get(path) ?? {};
     return `${shownPath(path, cwd)} ${sha256 ?? `${bytes} ${mtimeMs}`}`;
   });
   return createHash("sha256")
-    .update([code.hash, ...parts.sort()].join("\n"))
+    .update([ofFunction, ...parts.sort()].join("\n"))
     .digest("hex");
 }

@@ -2,15 +2,23 @@
 // differ. Keys are made only if the checksums of the two differ.
 
 import type { Move } from "@acme/runs";
-import { type EncodedInputs, type KnownRun, type MatchedCalls, matchCalls } from "@acme/runs";
+import {
+  type EncodedInputs,
+  type KnownRun,
+  type MatchedCalls,
+  matchCalls,
+  taskIdAt,
+} from "@acme/runs";
 import { counted } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { InputsChangedError } from "../errors/map-errors.js";
-import { type Inputs, makeInputs } from "../inputs/inputs.js";
+import { callArguments, type Inputs, makeInputs } from "../inputs/inputs.js";
 import { sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
+import { changedArgument, type PickledPair } from "./pickled-changes.js";
+import { formerMapOf } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
@@ -20,11 +28,17 @@ export interface InputsComparison extends MatchedCalls {
   readonly isRevised: boolean;
 }
 
+interface StoredSide {
+  readonly known: KnownRun;
+  readonly move: Move | undefined;
+  readonly pickled?: PickledPair | undefined;
+}
+
 /** @throws ArgumentError, InputsChangedError where calls cannot be matched */
 export async function compareInputs(
-  { inputs, options }: MapPlan,
+  { fn, inputs, options }: Pick<MapPlan, "fn" | "inputs" | "options">,
   { facts }: EncodedInputs,
-  { known, move }: { readonly known: KnownRun; readonly move: Move | undefined },
+  { known, move, pickled }: StoredSide,
 ): Promise<InputsComparison> {
   const { run, paths, calls } = known;
   const { update, plan, redo } = options.resume ?? {};
@@ -66,27 +80,58 @@ export async function compareInputs(
   const movedKeys = before && move && (await callKeys(await restoreInputs(known, { move })));
   const keys = await callKeys(inputs);
   const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
-  const matched = matchCalls(earlier, keys);
+  const former = formerMapOf(fn)?.inputs;
+  const matched = matchCalls(earlier, keys, former && (await callKeys(former)));
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
-  if (differences.length > 0 && before)
-    differences.unshift(...(await sharedChanges(before, inputs)));
-  const isRevised = differences.length > 0 || keys.some((key, at) => key !== earlierKeys[at]);
+  if (differences.length > 0 && before) {
+    // Only references of the same format can be compared.
+    const now = pickled?.before.format === undefined ? (former ?? inputs) : inputs;
+    const changes = await sharedChanges(before, now, pickled);
+    if (changes.length === 0)
+      changes.push(...replacedInput({ before, now, known, pickled }, matched));
+    differences.unshift(...changes);
+  }
+  const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
+  // Equal calls may have got other labels, such as a new index of a data frame.
+  const isRevised = differences.length > 0 || hasOtherKeys || inputs.layout.isLabelled === true;
   return { ...matched, keys: needsKeys ? keys : undefined, differences, isRevised };
 }
 
 /** @param counts - if the number of calls has changed */
 function differencesOf(matched: MatchedCalls, counts: string | undefined): string[] {
   const { added, returned, dropped, firstChanged } = matched;
-  const more = added.size + returned.size;
   const texts = [
-    ...(more === 0 ? [] : [counted(more, "new input")]),
+    ...(added.size === 0 ? [] : [counted(added.size, "new input")]),
+    ...(returned.size === 0 ? [] : [`${counted(returned.size, "earlier input")} added again`]),
     ...(dropped.length === 0 ? [] : [`${counted(dropped.length, "input")} removed`]),
   ];
   if (texts.length === 0) return firstChanged === undefined ? [] : ["their order has changed"];
   return [`${texts.join(", ")} (${counts ?? `call ${firstChanged} has other arguments`})`];
 }
 
-async function sharedChanges(before: Inputs, now: Inputs): Promise<string[]> {
+/** For a map from Python: how the first new call differs from the first removed one, if that is hard to see. */
+function replacedInput(
+  sides: Omit<StoredSide, "move"> & { readonly before: Inputs; readonly now: Inputs },
+  { ids = [], added, dropped }: MatchedCalls,
+): string[] {
+  const { before, now, known, pickled } = sides;
+  const newAt = ids.findIndex((id) => added.has(id));
+  const oldAt = [...range(before.count)].find((at) => taskIdAt(known.calls, at) === dropped[0]);
+  if (pickled === undefined || newAt < 0 || oldAt === undefined) return [];
+  const referencesOf = (inputs: Inputs, at: number) =>
+    callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
+  const was = referencesOf(before, oldAt);
+  return Object.entries(referencesOf(now, newAt)).flatMap(([name, is]) => {
+    const text = changedArgument(name, [was[name] ?? is, is], pickled);
+    return text === `${name} changed` ? [] : text;
+  });
+}
+
+async function sharedChanges(
+  before: Inputs,
+  now: Inputs,
+  pickled: PickledPair | undefined,
+): Promise<string[]> {
   if (!before.layout.isLabelled || !now.layout.isLabelled) {
     const isSame = (await sharedKey(before)) === (await sharedKey(now));
     return isSame ? [] : ["the shared arguments have changed"];
@@ -94,7 +139,9 @@ async function sharedChanges(before: Inputs, now: Inputs): Promise<string[]> {
   const [was, is] = [sharedReferences(before), sharedReferences(now)];
   // One that is shared on one side only has been added or removed, or is now spread.
   const names = Object.keys({ ...was, ...is });
-  return names.flatMap((name) => (was[name] === is[name] ? [] : `${name} changed`));
+  return names.flatMap((name) =>
+    was[name] === is[name] ? [] : changedArgument(name, [was[name] ?? "", is[name] ?? ""], pickled),
+  );
 }
 
 /** The key of a single call that has only the shared values. */

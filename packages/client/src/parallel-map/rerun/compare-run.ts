@@ -11,6 +11,7 @@ import {
   type Plan,
   type PlanMap,
   plan,
+  planText,
   type RunState,
   reasonTexts,
   rerunLimits,
@@ -26,7 +27,7 @@ import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { runsStoredModules } from "./python-files.js";
 import { lookAtFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
-import { type Code, isRestored } from "./stored-code.js";
+import { type Code, isRestored, storedPickled } from "./stored-code.js";
 
 /** A map, packed, and what its folder holds. */
 export interface RunAndMap {
@@ -65,7 +66,10 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const { known, journal } = state;
   const { update, plan: isDryRun, acceptNewCode = false } = map.options.resume ?? {};
   const move = moveBetween(known.run.place?.cwd, map.cwd);
-  const calls = await compareInputs(map, given.inputs, { known, move });
+  const now = pickledOf(map.fn);
+  const before = now && (await storedPickled(known));
+  const pickled = before && { before, now };
+  const calls = await compareInputs(map, given.inputs, { known, move, pickled });
   const redo = callsToRedo(given, calls);
   const results = newestOf(given.calls);
   const [record, observations] = await Promise.all([
@@ -94,7 +98,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
   const { survey } = files;
-  const ofRun = { known, cwd: map.cwd, record, survey, isDecided };
+  const ofRun = { known, pickled, cwd: map.cwd, record, survey, isDecided };
   const code = await compareCode({ code: given.code, files: ofCode, ...ofRun });
   const asked: PlanMap = {
     ...files.ofMap,
@@ -104,7 +108,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     update: updates,
     acceptsNewCode: acceptNewCode,
     // In a notebook the next cell uses the numbers, whatever a warning said.
-    isStrict: pickledOf(map.fn) !== undefined && !isRestored(map.fn),
+    isStrict: now !== undefined && !isRestored(map.fn),
     redo,
   };
   const stored = {
@@ -114,6 +118,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     hasNoFileTable: record.isFirst,
   };
   const planned = plan({ ...stored, results }, asked);
+  const planUpdate = () => plan({ ...stored, results }, { ...asked, update: true });
   return {
     plan: planned,
     calls,
@@ -122,7 +127,7 @@ export async function compareRun(given: RunAndMap): Promise<Comparison> {
     record,
     files,
     lookedMs,
-    refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }),
+    refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planUpdate),
     planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, asked),
   };
 }
@@ -148,6 +153,7 @@ function callsToRedo({ map, redoesAll }: RunAndMap, calls: InputsComparison): Se
 function refusalOf(
   { map, state, calls: stored }: RunAndMap,
   { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,
+  planUpdate: () => Plan,
 ): Error | undefined {
   const { resume, advice } = map.options;
   const { run, paths } = state.known;
@@ -155,16 +161,13 @@ function refusalOf(
   const isHarmless = done === 0 || resume?.acceptNewCode;
   const changes = isHarmless ? [] : [...code.blocking, ...planned.blockingCode];
   const others = [...calls.differences, ...reasonTexts(planned.blocking)];
+  const nextStep = (isCode: boolean) =>
+    `${updateText(advice, isCode)} With an update: ${planText(planUpdate())}.`;
   if (others.length > 0) {
     const what = firstOf([...changes, ...others], "; ");
-    return new InputsChangedError(
-      paths.folder,
-      what,
-      calls.firstChanged,
-      updateText(advice, false),
-    );
+    return new InputsChangedError(paths.folder, what, calls.firstChanged, nextStep(false));
   }
   if (changes.length === 0) return undefined;
   const version = { name: run.name, done, changes };
-  return new CodeChangedError(paths.folder, version, updateText(advice, true));
+  return new CodeChangedError(paths.folder, version, nextStep(true));
 }

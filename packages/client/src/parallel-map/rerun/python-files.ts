@@ -19,7 +19,10 @@ import { isRestored } from "./stored-code.js";
 export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
   const found = modulesOf.get(target) ?? neighboursByText(target);
   const scripts = found.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
-  return { scripts, modules: found.map(({ path }) => path) };
+  // A kernel's other modules are stored in case a call imports them, and count only if one does.
+  const loaded = target.type === "source" ? target.source.pickled?.modules : undefined;
+  const others = Object.values(loaded ?? {}).map((path) => resolve(path));
+  return { scripts, modules: [...new Set([...found.map(({ path }) => path), ...others])] };
 }
 
 /** Where this machine has no Python to ask, as with Dask's workers, the text is followed as a program's is. */

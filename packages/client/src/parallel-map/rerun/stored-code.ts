@@ -3,6 +3,7 @@
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
+import type { PickledFunction } from "@acme/protocol";
 import type { Move } from "@acme/runs";
 import {
   codePath,
@@ -31,6 +32,8 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { python, pythonFacts, pythonFromText } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
+import { changedParts } from "./pickled-changes.js";
+import { formerMapOf } from "./pickled-map.js";
 
 type Frames = readonly Uint8Array[];
 
@@ -38,9 +41,11 @@ type Frames = readonly Uint8Array[];
 export interface Code {
   /** Of what it does: its place in its file may change. */
   readonly hash: string;
-  /** What records have that are older than hashes of imported modules. */
+  /** The hash that an earlier version of acme has recorded for the same code. */
   readonly formerHash?: string | undefined;
   readonly frames: Frames;
+  /** Of a function from Python: the fingerprints that version 0.3.0 would have given it. */
+  readonly formerParts?: PickledFunction["parts"] | undefined;
 }
 
 const restored = new WeakMap<object, Code>();
@@ -64,24 +69,29 @@ export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promis
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
   const facts = pythonFacts(fn);
-  if (facts !== undefined) return pythonCode(facts);
-  return codeOf((await packFunction(fn, { snapshot })).frames);
+  if (facts === undefined) return codeOf((await packFunction(fn, { snapshot })).frames);
+  const code = await pythonCode(facts);
+  const formerParts = formerMapOf(fn)?.parts;
+  if (formerParts === undefined) return code;
+  return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
 
 async function pythonCode({ target, keywords }: PythonFacts): Promise<Code> {
   const { [namedArgumentsMarker]: _, ...hashed } = keywords;
   const stored = await encodeValue({ target, keywords }, { refOf });
   // The pickle of a function differs from process to process, and its fingerprints do not.
-  const parts = partsOf({ target });
-  const identity = await encodeValue(
-    parts ? Object.entries(parts).sort() : { target, keywords: hashed },
-    { refOf },
-  );
+  const parts = pickledIn({ target })?.parts;
+  const identity = await (parts
+    ? encodeParts(parts)
+    : encodeValue({ target, keywords: hashed }, { refOf }));
   return { ...codeOf(identity.frames), frames: stored.frames };
 }
 
-const partsOf = ({ target }: Partial<PythonFacts> = {}) =>
-  target?.type === "source" ? target.source.pickled?.parts : undefined;
+const encodeParts = (parts: PickledFunction["parts"]) =>
+  encodeValue(Object.entries(parts).sort(), { refOf });
+
+const pickledIn = ({ target }: Partial<PythonFacts> = {}) =>
+  target?.type === "source" ? target.source.pickled : undefined;
 
 const codeOf = (frames: Frames): Code => ({
   hash: codeHash(frames),
@@ -110,7 +120,7 @@ async function readCode(
   const command = bound ? (data as CommandSpec | undefined) : data?.command;
   if (command !== undefined) return { ...(await commandCode(command)), command };
   const isMarked =
-    data?.keywords?.[namedArgumentsMarker] !== undefined || partsOf(data) !== undefined;
+    data?.keywords?.[namedArgumentsMarker] !== undefined || pickledIn(data) !== undefined;
   return isMarked ? { ...(await pythonCode(data as PythonFacts)), frames } : codeOf(frames);
 }
 
@@ -122,8 +132,13 @@ export async function storedKeywords(known: KnownRun): Promise<PythonFacts["keyw
 /** The files of pickled objects that a run's function and inputs need; undefined for any other function. */
 export async function storedObjectFiles(known: KnownRun): Promise<readonly string[] | undefined> {
   if (!existsSync(known.paths.objects)) return undefined;
-  const target = (await dataIn((await readCode(known, undefined)).frames))?.target;
-  return target?.type === "source" ? target.source.pickled?.files : undefined;
+  return pickledIn(await dataIn((await readCode(known, undefined)).frames))?.files;
+}
+
+/** Undefined unless the run has a function that Python has pickled, and its record can be read. */
+export async function storedPickled(known: KnownRun): Promise<PickledFunction | undefined> {
+  const code = await readCode(known, undefined).catch(() => undefined);
+  return code && pickledIn(await dataIn(code.frames));
 }
 
 type StoredData = Partial<PythonFacts> & { readonly command?: CommandSpec };
@@ -154,7 +169,7 @@ export async function codeDifferences(
     const before = await readCode(known, move);
     if (before.hash === code.hash) return [];
     if (before.command !== undefined) return ["the command, its options or its directory changed"];
-    const changes = (await changedParts(before, code)) ?? codeChanges(before.frames, code.frames);
+    const changes = (await pickledChanges(before, code)) ?? codeChanges(before.frames, code.frames);
     return changes.length === 0 ? unknown : changes;
   } catch {
     // Where the old version cannot be read, there is another one all the same.
@@ -163,11 +178,12 @@ export async function codeDifferences(
 }
 
 /** Undefined unless both functions are pickled ones. */
-async function changedParts(before: Code, now: Code): Promise<string[] | undefined> {
-  const [was, is] = [partsOf(await dataIn(before.frames)), partsOf(await dataIn(now.frames))];
-  if (was === undefined || is === undefined) return undefined;
-  const names = Object.keys(is).filter((name) => Object.hasOwn(was, name));
-  return names.flatMap((name) => (was[name] === is[name] ? [] : `${name} changed`));
+async function pickledChanges(stored: Code, code: Code): Promise<string[] | undefined> {
+  const before = pickledIn(await dataIn(stored.frames));
+  const now = pickledIn(await dataIn(code.frames));
+  if (before === undefined || now === undefined) return undefined;
+  if (before.format === now.format) return changedParts({ before, now });
+  return code.formerParts ? changedParts({ before, now: { ...now, parts: code.formerParts } }) : [];
 }
 
 /** Runs of earlier versions have none, nor have those on Dask's workers. */

@@ -1,0 +1,88 @@
+// Names what differs between two maps that Python has pickled, down to an attribute such as
+// `model.coef_`. Only fingerprints are compared: nothing is unpickled.
+import { isAbsolute, resolve } from "node:path";
+import type { PickledFunction } from "@acme/protocol";
+import { firstOf } from "@acme/runs";
+
+/** The function of a run, and that of the map which is compared with it. */
+export interface PickledPair {
+  readonly before: PickledFunction;
+  readonly now: PickledFunction;
+}
+
+type Details = Readonly<Record<string, string>> | undefined;
+
+/** The parts of the code that differ, as parts of a sentence. */
+export function changedParts({ before, now }: PickledPair): string[] {
+  const [was, is] = [before.parts, now.parts];
+  return Object.keys({ ...is, ...was }).flatMap((name) => {
+    if (was[name] === is[name]) return [];
+    // A variable comes or goes with an edit of a function, which is named. A setting has no such cause.
+    const isVariable = !name.includes(" ");
+    if (isVariable && !(Object.hasOwn(was, name) && Object.hasOwn(is, name))) return [];
+    return changeText(name, before.details?.[name], now.details?.[name]);
+  });
+}
+
+/**
+ * The modules that now come from another file, as after a change of `sys.path`.
+ *
+ * @param used - the absolute paths of the modules that the function imports
+ * @param hasMoved - the project has moved, and perhaps the folders beside it too
+ */
+export function switchedModules(
+  { before, now }: PickledPair,
+  used: readonly string[],
+  hasMoved: boolean,
+): string[] {
+  return Object.entries(now.modules ?? {}).flatMap(([name, path]) => {
+    const earlier = before.modules?.[name] ?? path;
+    const isSame = earlier === path || (hasMoved && isAbsolute(earlier));
+    return isSame || !used.includes(resolve(path)) ? [] : `the module ${name} is now ${path}`;
+  });
+}
+
+/** Says how the value of an argument has changed, given its earlier and its present reference. */
+export function changedArgument(
+  name: string,
+  [was, is]: readonly [string, string],
+  pair: PickledPair | undefined,
+): string {
+  const [before, now] = [pair?.before.details?.[was.slice(1)], pair?.now.details?.[is.slice(1)]];
+  const [typeBefore, typeNow] = [before?.[""] ?? typeOf(was), now?.[""] ?? typeOf(is)];
+  if (typeBefore && typeNow && typeBefore !== typeNow) {
+    return `${name} changed its type from ${typeBefore} to ${typeNow}`;
+  }
+  return changeText(name, before, now);
+}
+
+function changeText(name: string, before: Details, now: Details): string {
+  if (before === undefined || now === undefined) return `${name} changed`;
+  const isBelow = (inner: string, outer: string) =>
+    inner.startsWith(`${outer}.`) || inner.startsWith(`${outer}[`);
+  const paths = Object.keys({ ...now, ...before }).filter((path) => before[path] !== now[path]);
+  const isInBoth = (path: string) => path in before && path in now;
+  // Of an attribute that was added or removed, the attributes below it are of no interest.
+  const named = paths.filter((path) => !paths.some((one) => !isInBoth(one) && isBelow(path, one)));
+  const innermost = named.filter((path) => !named.some((other) => isBelow(other, path)));
+  const names = innermost.filter((path) => !path.startsWith(".__")).map((path) => name + path);
+  return `${firstOf(names, ", ") || name} changed`;
+}
+
+const numpyKinds: Readonly<Record<string, string>> = {
+  i: "int",
+  u: "uint",
+  f: "float",
+  c: "complex",
+};
+
+/** The Python type of a number or text; undefined for other references. */
+function typeOf(reference: string): string | undefined {
+  const [, kind, bytes] = /^~.(\w)(\d+)/.exec(reference) ?? [];
+  if (kind === "b") return "numpy.bool";
+  if (kind) return numpyKinds[kind] && `numpy.${numpyKinds[kind]}${8 * Number(bytes)}`;
+  if (/^=-?\d+$/.test(reference)) return "int";
+  if (/^=-?\d/.test(reference)) return "float";
+  if (/^=["']/.test(reference)) return "str";
+  return /^=(True|False)$/.test(reference) ? "bool" : undefined;
+}

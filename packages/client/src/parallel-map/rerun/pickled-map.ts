@@ -1,0 +1,32 @@
+// The function and inputs of a map that Python has pickled, and the same map as version 0.3.0 would
+// have described it, by which the runs of that version are recognized.
+import type { PickledMap } from "@acme/protocol";
+import type { AnyFunction } from "../../graph/task-batch.js";
+import { pythonFromText } from "../../python/python-function.js";
+import type { Inputs } from "../inputs/inputs.js";
+import { labelledInputs } from "../inputs/labelled-inputs.js";
+
+interface FormerMap {
+  /** Undefined if that version could not have run this code. */
+  readonly parts: Readonly<Record<string, string>> | undefined;
+  readonly inputs: Inputs;
+}
+
+const formerMaps = new WeakMap<AnyFunction, FormerMap>();
+
+export function pickledFunction(map: PickledMap): AnyFunction {
+  const { name, imports, pickled, count, former } = map;
+  const text = imports.map((module) => `import ${module}\n`).join("");
+  const fn = pythonFromText({ text, filename: "<pickled function>", name, pickled });
+  if (former !== undefined) {
+    const all = map.arguments.map((one) => ({
+      ...one,
+      references: former.references[one.name] ?? [],
+    }));
+    formerMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, all) });
+  }
+  return fn;
+}
+
+/** Undefined unless the function's run was begun by version 0.3.0. */
+export const formerMapOf = (fn: AnyFunction): FormerMap | undefined => formerMaps.get(fn);

@@ -1,0 +1,62 @@
+// Answers what Python asks about a map's folder before it computes or debugs that map.
+// Changes nothing in the folder.
+import type { PickledFunction, StoredRequest, VariablesRequest } from "@acme/protocol";
+import {
+  encodeInputs,
+  findRun,
+  givenFolder,
+  type KnownRun,
+  NoRunError,
+  recordedName,
+  taskIdAt,
+} from "@acme/runs";
+import { callEnvironment } from "../../python/run-python.js";
+import { seed31Of, seedOf } from "../../seeds.js";
+import { labelledInputs } from "../inputs/labelled-inputs.js";
+import { compareInputs } from "../rerun/compare-inputs.js";
+import { pickledFunction } from "../rerun/pickled-map.js";
+import { storedPickled } from "../rerun/stored-code.js";
+
+async function runIn(request: StoredRequest): Promise<KnownRun | undefined> {
+  if (!request.outputDir) return undefined;
+  const folder = givenFolder(request.outputDir);
+  try {
+    return await findRun(folder, { name: await recordedName({ name: request.function }, folder) });
+  } catch (error) {
+    if (error instanceof NoRunError) return undefined;
+    throw error;
+  }
+}
+
+/** @internal The pickled function of the run in a folder; undefined if there is none. */
+export async function storedFunctionIn(
+  request: StoredRequest,
+): Promise<PickledFunction | undefined> {
+  const known = await runIn(request);
+  return known && storedPickled(known);
+}
+
+/** @internal The environment variables that workers give the calls of a map, by position. */
+export async function variablesOfCalls(
+  request: VariablesRequest,
+): Promise<Record<string, string>[]> {
+  const { map, count, outputDir } = request;
+  const known = await runIn(request);
+  let calls = known?.calls;
+  if (known !== undefined && map !== undefined) {
+    const inputs = labelledInputs(count, map.arguments);
+    const asked = { fn: pickledFunction(map), inputs, options: {} };
+    calls = await compareInputs(asked, await encodeInputs(inputs), { known, move: undefined });
+  }
+  const runSeed = known?.run.seed ?? request.seed;
+  return Array.from({ length: count }, (_, position) => {
+    const taskId = calls === undefined ? position : taskIdAt(calls, position);
+    return callEnvironment({
+      taskId,
+      seed: seedOf(runSeed, taskId),
+      seed31: seed31Of(runSeed, taskId),
+      attempt: 1,
+      outputDir: outputDir && givenFolder(outputDir),
+    });
+  });
+}

@@ -1,0 +1,158 @@
+"""Reads the function and arguments of a call from the archive that ``acme_js`` has written.
+
+The archive is one graph of objects in three layers, each of which may refer to those above it:
+
+    process   the initializer and what it uses              read once in each process
+    shared    the function, and the arguments of all calls  read anew for each call
+    values    the arguments of one call                     read anew for each call
+
+Reading them also fills ``__main__``. ``docs/reference/serve.md`` describes the format.
+"""
+
+from __future__ import annotations
+
+import ast
+import gc
+import importlib.machinery
+import io
+import json
+import linecache
+import mmap
+import os
+import pickle
+import sys
+import types
+import weakref
+from collections.abc import Mapping, Sequence
+from typing import Any
+
+
+class Entries:
+    """The files of a map: a zip archive, and the large buffers beside it."""
+
+    def __init__(self, facts: dict[str, Any]) -> None:
+        import zipfile
+
+        self._facts = facts
+        with self._open(facts["files"][0]) as file:
+            self._archive = zipfile.ZipFile(file)
+        self.names = set(self._archive.namelist())
+        #: The entries that the last call has used, and those of this one.
+        self._last: dict[str, bytes] = {}
+        self._used: dict[str, bytes] = {}
+        self.maps: list[weakref.ref[mmap.mmap]] = []
+
+    def begin_call(self) -> None:
+        self._last, self._used = self._used, {}
+        # Cycles would keep the pages that the last call has changed.
+        for generation in (1, 2):
+            if any(one() is not None for one in self.maps):
+                gc.collect(generation)
+        self.maps.clear()
+
+    def read(self, name: str) -> bytes:
+        data = self._used.get(name) or self._last.get(name)
+        if data is None:
+            # The archive is closed in between, since NFS cannot delete a folder with an open file.
+            with self._open(self._facts["files"][0]) as self._archive.fp:
+                data = self._archive.read(name)
+        self._used[name] = data
+        return data
+
+    def buffer(self, name: str) -> Any:
+        if name in self.names:
+            return bytearray(self.read(name))
+        # All processes share the pages, until one writes to its own copy.
+        with self._open(name) as file:
+            mapped = mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_COPY)
+        self.maps.append(weakref.ref(mapped))
+        return mapped
+
+    def _open(self, name: str) -> io.BufferedReader:
+        path = os.path.join(self._facts["folder"], name)
+        try:
+            return open(path, "rb")
+        except FileNotFoundError:
+            raise FileNotFoundError(
+                f"{path}, which holds the function or its arguments, is missing here: work in a "
+                "folder that all nodes share, and run the map again from Python"
+            ) from None
+
+
+class _Layer(pickle.Unpickler):
+    """One entry. A persistent id is the number of a layer and a position in that layer's memo."""
+
+    def __init__(self, entries: Entries, name: str, above: Sequence[_Layer] = ()) -> None:
+        file = io.BytesIO(entries.read(name))
+        super().__init__(file, buffers=[entries.buffer(x) for x in json.loads(file.readline())])
+        self._above = above
+        self._objects: dict[int, Any] | None = None
+        self.value = self.load()
+
+    def persistent_load(self, reference: tuple[int, int]) -> Any:
+        number, position = reference
+        layer = self._above[number]
+        if layer._objects is None:
+            layer._objects = layer.memo.copy()
+        return layer._objects[position]
+
+
+class Archive:
+    def __init__(self, facts: dict[str, Any]) -> None:
+        self.entries = Entries(facts)
+        #: Version 0.3.0 pickled the function and each argument on their own.
+        self._has_layers = "shared" in self.entries.names
+        for filename, lines in json.loads(self.entries.read("sources")).items():
+            linecache.cache[filename] = (0, None, lines, filename)
+
+    def initialize(self) -> None:
+        """Makes the ``__main__`` from which every call of this process starts."""
+        if not self._has_layers:
+            return
+        self._main = sys.modules["__main__"] = types.ModuleType("__main__")
+        # Keeps multiprocessing from running the user's script in the processes that it spawns.
+        self._main.__spec__ = importlib.machinery.ModuleSpec("__main__", None)
+        self._process = _Layer(self.entries, "process")
+        self.entries.maps.clear()
+        initializer, args = self._process.value
+        if initializer is not None:
+            initializer(*args)
+        self._variables = dict(vars(self._main))
+
+    def load(self, references: Mapping[str, str]) -> tuple[Any, dict[str, Any]]:
+        """New copies of the function, and of the arguments by name."""
+        if not self._has_layers:
+            self.entries.begin_call()
+            function = _Layer(self.entries, "function").value
+            return function, {name: self._value(one, ()) for name, one in references.items()}
+        scope = vars(self._main)
+        for name in reversed([one for one in scope if one not in self._variables]):
+            del scope[name]
+        scope.update(self._variables)
+        self.entries.begin_call()
+        shared = _Layer(self.entries, "shared", [self._process])
+        layers = [self._process, shared]
+        function, values = shared.value["function"], shared.value["arguments"]
+        linked = linked_entry({k: one for k, one in references.items() if k not in values})
+        if linked in self.entries.names:
+            values.update(_Layer(self.entries, linked, layers).value)
+        return function, {
+            name: values[name] if name in values else self._value(reference, layers)
+            for name, reference in references.items()
+        }
+
+    def _value(self, reference: str, layers: Sequence[_Layer]) -> Any:
+        kind, text = reference[0], reference[1:]
+        if kind == "#":
+            return _Layer(self.entries, text, layers).value
+        if kind == "=":
+            return ast.literal_eval(text)
+        import numpy
+
+        dtype, _, digits = text.partition(" ")
+        return numpy.frombuffer(bytes.fromhex(digits), dtype)[0]
+
+
+def linked_entry(references: Mapping[str, str]) -> str:
+    """The name of the entry with those of a call's own arguments that share objects."""
+    return "linked " + " ".join(k + one for k, one in sorted(references.items()) if one[0] == "#")

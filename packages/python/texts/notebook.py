@@ -1,0 +1,103 @@
+"""Calls a function that ``acme_js`` has pickled, in surroundings like those of its kernel."""
+
+from __future__ import annotations
+
+import functools
+import importlib
+import json
+import os
+import pickle
+import re
+import sys
+from collections.abc import Callable, Mapping
+from typing import Any
+
+
+class Function:
+    """Each call gets the function and its arguments anew, so none sees what another has changed.
+
+    ``program`` loads another of these programs by its name.
+    """
+
+    def __init__(self, facts: dict[str, Any], program: Callable[[str], Any]) -> None:
+        self._facts = facts["pickled"]
+        self._name = facts["name"]
+        self._program = program
+        #: What the kernel calls its cells, such as ``Cell In[3]``, by their file names.
+        self.cells: dict[str, str] = {}
+        #: The names that the kernel's ``__main__`` has.
+        self._kernel_names: list[str] = []
+
+    def find(self) -> None:
+        """Imports what the function needs, which is not to count as the first call's doing."""
+        version = self._facts["parts"]["the Python version"]
+        if version != "{}.{}".format(*sys.version_info):
+            raise RuntimeError(
+                f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
+                "cannot run: use that version, or run the map again from this one"
+            )
+        # Jupyter sets this for its kernels, and that backend needs a notebook to draw in.
+        if "backend_inline" in os.environ.get("MPLBACKEND", ""):
+            del os.environ["MPLBACKEND"]
+        self._archive = self._program("archive").Archive(self._facts)
+        entries = self._archive.entries
+        kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}
+        self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
+        after_import = self._program("openers").after_import
+        for name in kernel.get("settings", ()):
+            after_import(name, self._apply_settings)
+        for name in {one.rpartition(".")[0] for one in self._facts.get("modules", ())} - {""}:
+            after_import(name, self._offer_submodules)
+        self._archive.initialize()
+        self._archive.load({})
+        # The user's modules may change settings when they are imported, but the kernel has had the
+        # last word. An initializer comes later still.
+        if "the initializer" not in self._facts["parts"]:
+            for name in sys.modules.keys() & kernel.get("settings", ()):
+                self._apply_settings(sys.modules[name])
+
+    def call(self, references: Mapping[str, str]) -> Any:
+        function = self._program("source").Function(None, {"name": self._name})
+        function._found, keywords = self._archive.load(references)
+        self._program("pools").current_call = self._facts, references
+        args = [keywords.pop(name) for name in self._facts["positional"]]
+        return function.call(*args, **keywords)
+
+    def advice(self, error: BaseException, message: str) -> list[str]:
+        """Explains an error that the same call would probably not raise in the kernel."""
+        if isinstance(error, NameError) or "__main__" in message:
+            named = re.findall(r"(?:'|__main__\.)(\w+)", message)
+            present = vars(sys.modules["__main__"])
+            for name in named:
+                if name in self._kernel_names and name not in present:
+                    return [
+                        f"The notebook has {name}, but a call gets only what its code names. "
+                        f"Name it in {self._name}, for example in a line `_ = {name}`."
+                    ]
+        if isinstance(error, AttributeError) and (name := getattr(error, "name", None)):
+            owner = getattr(error, "obj", None)
+            if isinstance(owner, type(sys)) or type(owner).__module__ not in _NOT_EXTENDED:
+                return [
+                    f"If the notebook registers or assigns {name}, workers do not have it: do that "
+                    "in a function, and pass the function as initializer=."
+                ]
+        return []
+
+    def _apply_settings(self, module: Any) -> None:
+        values = pickle.loads(self._archive.entries.read(f"settings of {module.__name__}"))
+        self._program("settings").LIBRARIES[module.__name__].apply(module, values)
+
+    def _offer_submodules(self, package: Any) -> None:
+        """Importing them all at once would make every edit of one outdate the results."""
+        find = functools.partial(_submodule, package.__name__, self._facts["modules"])
+        vars(package).setdefault("__getattr__", find)
+
+
+#: Classes of these modules have the same attributes here as in the kernel.
+_NOT_EXTENDED = ("builtins", "__main__", "numpy")
+
+
+def _submodule(package: str, loaded: Mapping[str, str], name: str) -> Any:
+    if f"{package}.{name}" not in loaded:
+        raise AttributeError(f"module {package!r} has no attribute {name!r}")
+    return importlib.import_module(f"{package}.{name}")

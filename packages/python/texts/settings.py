@@ -1,0 +1,128 @@
+"""The global settings of libraries that calls get from the kernel.
+
+The kernel reads those that differ from a library's defaults. A worker applies them when it imports
+that library.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import sys
+import warnings
+from collections.abc import Callable
+from typing import Any, NamedTuple
+
+Values = dict[str, Any]
+
+
+class Library(NamedTuple):
+    #: Gives the settings that differ from the defaults.
+    read: Callable[[Any], Values]
+    apply: Callable[[Any, Values], object]
+    #: Whether a setting can change values, and so counts as code.
+    counts: Callable[[str], bool]
+
+
+def _changed(values: Values, defaults: Values) -> Values:
+    return {name: one for name, one in values.items() if one != defaults.get(name, one)}
+
+
+def _read_numpy(numpy: Any) -> Values:
+    defaults = {"divide": "warn", "over": "warn", "under": "ignore", "invalid": "warn"}
+    return _changed({**numpy.geterr(), "call": numpy.geterrcall()}, {**defaults, "call": None})
+
+
+def _apply_numpy(numpy: Any, values: Values) -> None:
+    numpy.seterrcall(values.pop("call", None))
+    numpy.seterr(**values)
+
+
+def _read_sklearn(sklearn: Any) -> Values:
+    # `set_config` changes a copy of these for the current thread.
+    return _changed(sklearn.get_config(), sklearn._config._global_config)
+
+
+def _read_pandas(pandas: Any) -> Values:
+    registered = sys.modules["pandas._config.config"]._registered_options
+    defaults = {name: one.defval for name, one in registered.items()}
+    # Reading a deprecated option warns.
+    with warnings.catch_warnings():
+        warnings.simplefilter("ignore")
+        return _changed({name: pandas.get_option(name) for name in defaults}, defaults)
+
+
+def _apply_pandas(pandas: Any, values: Values) -> None:
+    for name, value in values.items():
+        # Another library, which this call has not imported, may have registered the option.
+        with contextlib.suppress(KeyError):
+            pandas.set_option(name, value)
+
+
+def _read_matplotlib(matplotlib: Any) -> Values:
+    of_backend = ("backend", "interactive", "webagg.")
+    names = [name for name in matplotlib.rcParams if not name.startswith(of_backend)]
+    values = _changed({k: matplotlib.rcParams[k] for k in names}, matplotlib.rcParamsDefault)
+    colors = values.get("image.cmap")
+    # seaborn's theme names a color map that exists only once seaborn has been imported.
+    if isinstance(colors, str) and colors in matplotlib.colormaps:
+        if not hasattr(matplotlib.cm, colors):
+            values["image.cmap"] = matplotlib.colormaps[colors]
+    return values
+
+
+def _read_decimal(decimal: Any) -> Values:
+    context = decimal.getcontext()
+    traps = {decimal.InvalidOperation, decimal.DivisionByZero, decimal.Overflow}
+    defaults = {"prec": 28, "rounding": decimal.ROUND_HALF_EVEN, "Emin": -999_999, "Emax": 999_999}
+    defaults.update(capitals=1, clamp=0, traps={one: one in traps for one in context.traps})
+    values = {name: getattr(context, name) for name in defaults}
+    return _changed({**values, "traps": dict(context.traps)}, defaults)
+
+
+def _apply_decimal(decimal: Any, values: Values) -> None:
+    for name, value in values.items():
+        setattr(decimal.getcontext(), name, value)
+
+
+def _read_logging(logging: Any) -> Values:
+    loggers = logging.root.manager.loggerDict.copy()
+    levels = {name: one.level for name, one in loggers.items() if getattr(one, "level", 0)}
+    if logging.root.level != logging.WARNING:
+        levels[""] = logging.root.level
+    values = {"levels": levels, "disable": logging.root.manager.disable}
+    return _changed(values, {"levels": {}, "disable": 0})
+
+
+def _apply_logging(logging: Any, values: Values) -> None:
+    for name, level in values.get("levels", {}).items():
+        logging.getLogger(name).setLevel(level)
+    logging.disable(values.get("disable", 0))
+    # The kernel's handlers stay behind. Without a handler, lines go to the call's log.
+    logging.lastResort.setLevel(logging.NOTSET)
+
+
+_PANDAS_STYLE = ("display.", "styler.", "plotting.")
+_SKLEARN_STYLE = ("display", "print_changed_only")
+
+#: By the name of the module.
+LIBRARIES = {
+    "numpy": Library(_read_numpy, _apply_numpy, lambda _: True),
+    "sklearn": Library(
+        _read_sklearn,
+        lambda sklearn, values: sklearn.set_config(**values),
+        lambda name: name not in _SKLEARN_STYLE,
+    ),
+    "pandas": Library(_read_pandas, _apply_pandas, lambda name: not name.startswith(_PANDAS_STYLE)),
+    "torch": Library(
+        lambda torch: _changed({"dtype": torch.get_default_dtype()}, {"dtype": torch.float32}),
+        lambda torch, values: torch.set_default_dtype(values["dtype"]),
+        lambda _: True,
+    ),
+    "decimal": Library(_read_decimal, _apply_decimal, lambda _: True),
+    "matplotlib": Library(
+        _read_matplotlib,
+        lambda matplotlib, values: matplotlib.rcParams.update(values),
+        lambda _: False,
+    ),
+    "logging": Library(_read_logging, _apply_logging, lambda _: False),
+}

@@ -1,0 +1,233 @@
+"""Writes the function and arguments of a map as one graph of objects.
+
+``archive.py`` among the workers' programs reads it, and describes its layers.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import importlib
+import io
+import json
+import linecache
+import operator
+import os
+import pickle
+import sys
+import uuid
+import zipfile
+from collections.abc import Callable, Iterator, Sequence
+from typing import IO, Any
+
+import numpy
+
+from acme_js import _arrays, _libraries
+from acme_js._arguments import Calls
+from acme_js._fingerprint import Fingerprints, has_identity
+from acme_js._programs import definitions, program
+
+#: Memory of this size gets a file of its own, which workers map instead of reading it.
+MAPPED_BYTES = 2**20
+#: Memory of this size gets an entry of its own, so that it is stored once for all arguments.
+SEPARATE_BYTES = 2**14
+
+Call = definitions.Call
+_MAIN = Call(importlib.import_module, "__main__")
+_CLASS_IDS = Call(getattr, definitions.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS")
+_CLASSES = Call(getattr, definitions.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
+
+
+class Archive:
+    """Only large buffers are reused from earlier maps: the pickles of one belong together."""
+
+    def __init__(self, found: Fingerprints, folder: str, syncs: bool) -> None:
+        self.found = found
+        #: The ids of the definitions that count for the results, and so belong in ``__main__``.
+        self.fingerprinted = set(found.definitions)
+        self.stand_ins: dict[int, Any] = {}
+        self._folder = folder
+        self._syncs = syncs
+        self._files = {f"{uuid.uuid4().hex}.zip": None}
+        self._names: set[str] = set()
+
+    def write(
+        self,
+        code: tuple[Callable[..., Any], tuple[Any, Any]],
+        calls: Calls,
+        references: dict[str, list[str]],
+        settings: dict[str, dict[str, Any]],
+    ) -> list[str]:
+        """``code`` has the function, and the initializer with its arguments. Returns the files."""
+        function, initializer = code
+        columns = {k: one for k, one in calls.columns.items() if k in references}
+        own = {k: one.values for k, one in columns.items() if not one.is_shared}
+        arguments = {k: one.values[0] for k, one in columns.items() if one.is_shared}
+        # A class that every call needs is stored once, and not with each of its instances.
+        kinds = [set(map(type, values)) for values in own.values()]
+        classes = [kind for one in kinds if len(one) == 1 for kind in one]
+        classes = [kind for kind in classes if id(kind) in self.fingerprinted]
+        with self._publishing(next(iter(self._files))) as file, zipfile.ZipFile(file, "w") as zipped:
+            self._zipped = zipped
+            process = _Layer(self, initializer)
+            whole = {"function": function, "arguments": arguments, "classes": classes}
+            shared = _Layer(self, whole, [process])
+            self._add("process", process)
+            self._add("shared", shared)
+            self._add_values(own, references, [process, shared])
+            for library, values in settings.items():
+                zipped.writestr(f"settings of {library}", definitions.dumps(values))
+            sources = {name: linecache.getlines(name) for name in self.found.sources}
+            zipped.writestr("sources", json.dumps(sources))
+            names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
+            kernel = {"settings": list(settings), "cells": _cells(list(sources)), "names": names}
+            zipped.writestr("kernel", json.dumps(kernel))
+        return list(self._files)
+
+    def _add_values(
+        self, columns: dict[str, list[Any]], references: dict[str, list[str]], above: list[_Layer]
+    ) -> None:
+        """Each value is an entry, unless it shares objects with another argument of its call."""
+        names = [name for name in columns if any(one[0] == "#" for one in references[name])]
+        objects: dict[int, dict[int, Any]] = {}
+        for at in range(len(columns[names[0]]) if names else 0):
+            row = {k: references[k][at] for k in names if references[k][at][0] == "#"}
+            values = {name: columns[name][at] for name in row}
+            layers = {}
+            for name, value in values.items():
+                if len(row) > 1 and id(value) not in objects:
+                    layers[name] = _Layer(self, value, above)
+                    objects[id(value)] = layers[name].own_objects()
+            owned = {name: objects.get(id(value), {}).keys() for name, value in values.items()}
+            linked = {
+                name: value
+                for name, value in values.items()
+                if any(not owned[name].isdisjoint(owned[other]) for other in row if other != name)
+            }
+            entry = program("archive").linked_entry(row)
+            if linked and entry not in self._names:
+                self._add(entry, _Layer(self, linked, above))
+            for name in row.keys() - linked.keys():
+                if row[name][1:] not in self._names:
+                    self._add(row[name][1:], layers.get(name) or _Layer(self, values[name], above))
+
+    def _add(self, name: str, layer: _Layer) -> None:
+        head = json.dumps([self._store(buffer) for buffer in layer.buffers]).encode()
+        self._zipped.writestr(name, head + b"\n" + layer.file.getvalue())
+        self._names.add(name)
+
+    def _store(self, buffer: pickle.PickleBuffer) -> str:
+        memory = buffer.raw()
+        owner: Any = memoryview(buffer).obj
+        # The hash of a whole array is known already. That of records leaves out their padding.
+        is_array = type(owner) is numpy.ndarray and owner.nbytes == memory.nbytes
+        is_known = is_array and not owner.dtype.names
+        name = f"{self.found.of_buffer(owner if is_known else buffer, memory)}.bin"
+        if memory.nbytes >= MAPPED_BYTES:
+            if not os.path.exists(os.path.join(self._folder, name)):
+                with self._publishing(name) as file:
+                    file.write(memory)
+            self._files[name] = None
+        elif name not in self._names:
+            self._zipped.writestr(name, memory)
+            self._names.add(name)
+        return name
+
+    @contextlib.contextmanager
+    def _publishing(self, name: str) -> Iterator[IO[bytes]]:
+        """A file that has its name is whole, also after a power failure."""
+        path = os.path.join(self._folder, name)
+        temporary = f"{path}.{uuid.uuid4().hex}.tmp"
+        try:
+            with open(temporary, "wb") as file:
+                yield file
+                file.flush()
+                if self._syncs:
+                    os.fsync(file.fileno())
+            os.replace(temporary, path)
+        finally:
+            if os.path.exists(temporary):
+                os.remove(temporary)
+
+
+class _Layer(definitions.Pickler):  # type: ignore[name-defined]
+    """The pickle of a value. It refers to the objects that the layers above it contain."""
+
+    def __init__(self, archive: Archive, value: Any, above: Sequence[_Layer] = ()) -> None:
+        self._archive = archive
+        self._above = above
+        self.file = io.BytesIO()
+        self.buffers: list[pickle.PickleBuffer] = []
+        super().__init__(self.file, self._stays_inside)
+        self.stand_ins = archive.stand_ins
+        self.dump(value)
+        #: The position in the memo and the object itself, by the object's id.
+        self.objects: dict[int, tuple[int, Any]] = self.memo.copy()
+
+    def own_objects(self) -> dict[int, Any]:
+        """The objects of which a call must not get two copies, by id."""
+        return {
+            key: one
+            for key, (_, one) in self.objects.items()
+            if key in self._archive.fingerprinted or has_identity(one)
+        }
+
+    def _stays_inside(self, buffer: pickle.PickleBuffer) -> bool:
+        if buffer.raw().nbytes >= SEPARATE_BYTES:
+            self.buffers.append(buffer)
+        return buffer.raw().nbytes < SEPARATE_BYTES
+
+    def persistent_id(self, value: Any) -> tuple[int, int] | None:
+        for number, layer in enumerate(self._above):
+            if id(value) in layer.objects:
+                return number, layer.objects[id(value)][0]
+        return None
+
+    def module_of(self, function: Any) -> Any:
+        scope = function.__globals__
+        is_main = scope is vars(sys.modules["__main__"])
+        is_counted = id(function) in self._archive.fingerprinted
+        module = _MAIN if is_main and is_counted else super().module_of(function)
+        initialized = self._archive.found.initialized
+        self.sent.update((id(module), name) for holder, name in initialized if holder == id(scope))
+        return module
+
+    def is_unsent(self, holder: Any, name: str) -> bool:
+        is_above = any((id(holder), name) in layer.sent for layer in self._above)
+        return not is_above and super().is_unsent(holder, name)
+
+    def tracking_id(self, kind: type) -> None:
+        """Each call gets a new class, and not the one that an earlier call may have changed."""
+
+    def last_steps(self, definition: Any) -> list[Any]:
+        if id(definition) not in self._archive.fingerprinted:
+            return []
+        steps = []
+        name = getattr(definition, "__qualname__", "")
+        if vars(sys.modules["__main__"]).get(name) is definition and self.is_unsent(_MAIN, name):
+            steps.append(Call(setattr, _MAIN, name, definition))
+        if isinstance(definition, type):
+            # In place of cloudpickle's random id, so that a result finds its class in any kernel.
+            digest = self._archive.found.of_definition(definition).digest
+            steps.append(Call(operator.setitem, _CLASS_IDS, definition, digest))
+            steps.append(Call(operator.setitem, _CLASSES, digest, definition))
+        return steps
+
+    def reducer_override(self, value: Any) -> Any:
+        if type(value) is Call:
+            return NotImplemented
+        if type(value) in (numpy.ndarray, numpy.memmap):
+            return _arrays.reduce(value)
+        if home := self._archive.found.users_modules.home_of(value):
+            state = value.__reduce_ex__(5)[2]
+            return getattr, home, state, None, None, definitions.helper("set_state")
+        return _libraries.reduce(value) or super().reducer_override(value)
+
+
+def _cells(filenames: list[str]) -> dict[str, str]:
+    """What IPython's tracebacks call these files, as far as they are cells."""
+    ipython = sys.modules.get("IPython")
+    compiler = getattr(ipython and ipython.get_ipython(), "compile", None)
+    if compiler is None or not hasattr(compiler, "format_code_name"):
+        return {}
+    names = {filename: compiler.format_code_name(filename) for filename in filenames}
+    return {filename: " ".join(words) for filename, words in names.items() if words}

@@ -1,0 +1,66 @@
+"""Which memory of a NumPy array is hashed and stored, and how the array is made from it again."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import numpy
+
+
+def layout_of(array: Any) -> str:
+    is_transposed = array.flags.f_contiguous and not array.flags.c_contiguous
+    order = array.strides if _overlaps(array) else is_transposed
+    return f"{array.dtype!r} {array.dtype.metadata} {array.shape} {order}"
+
+
+def stored_bytes(array: Any) -> int:
+    return _span_bytes(array) if _overlaps(array) else array.nbytes
+
+
+def memory_of(array: Any) -> Any:
+    if array.nbytes == 0:
+        return b""
+    if _overlaps(array):
+        return _span(array)
+    if array.dtype.names:
+        # The padding between fields is not initialized, as in the nodes of a decision tree.
+        return b"".join(array[name].tobytes() for name in array.dtype.names)
+    ordered = array.T if array.flags.f_contiguous else array
+    return numpy.ascontiguousarray(ordered).reshape(-1).view("u1")
+
+
+def reduce(array: Any) -> Any:
+    """Keeps the elements out of the pickle, so that workers can map them."""
+    plain = numpy.asarray(array)
+    if _overlaps(plain):
+        start = sum((1 - n) * step for n, step in _axes(plain) if step < 0)
+        return numpy.ndarray, (plain.shape, plain.dtype, _span(plain), start, plain.strides)
+    return (plain if plain.flags.forc else numpy.ascontiguousarray(plain)).__reduce_ex__(5)
+
+
+def writes_to_file(array: Any) -> bool:
+    if not array.flags.writeable:
+        return False
+    while isinstance(array, numpy.ndarray) and not isinstance(array, numpy.memmap):
+        array = array.base
+    return isinstance(array, numpy.memmap) and array.mode in ("r+", "w+")
+
+
+def _axes(array: Any) -> Any:
+    return zip(array.shape, array.strides, strict=True)
+
+
+def _span_bytes(array: Any) -> int:
+    return array.itemsize + sum((n - 1) * abs(step) for n, step in _axes(array))
+
+
+def _overlaps(array: Any) -> bool:
+    """Whether elements share memory, as in sliding windows and broadcast arrays."""
+    return not array.flags.forc and not array.dtype.hasobject and _span_bytes(array) < array.nbytes
+
+
+def _span(array: Any) -> Any:
+    """The bytes from the array's lowest address to its highest."""
+    lowest = array[tuple(slice(-1, None) if step < 0 else slice(1) for step in array.strides)]
+    first = numpy.asarray(lowest).reshape(1).view("u1")
+    return numpy.lib.stride_tricks.as_strided(first, (_span_bytes(array),), (1,))

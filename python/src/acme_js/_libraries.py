@@ -1,0 +1,228 @@
+"""What identifies the objects of well-known libraries, where the state that they pickle does not.
+
+That state may hold caches, counters, addresses and random ids, which would make an unchanged object
+count as changed. A rule may leave out only what cannot affect a result: a stale result is worse
+than a recomputation. Classes are named as ``package.Class``, and no library is imported here.
+"""
+
+from __future__ import annotations
+
+import functools
+import operator
+import os
+import sys
+from collections.abc import Callable
+from typing import Any
+
+import numpy
+
+from acme_js._modules import portable_path
+from acme_js._programs import definitions, program
+
+#: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
+#: larger one that is still on disk is compared by its file and selection.
+LAZY_BYTES = 2**26
+#: The ancestry of so many classes is remembered.
+CLASSES_MAX = 1000
+
+State = dict[str, Any]
+
+#: The attributes to leave out of a pickled state, also for subclasses.
+_CACHES = {
+    "numpy.vectorize": {"_ufunc"},
+    "scipy._spbase": {"_has_canonical_format", "_has_sorted_indices", "has_canonical_format"},
+    "sklearn._VectorizerMixin": {"_stop_words_id"},
+    "pandas.ExtensionDtype": {"_cache"},
+    "pandas.PandasObject": {"_cache"},
+    "pandas.BaseGrouper": {"_cache"},
+    "pandas.Grouping": {"_cache"},
+    "xarray.Dataset": {"_cache", "_close"},
+    "xarray.DataArray": {"_cache", "_close"},
+    "joblib.MemorizedFunc": {"func_id", "_func_code_info", "__annotations__"},
+}
+
+
+def without_caches(value: Any, state: State) -> State:
+    caches = {name for one in _ancestry(type(value)) for name in _CACHES.get(one, ())}
+    kept = {name: one for name, one in state.items() if name not in caches}
+    for name in _ancestry(type(value)):
+        if name in _CORRECTIONS:
+            kept.update(_CORRECTIONS[name](value))
+    return kept
+
+
+def whole_state(value: Any) -> State | None:
+    """What identifies an object in place of its pickle; None if there is no rule for it."""
+    rule = next((_RULES[one] for one in _ancestry(type(value)) if one in _RULES), None)
+    return rule(value) if rule else None
+
+
+def class_members(members: State) -> State:
+    """The members of a definition, without those that a library has derived from the others."""
+    if "__pydantic_complete__" in members:
+        # The schema holds the address of the class.
+        derived = ("core_schema", "validator", "serializer", "setattr_handlers", "parent_namespace")
+        dropped = {"__signature__", *(f"__pydantic_{one}__" for one in derived)}
+        return {name: one for name, one in members.items() if name not in dropped}
+    hash_code = getattr(members.get("__hash__"), "__code__", None)
+    if hash_code and hash_code.co_filename.startswith("<attrs generated"):
+        # It holds the hash of the class's name, which differs between processes.
+        return {**members, "__hash__": hash_code.co_names}
+    return members
+
+
+@functools.lru_cache(CLASSES_MAX)
+def _ancestry(kind: type) -> list[str]:
+    return [f"{str(one.__module__).partition('.')[0]}.{one.__name__}" for one in kind.__mro__]
+
+
+def _numpy_masked(array: Any) -> State:
+    """The default fill value is set when it is first asked for."""
+    mask = numpy.ma.getmaskarray(array)
+    return {"data": array.data, "mask": mask, "fill_value": array.view().fill_value}
+
+
+def _sklearn_tree(tree: Any) -> State:
+    """A tree of nearest neighbours counts its queries."""
+    state = tree.__getstate__()
+    return {"?": (*state[:7], *state[11:])}
+
+
+def _pandas_frame(frame: Any) -> State:
+    """How pandas arranges columns in memory depends on how a frame was made."""
+    columns = [_pandas_values(column) for _, column in frame.items()]
+    named = {f"[{name!r}]": one for name, one in zip(frame.columns, columns, strict=True)}
+    has_names = len(named) == len(columns) and all(type(one) is str for one in frame.columns)
+    values = named if has_names else {"values": columns}
+    return {"columns": frame.columns, **_pandas_labels(frame), **values}
+
+
+def _pandas_series(series: Any) -> State:
+    return {"name": series.name, **_pandas_labels(series), "values": _pandas_values(series)}
+
+
+def _pandas_labels(data: Any) -> State:
+    own = {name: getattr(data, name, None) for name in data._metadata if name != "_name"}
+    flags = data.flags.allows_duplicate_labels
+    return {"index": data.index, "attrs": data.attrs, "flags": flags, **own}
+
+
+def _pandas_index(index: Any) -> State:
+    state = {"names": tuple(index.names), "freq": getattr(index, "freq", None)}
+    if hasattr(index, "levels"):
+        return {**state, "levels": tuple(index.levels), "codes": tuple(index.codes)}
+    return {**state, "values": _pandas_values(index)}
+
+
+def _pandas_values(values: Any) -> Any:
+    if isinstance(values.dtype, numpy.dtype):
+        return values.to_numpy()
+    return values.array
+
+
+def _pandas_array(array: Any) -> State:
+    """Its memory may have any content where values are missing, and Arrow's may be in pieces."""
+    if hasattr(array, "_ndarray"):
+        return {"dtype": array.dtype, "?": array._ndarray}
+    return {"dtype": array.dtype, "?": array.tolist()}
+
+
+def _xarray_variable(variable: Any) -> State:
+    """Using a variable of an opened dataset loads it. Reading a selection of it does not."""
+    data = variable._data
+    if type(data).__name__ == "MemoryCachedArray" and variable.nbytes <= LAZY_BYTES:
+        data = variable[...].values
+    names = ("dims", "attrs", "encoding")
+    return {**{name: getattr(variable, name) for name in names}, "data": data}
+
+
+def _xarray_file(manager: Any) -> State:
+    """Its lock and its key in xarray's cache are random."""
+    return {"?": manager.__getstate__()[:4]}
+
+
+def _pydantic_model(model: Any) -> State:
+    state = model.__getstate__()
+    return {**state.pop("__dict__", {}), **state}
+
+
+def _torch_tensor(tensor: Any) -> State | None:
+    """A tensor's pickle holds the address of its memory."""
+    torch = sys.modules["torch"]
+    plain = tensor.detach().cpu()
+    if tensor.is_quantized or tensor.is_nested:
+        return None
+    if tensor.layout == torch.strided:
+        flat = plain.resolve_conj().resolve_neg().contiguous().as_strided([plain.numel()], [1])
+        data = (tensor.stride(), flat.view(torch.uint8).numpy())
+    else:
+        sparse = plain.to_sparse_coo()
+        data = (sparse._indices(), sparse._values())
+    kind = f"{tensor.dtype} {tensor.layout} {tensor.device} {tensor.shape} {tensor.requires_grad}"
+    return {"?": (kind, data), "grad": tensor.grad if tensor.is_leaf else None, **vars(tensor)}
+
+
+def _h5py_object(opened: Any) -> State:
+    """Each call opens the file again, which makes it one of that call's watched files."""
+    path = h5py_path(opened)
+    state: State = {"file": path, "name": opened.name}
+    if not program("places").Places([os.getcwd()]).is_users_data(os.path.abspath(path)):
+        # Workers do not watch temporary folders and caches.
+        state["file"] = (path, os.path.getsize(path), os.path.getmtime(path))
+    return state
+
+
+def h5py_path(opened: Any) -> str:
+    if not opened:
+        raise ValueError("its HDF5 file is closed")
+    file = opened.file
+    if file.mode != "r":
+        raise ValueError(f"{file.filename} is open for writing; mode 'r' would work")
+    is_there = os.path.isfile(file.filename)
+    if is_there and file.driver == "sec2":
+        is_there = os.path.samestat(os.fstat(file.id.get_vfd_handle()), os.stat(file.filename))
+    if not is_there:
+        raise ValueError(f"{file.filename} is not, or no longer, the path of its HDF5 file")
+    return portable_path(file.filename)
+
+
+_RULES: dict[str, Callable[[Any], State | None]] = {
+    "numpy.MaskedConstant": lambda _: {},
+    "numpy.MaskedArray": _numpy_masked,
+    "sklearn.BinaryTree64": _sklearn_tree,
+    "sklearn.BinaryTree32": _sklearn_tree,
+    "pandas.DataFrame": _pandas_frame,
+    "pandas.Series": _pandas_series,
+    "pandas.Index": _pandas_index,
+    "pandas.ExtensionArray": _pandas_array,
+    "xarray.Variable": _xarray_variable,
+    "xarray.CachingFileManager": _xarray_file,
+    "xarray.SerializableLock": lambda _: {},
+    "pydantic.BaseModel": _pydantic_model,
+    "torch.Tensor": _torch_tensor,
+    "h5py.HLObject": _h5py_object,
+    "numba.Dispatcher": lambda jitted: {"py_func": jitted.py_func, "?": jitted.targetoptions},
+}
+
+#: Replace attributes of a pickled state that are filled in when they are first used.
+_CORRECTIONS: dict[str, Callable[[Any], State]] = {
+    "xarray.Dataset": lambda data: {"_attrs": data.attrs, "_encoding": data.encoding},
+    # This is the name of the class together with its address.
+    "pydantic.Decorator": lambda _: {"cls_ref": None},
+}
+
+
+def reduce(value: Any) -> Any:
+    """Pickles an object whose own pickle is missing or incomplete; None for other values."""
+    ancestry = _ancestry(type(value))
+    if "h5py.HLObject" in ancestry:
+        opening = sys.modules["h5py"].File, (h5py_path(value), "r")
+        if "h5py.File" in ancestry:
+            return opening
+        return operator.getitem, (definitions.Call(opening[0], *opening[1]), value.name)
+    if "numpy.vectorize" in ancestry:
+        return object.__new__, (type(value),), {**vars(value), "_ufunc": {}}
+    if "torch.Tensor" in ancestry and value.is_leaf and value.grad is not None:
+        gradient = definitions.Call(setattr, value, "grad", value.grad)
+        return definitions.with_steps(*value.__reduce_ex__(5), [gradient])
+    return None

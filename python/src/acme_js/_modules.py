@@ -1,0 +1,90 @@
+"""The modules that this process has loaded from the user's folders."""
+
+from __future__ import annotations
+
+import functools
+import os
+import sys
+import types
+from typing import Any
+
+from acme_js._module_files import ModuleFile
+from acme_js._programs import program
+
+_OWN_PACKAGES = ("acme_js", "acme_dask", "acme_abcpy", "__main__", "__mp_main__")
+
+
+class UsersModules:
+    """Paths are relative inside the working directory, so that the project can be moved."""
+
+    def __init__(self) -> None:
+        #: Those on ``sys.path`` that the interpreter of a worker would not have by itself.
+        self.folders = _users_folders()
+        places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
+        #: The source files, by module name.
+        self.files: dict[str, str] = {}
+        for name, module in sys.modules.copy().items():
+            # Any other way of asking would load a lazy module.
+            is_module = issubclass(type(module), types.ModuleType)
+            scope = object.__getattribute__(module, "__dict__") if is_module else {}
+            path = scope.get("__file__")
+            if isinstance(path, str) and path.endswith(".py") and scope.get("__spec__"):
+                is_ours = name.partition(".")[0] in _OWN_PACKAGES
+                if not is_ours and places.is_users_module(os.path.abspath(path)):
+                    self.files[name] = portable_path(path)
+        #: Those that an import would not find now, because they were loaded by their path, or
+        #: because the working directory or ``sys.path`` has changed since.
+        self.pinned = {k: path for k, path in self.files.items() if not _is_found(k, path)}
+
+    def home_of(self, value: Any) -> tuple[Any, str] | None:
+        """The module and name of a marker or settings object that a module of the user's makes.
+
+        That module's code has to get the same object as the notebook's code.
+        """
+        kind = type(value)
+        if kind is not object and kind.__module__ not in self.files:
+            return None
+        has_own_pickle = any(
+            getattr(kind, name, None) is not getattr(object, name, None)
+            for name in ("__new__", "__reduce__", "__reduce_ex__", "__getstate__", "__setstate__")
+        )
+        for name, variable in () if has_own_pickle else self._variables.get(id(value), ()):
+            if ModuleFile.read(self.files[name]).makes(variable, kind.__name__):
+                return sys.modules[name], variable
+        return None
+
+    def name_of(self, value: Any) -> str | None:
+        """The dotted name of a module of the user's, or of an object that one of them holds."""
+        if isinstance(value, types.ModuleType):
+            return value.__name__ if value.__name__ in self.files else None
+        return next((".".join(one) for one in self._variables.get(id(value), ())), None)
+
+    @functools.cached_property
+    def _variables(self) -> dict[int, list[tuple[str, str]]]:
+        found: dict[int, list[tuple[str, str]]] = {}
+        for name in sorted(self.files):
+            for variable, value in vars(sys.modules[name]).copy().items():
+                found.setdefault(id(value), []).append((name, variable))
+        return found
+
+
+def portable_path(path: str) -> str:
+    whole = os.path.abspath(path)
+    return os.path.relpath(whole) if f"{whole}/".startswith(f"{os.getcwd()}/") else whole
+
+
+def _users_folders() -> list[str]:
+    own = tuple(os.path.join(prefix, "lib") for prefix in (sys.prefix, sys.base_prefix))
+    folders = [os.path.abspath(one) for one in sys.path if isinstance(one, str)]
+    users = [one for one in folders if os.path.isdir(one) and not one.startswith(own)]
+    return [portable_path(one) for one in dict.fromkeys(users) if "-packages/" not in f"{one}/"]
+
+
+def _is_found(name: str, path: str) -> bool:
+    package = name.rpartition(".")[0]
+    folders = getattr(sys.modules.get(package), "__path__", []) if package else None
+    for finder in sys.meta_path:
+        spec = finder.find_spec(name, folders) if hasattr(finder, "find_spec") else None
+        if spec is not None:
+            return spec.origin is not None and portable_path(spec.origin) == path
+    return False
