@@ -96,7 +96,12 @@ export {
   pickledException,
   pythonException,
 } from "./values/exceptions.js";
-export { pythonFields, readPickledFields } from "./values/pickled-fields.js";
+export {
+  type FieldNote,
+  pythonFields,
+  readPickledFields,
+  readPickledNotes,
+} from "./values/pickled-fields.js";
 export {
   PythonObject,
   readPython,

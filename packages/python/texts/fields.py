@@ -1,20 +1,24 @@
 """The named values inside a result that only Python can take apart, for the columns of its table.
 
 They are stored beside the complete value, because a pickle cannot be read without its classes, and
-does not even hold the field names of a named tuple.
+does not even hold the field names of a named tuple. Notes follow them, which only the table uses:
+they have the single values of other types, such as a ``Decimal``, as numbers or text.
 """
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import datetime
+import enum
 import itertools
 import numbers
+import os
 import pickle
 import struct
 import sys
 import types
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sized
 from typing import Any
 
 #: As ``resultLimits`` of the client: anything with more entries is data, not a record.
@@ -24,6 +28,11 @@ DEPTH_MAX = 16
 TEXT_MAX = 16_384
 #: Begins the bytes that ``pickled-fields.ts`` looks for.
 SIGNATURE = b"acme fields 1\n"
+NOTES_SIGNATURE = b"acme notes 1\n"
+#: A dict with more keys that are not strings is data, such as a histogram.
+OTHER_KEYS_MAX = 100
+#: A float holds every integer up to this.
+EXACT_INTEGERS = 2**53
 #: Stands for a value that is no column.
 OTHER = ...
 
@@ -41,6 +50,8 @@ def with_fields(stored: Callable[[Any, str], Any], value: Any, form: str) -> tup
         raise TypeError(_unstorable_text(stored, value, error)) from None
     if kind == "pickle":
         return kind, _pickle_with_fields(content, value)
+    if kind == "typed" and isinstance(value, tuple) and form == "datasets":
+        content[0].update(_member_types(value))
     if not isinstance(value, tuple) or form != "datasets" or kind == "typed":
         return kind, content
     if kind == "value":
@@ -87,19 +98,115 @@ def _parts_of(value: Any) -> list[tuple[str, Any]]:
     return [(str(name), part) for name, part in itertools.islice(entries.items(), FIELDS_MAX)]
 
 
+def _member_types(value: tuple[Any, ...]) -> dict[str, list[str]]:
+    """A tuple of numbers is stored as one array, which loses the type of each."""
+
+    def type_of(member: Any) -> str:
+        if isinstance(member, bool):
+            return "bool"
+        if isinstance(member, numbers.Integral):
+            return "int" if abs(int(member)) < EXACT_INTEGERS else str(int(member))
+        return "float" if isinstance(member, numbers.Real) else "complex"
+
+    if not 0 < len(value) <= FIELDS_MAX or not all(isinstance(x, numbers.Number) for x in value):
+        return {}
+    columns = list(_entries_of(value, is_whole=True) or ())
+    return {"columns": columns, "members": [type_of(member) for member in value]}
+
+
 def _pickle_with_fields(pickled: bytes, value: Any) -> bytes:
-    """Puts the fields first, as bytes that every reader of pickles drops at once."""
-    try:
+    """Puts the fields and notes first, as bytes that every reader of pickles drops at once."""
+    blocks = []
+    # The user's properties and mappings may raise, which must not cost the result.
+    with contextlib.suppress(Exception):
         fields = _Outline().of(value, 0)
+        if type(fields) is dict:
+            blocks.append(SIGNATURE + pickle.dumps(fields, 4))
+        if notes := list(_Notes().of(value, [], is_outlined=True)):
+            blocks.append(NOTES_SIGNATURE + pickle.dumps(notes, 4))
+    if not blocks:
+        return pickled
+    dropped = (pickle.BINBYTES + struct.pack("<I", len(one)) + one + pickle.POP for one in blocks)
+    return b"".join([pickled[:2], *dropped, memoryview(pickled)[2:]])
+
+
+class _Notes:
+    """Lists what the outline does not say about single values; see ``FieldNote`` in TypeScript."""
+
+    def __init__(self) -> None:
+        self._room = FIELDS_MAX
+
+    def of(self, value: Any, path: list[str], is_outlined: bool) -> Iterator[list[Any]]:
+        place = path or ["result_0"]
+        entries = _entries_of(value, is_whole=not path)
+        if entries is None and isinstance(value, Mapping):
+            is_outlined = False
+            first = itertools.islice(value.items(), OTHER_KEYS_MAX)
+            entries = {_label(key): entry for key, entry in first}
+            if len(entries) < len(value) or any(" at 0x" in name for name in entries):
+                yield [place, "unshown", None]
+                return
+        if entries is None:
+            if note := _note(value, is_outlined and (bool(path) or value is None)):
+                yield [place, *note]
+        elif len(path) >= DEPTH_MAX or len(entries) > self._room:
+            yield [place, "unshown", None]
+        else:
+            self._room -= len(entries)
+            # Keys such as NumPy's strings cannot be read from the outline.
+            is_outlined = is_outlined and all(type(name) is str for name in entries)
+            for name, entry in entries.items():
+                yield from self.of(entry, [*path, str.__str__(name)], is_outlined)
+
+
+def _note(value: Any, is_outlined: bool) -> tuple[str, Any] | None:
+    """None for an array or collection, and for a value of which the outline says everything."""
+    try:
+        cell = _converted(value)
+        if cell is OTHER:
+            is_data = isinstance(value, Sized) and getattr(value, "shape", None) != ()
+            return None if is_data and not isinstance(value, (str, bytes)) else ("unshown", None)
     except Exception:
-        # The user's properties and mappings may raise, which must not cost the result.
-        return pickled
-    if type(fields) is not dict:
-        return pickled
-    data = SIGNATURE + pickle.dumps(fields, 4)
-    protocol, rest = pickled[:2], memoryview(pickled)[2:]
-    size = struct.pack("<I", len(data))
-    return b"".join([protocol, pickle.BINBYTES, size, data, pickle.POP, rest])
+        return "unshown", None
+    if type(cell) is float and cell.is_integer():
+        return "float", cell
+    is_known = is_outlined and _single(value) is not OTHER and not hasattr(value, "tzinfo")
+    return None if is_known else ("value", cell)
+
+
+def _converted(value: Any) -> Any:
+    """A single value as None, a number or a text; ``OTHER`` if it has no such form."""
+    kind = type(value).__name__
+    if kind in ("NAType", "NaTType", "MaskedConstant"):
+        return None
+    if isinstance(value, (datetime.date, datetime.time)):
+        return value.isoformat()
+    if getattr(value, "shape", None) == ():
+        return _element(value)
+    if (single := _single(value)) is not OTHER:
+        return single
+    if isinstance(value, numbers.Real) or kind == "Decimal":
+        return float(value)
+    if isinstance(value, os.PathLike):
+        return os.fsdecode(value)
+    has_text = isinstance(value, (numbers.Number, enum.Enum, datetime.timedelta))
+    return str(value) if has_text or kind in ("UUID", "Period", "Interval") else OTHER
+
+
+def _element(array: Any) -> Any:
+    """Converts an array without dimensions, of NumPy, PyTorch, xarray or a similar library."""
+    kind = getattr(array.dtype, "kind", None)
+    if kind in ("M", "m"):
+        # item() would return a bare number of nanoseconds.
+        text = str(sys.modules["numpy"].asarray(array)[()])
+        return None if text == "NaT" else text
+    if type(array).__name__ == "MaskedArray" and array.mask:
+        return None
+    item = array.item()
+    if not hasattr(item, "shape") and type(item) is not type(array):
+        return _converted(item)
+    # Long doubles and quantities with a unit are their own item.
+    return float(item) if isinstance(item, numbers.Real) else str(item)
 
 
 class _Outline:

@@ -77,16 +77,19 @@ export {
   type ArgumentSource,
   assembleArguments,
   type CallLayout,
+  passedCount,
   shownArguments,
 } from "./inputs/call-layout.js";
 export {
   argumentColumns,
+  argumentNames,
   plainEntries,
   TakenArguments,
   type TakenEntries,
   takenColumns,
 } from "./inputs/given-arguments.js";
 export { jsonText } from "./inputs/json-text.js";
+export { pythonText } from "./inputs/python-text.js";
 export { packLimits, recordLimits, rerunLimits, resultLimits } from "./limits.js";
 export { FileRecord, type WatchedFiles } from "./records/file-record.js";
 export {

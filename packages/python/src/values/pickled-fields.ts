@@ -6,10 +6,38 @@ import { opcodes } from "../pickle/opcodes.js";
 import { readPickle } from "../pickle/read-pickle.js";
 import { PythonObject, readPythonPickle, ValueReader } from "./read-value.js";
 
-const signature = Buffer.from("acme fields 1\n");
+const fieldsSignature = Buffer.from("acme fields 1\n");
+const notesSignature = Buffer.from("acme notes 1\n");
 
-/** After the protocol's two bytes come the opcode of the bytes and their length. */
-const [opcodeAt, lengthAt, dataAt] = [2, 3, 7];
+/** Blocks follow the protocol's two bytes. Each has an opcode, a length, the data, and an opcode that drops it. */
+const [firstBlockAt, lengthAt, dataAt] = [2, 1, 5];
+
+function readBlock(pickle: Uint8Array, signature: Buffer): unknown {
+  let bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength).subarray(
+    firstBlockAt,
+  );
+  while (bytes[0] === opcodes.BINBYTES && bytes.length >= dataAt) {
+    const [start, end] = [dataAt + signature.length, dataAt + bytes.readUInt32LE(lengthAt)];
+    if (signature.equals(bytes.subarray(dataAt, start)))
+      return readPythonPickle(bytes.subarray(start, end));
+    bytes = bytes.subarray(end + 1);
+  }
+  return undefined;
+}
+
+/**
+ * @internal What the table shows for a single value of a result. `value`: a number or text that stands for it.
+ * `float`: the same for a float without a fraction. `unshown`: it has no such form.
+ */
+export type FieldNote = readonly [
+  path: readonly string[],
+  kind: "value" | "float" | "unshown",
+  value: unknown,
+];
+
+/** @internal Results that earlier releases have stored have no notes. */
+export const readPickledNotes = (pickle: Uint8Array): readonly FieldNote[] =>
+  (readBlock(pickle, notesSignature) ?? []) as FieldNote[];
 
 /**
  * The single values of a dataclass, a named tuple, a pandas `Series` or a tuple, as nested objects. Any
@@ -20,13 +48,7 @@ const [opcodeAt, lengthAt, dataAt] = [2, 3, 7];
  * @throws PickleFormatError if they are damaged
  */
 export function readPickledFields(pickle: Uint8Array): Record<string, unknown> | undefined {
-  const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
-  const start = dataAt + signature.length;
-  if (bytes[opcodeAt] !== opcodes.BINBYTES || !signature.equals(bytes.subarray(dataAt, start))) {
-    return undefined;
-  }
-  const fields = bytes.subarray(start, dataAt + bytes.readUInt32LE(lengthAt));
-  return readPythonPickle(fields) as Record<string, unknown>;
+  return readBlock(pickle, fieldsSignature) as Record<string, unknown> | undefined;
 }
 
 /**

@@ -2,7 +2,13 @@
 // arrays are located instead of read.
 
 import { asArray, type NDArray } from "@acme/hdf5";
-import { PythonObject, readPickledFields, readPythonPickle } from "@acme/python";
+import {
+  type FieldNote,
+  PythonObject,
+  readPickledFields,
+  readPickledNotes,
+  readPythonPickle,
+} from "@acme/python";
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
 import { type FileStart, locateFrames, readPart, tupleFrame } from "../files/frame-files.js";
@@ -28,6 +34,7 @@ export function objectFiles(payload: string, written: WrittenResult): ObjectFile
 /** The fields in one file. */
 export interface StoredFields {
   readonly fields: readonly Field[];
+  readonly notes: readonly FieldNote[];
   /** Memory that stands for a part of the file which was not read, and where that part begins. */
   readonly unread: ReadonlyMap<ArrayBufferLike, number>;
 }
@@ -43,16 +50,15 @@ export function readFields(
   const { name, output } = file;
   const start = checkedStart(file);
   const unread = new Map<ArrayBufferLike, number>();
-  const value = name.endsWith(".pickle")
-    ? pickledValue(readPart(start, { at: 0, length: start.size }))
-    : decodeOutline(start, readsAll ? undefined : unread);
+  const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length: start.size });
+  const value = pickle ? pickledValue(pickle) : decodeOutline(start, readsAll ? undefined : unread);
   const fields = fieldsOf(value, output === undefined ? [] : [output])
     .filter((field) => field.path.length > 0 || !isNothing(field.value))
     .map((field) => ({
       path: field.path.length > 0 ? field.path : ["result_0"],
       value: withoutDimensions(field.value),
     }));
-  return { fields, unread };
+  return { fields, notes: pickle ? readPickledNotes(pickle) : [], unread };
 }
 
 /** With the fields that Python has stored beside it in place of what cannot be read here. */

@@ -59,6 +59,8 @@ export interface PythonTypes {
   readonly recipe: string;
   /** The result was a tuple of single values, which ACME stores as one dataset: the column of each. */
   readonly columns?: readonly string[] | undefined;
+  /** For each column: `bool`, `int`, `float`, `complex`, or the digits of an integer that a float cannot hold. */
+  readonly members?: readonly string[] | undefined;
 }
 
 const pythonTypes = Symbol.for("acme.pythonTypes");

@@ -51,6 +51,13 @@ export interface CallInputs {
   readonly columns: readonly { readonly values?: ArrayLike<unknown> | undefined }[];
 }
 
+/** How many arguments the function gets. Further labels, such as a frame's index, are only for the table. */
+export function passedCount({ layout, shared }: CallInputs): number {
+  const references = layout.arguments.at(-1);
+  if (!layout.isLabelled || references?.from !== "fields") return layout.arguments.length;
+  return references.own.length + Object.keys(shared[references.at] as object).length;
+}
+
 export const areLazy = ({ columns }: CallInputs): boolean =>
   columns.some(({ values }) => values === undefined);
 

@@ -31,6 +31,8 @@ export interface ArgumentColumn {
   readonly array: NDArray;
   /** The texts are JSON. */
   readonly isJson: boolean;
+  /** The entries are the labels of a map that Python has made. */
+  readonly isLabel?: true;
 }
 
 /** A value that is neither a number nor a text. */
@@ -82,7 +84,8 @@ export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] |
     });
   });
   const isClear = new Set(columns.map(({ name }) => name)).size === columns.length;
-  return isClear ? columns : columns.map((one, at) => ({ ...one, name: `input_${at + 1}` }));
+  const named = isClear ? columns : columns.map((one, at) => ({ ...one, name: `input_${at + 1}` }));
+  return inputs.layout.isLabelled ? named.map((one) => ({ ...one, isLabel: true })) : named;
 }
 
 /** Of texts that take too much there is only a word. */

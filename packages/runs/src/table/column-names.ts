@@ -32,6 +32,28 @@ export function columnNames(inputs: Paths, made: readonly string[]): string[] {
   });
 }
 
+/**
+ * As {@link columnNames}, but extra columns are named last, so that they never rename another column.
+ *
+ * @param isExtra - for each of the inputs, and then for each of the results
+ */
+export function namesWithExtras(
+  inputs: Paths,
+  made: readonly string[],
+  isExtra: readonly boolean[],
+): string[] {
+  const regular = columnNames(
+    inputs.filter((_, k) => !isExtra[k]),
+    made.filter((_, k) => !isExtra[inputs.length + k]),
+  );
+  const taken = new Set([callColumn, ...statusColumns, ...regular]);
+  return [...inputs.map((path) => path.join(".")), ...made].map((name, k) => {
+    if (!isExtra[k]) return regular.shift() as string;
+    const prefix = k < inputs.length ? "input_" : "result_";
+    return takeName(name === "" || taken.has(name) ? prefix + name : name, taken);
+  });
+}
+
 function repeatedIn(names: readonly string[]): (name: string) => boolean {
   const seen = new Set<string>();
   const repeated = new Set(names.filter((name) => seen.has(name) || !seen.add(name)));

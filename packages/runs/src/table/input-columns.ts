@@ -3,16 +3,27 @@
 
 import { shortenEnd } from "@acme/runtime/text";
 import { isWholeFloat } from "@acme/runtime/values";
-import { type Field, fieldsOf, scalarOf } from "../container/fields.js";
+import { fieldsOf, scalarOf } from "../container/fields.js";
 import { argumentsText, isLittle } from "../inputs/arguments-text.js";
-import { argumentsAt, type CallInputs, shownArguments } from "../inputs/call-layout.js";
+import {
+  argumentsAt,
+  type CallInputs,
+  passedCount,
+  shownArguments,
+} from "../inputs/call-layout.js";
 import { argumentNames, plainEntries } from "../inputs/given-arguments.js";
+import { pythonText } from "../inputs/python-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import type { KnownRun } from "../records/run-file.js";
 import { givenArguments, readInputs } from "../records/stored-inputs.js";
+import type { TableField } from "./result-fields.js";
 
 /** The fields of the arguments of a call, by its position; each path begins with the argument's name. */
-export type InputFields = (at: number) => readonly Field[];
+export interface InputFields {
+  (at: number): readonly TableField[];
+  /** The values are the labels of a map that Python has made. */
+  readonly areLabels?: boolean;
+}
 
 /** @returns undefined if the folder does not say what calls were given */
 export async function readInputFields(
@@ -34,16 +45,31 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
   const shared = shownArguments(layout, layout.arguments).map((source, k) => {
     if (source.from !== "shared") return undefined;
     return fieldsOf(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
-      const cell = cellOf(value);
+      const cell = cellOf(layout.isLabelled ? wholeLabel(value) : value);
       const isText = typeof cell === "string";
       return { path, value: isText ? shortenEnd(cell, storageLimits.inputChars) : cell };
     });
   });
-  return (at) =>
+  const passed = passedCount(inputs);
+  const ownFields = (value: unknown, k: number): TableField[] => {
+    const fields = fieldsOf(value, [names[k] as string]);
+    if (!layout.isLabelled) return fields;
+    return fields.map(({ path, value }) => ({
+      path,
+      value: wholeLabel(value),
+      isExtra: k >= passed,
+    }));
+  };
+  const fieldsAt = (at: number) =>
     shownArguments(layout, argumentsAt(inputs, at)).flatMap(
-      (value, k) => shared[k] ?? fieldsOf(value, [names[k] as string]),
+      (value, k) => shared[k] ?? ownFields(value, k),
     );
+  return Object.assign(fieldsAt, { areLabels: layout.isLabelled === true });
 }
+
+/** {@link cellOf} would shorten a list that is long or contains NaN, and unequal ones could then look the same. */
+const wholeLabel = (label: unknown): unknown =>
+  Array.isArray(label) && !isLittle(label, resultLimits.cellBytes) ? pythonText(label) : label;
 
 /** A value as a table has it: itself if it is single or short and plain, else a text that describes it. */
 export function cellOf(value: unknown): unknown {

@@ -21,8 +21,15 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
     ...warningsOf(known.run),
     ...(inputs ? [] : [withoutInputs]),
     ...(table.hasTooMany ? [tooManyFields] : []),
+    ...(table.unshown.length > 0 ? [unshownText(table.unshown)] : []),
   ];
   return { state, table, warnings };
+}
+
+function unshownText(names: readonly string[]): string {
+  const more = names.length > resultLimits.columnsTold ? ", …" : "";
+  const listed = names.slice(0, resultLimits.columnsTold).join(", ") + more;
+  return `the table leaves out ${listed}: it shows only single numbers, texts and times; the results are complete`;
 }
 
 const withoutInputs =

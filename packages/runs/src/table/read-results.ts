@@ -12,7 +12,13 @@ import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
 import { readObject } from "./read-serialized.js";
-import { headerLine, rowLine, type TableFormat, tableFormats } from "./results-table.js";
+import {
+  headerLine,
+  pythonRowLine,
+  rowLine,
+  type TableFormat,
+  tableFormats,
+} from "./results-table.js";
 import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
 import { type RowSelection, selectRows } from "./select-rows.js";
 import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
@@ -39,6 +45,8 @@ export interface RunResults<Fields extends object = Record<string, unknown>>
   rows(selection?: RowSelection): Promise<(Fields & ResultRow)[]>;
   /** Streams the table as `acme results --table` prints it, for `writeFile`. @param format - default: `"csv"` */
   text(format?: TableFormat, selection?: RowSelection): AsyncIterable<string>;
+  /** @internal Streams JSON lines for Python, which tell NaN, None and a missing field apart. */
+  pythonLines(): AsyncIterable<string>;
   /**
    * Reads the return value of one call. A list of numbers is a typed array, a multidimensional array is `{ data, shape,
    * dtype }`, and several outputs are a list. Objects are loaded by `readSerialized`, so read only folders you trust.
@@ -121,6 +129,11 @@ export async function readResults<Fields extends object>(
       return rows;
     },
     text: (format = "csv", selection = {}) => textOf(table, format, selection),
+    async *pythonLines() {
+      for await (const batch of table.read({ isExact: true })) {
+        yield batch.map((cells) => pythonRowLine(columns, cells)).join("");
+      }
+    },
     value: async <T>(call: number) => (await readValue(state, table, call)) as T,
     async log(call) {
       positionOf(state, call);

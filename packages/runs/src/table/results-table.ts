@@ -34,6 +34,16 @@ export function rowLine(
   return `{${fields.join(",")}}\n`;
 }
 
+/** A line for Python's `json` module, which also reads NaN. Cells that are undefined are left out. */
+export function pythonRowLine(columns: readonly string[], cells: readonly unknown[]): string {
+  const fields = cells.flatMap((cell, k) =>
+    cell === undefined
+      ? []
+      : `${JSON.stringify(columns[k])}:${Number.isNaN(cell) ? "NaN" : jsonText(cell)}`,
+  );
+  return `{${fields.join(",")}}\n`;
+}
+
 function cellText(cell: unknown): string {
   if (cell === null) return "";
   if (typeof cell === "number") return String(cell).replace("Infinity", "Inf");

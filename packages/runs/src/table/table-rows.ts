@@ -12,8 +12,9 @@ import { NoResultError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
-import { columnNames } from "./column-names.js";
+import { namesWithExtras } from "./column-names.js";
 import { cellOf, type InputFields } from "./input-columns.js";
+import { exactValue, memberField, resultFields, type TableField } from "./result-fields.js";
 import { callColumn, statusColumns } from "./results-table.js";
 import { arrayShapes, arraysOf } from "./stored-calls.js";
 
@@ -25,6 +26,11 @@ interface Seen {
   other: boolean;
   /** An output of several elements: one with a single element is then an array too. */
   array: boolean;
+  /** Some call has a single value that is an extra field, and some call has one that is not. */
+  extra: boolean;
+  regular: boolean;
+  /** A value that is no array, but that a cell cannot hold. */
+  unshown: boolean;
 }
 
 /** The fields that calls have, by their keys. */
@@ -32,22 +38,30 @@ class Survey {
   readonly seen = new Map<string, Seen>();
   hasTooMany = false;
 
-  note(path: readonly string[], what?: "scalar" | "other" | "array"): void {
+  note(path: readonly string[], ...facts: Exclude<keyof Seen, "path">[]): void {
     const key = keyOf(path);
     if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
       this.hasTooMany = true;
       return;
     }
-    const unseen = () => ({ path, scalar: false, other: false, array: false });
+    const unseen = () => ({
+      path,
+      scalar: false,
+      other: false,
+      array: false,
+      extra: false,
+      regular: false,
+      unshown: false,
+    });
     const seen = getOrInsert(this.seen, key, unseen);
-    if (what !== undefined) seen[what] = true;
+    for (const fact of facts) seen[fact] = true;
   }
 }
 
 const seconds = (ms: number | undefined): number | null =>
   ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
 
-type KeptField = Field | { readonly path: Field["path"]; readonly isLeftOut: true };
+type KeptField = TableField | { readonly path: Field["path"]; readonly isLeftOut: true };
 
 const isSmall = (value: unknown): boolean =>
   typeof value === "string"
@@ -60,6 +74,10 @@ export class TableRows {
   columns: readonly string[] = [];
   /** There were more fields than a table may have. */
   hasTooMany = false;
+  /** The names of results that are not arrays, but that the table cannot show. */
+  unshown: readonly string[] = [];
+  /** The input columns that are not arguments of the function. */
+  extraInputs: readonly string[] = [];
   readonly #state: RunState;
   readonly #inputsAt: InputFields;
   /** The position of each field's column, by its key. */
@@ -88,7 +106,8 @@ export class TableRows {
     const results = new Survey();
     for await (const batch of table.#batches()) {
       for (const { at, result } of batch) {
-        for (const { path } of inputsAt(at as number)) inputs.note(path);
+        for (const { path, isExtra } of inputsAt(at as number))
+          inputs.note(path, isExtra ? "extra" : "regular");
         if (result !== undefined) table.#noteResult(at as number, result, results);
       }
     }
@@ -96,13 +115,19 @@ export class TableRows {
     // Fields that are no columns keep their names too, which the container gives to their datasets.
     const fields = [...results.seen.values()];
     const names = fieldNames(fields.map(({ path }) => path));
-    const made = fields
-      .map((field, k) => ({ ...field, name: names[k] as string }))
-      .filter(({ scalar, other, array }) => !array && (scalar || !other));
+    const named = fields.map((field, k) => ({ ...field, name: names[k] as string }));
+    const made = named.filter(({ scalar, other, array }) => !array && (scalar || !other));
+    table.unshown = named
+      .filter(({ unshown, scalar, array }) => unshown || (table.isFromPython && scalar && array))
+      .map(({ name }) => name);
     table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
     table.#results = new Map(made.map(({ path }, k) => [keyOf(path), 1 + given.length + k]));
     const resultNames = made.map(({ name }) => name);
-    table.columns = [callColumn, ...columnNames(given, resultNames), ...statusColumns];
+    const isExtra = [...inputs.seen.values(), ...made].map(
+      ({ extra, regular }) => extra && !regular,
+    );
+    table.columns = [callColumn, ...namesWithExtras(given, resultNames, isExtra), ...statusColumns];
+    table.extraInputs = table.inputColumns.filter((_, k) => isExtra[k]);
     table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
     return table;
   }
@@ -111,21 +136,24 @@ export class TableRows {
     const shapes = arrayShapes(result.written);
     for (const [name, output, element] of outputColumns(result.written)) {
       const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
-      survey.note([name], isSingle ? "scalar" : "array");
+      survey.note([name], isSingle ? "scalar" : "array", "regular");
     }
     try {
       const fields = this.#objectFields(result);
       if (this.#calls !== undefined) this.#keep(at, fields);
-      for (const { path, value } of fields) {
-        const kind = scalarOf(value) === undefined ? "other" : "scalar";
-        survey.note(path, value === undefined || value === null ? undefined : kind);
+      for (const { path, value, isExtra, isUnshown } of fields) {
+        if (isExtra) survey.note(path, "extra");
+        if (isUnshown) survey.note(path, "other", "unshown");
+        else if (value === undefined || value === null) survey.note(path);
+        else if (scalarOf(value) === undefined) survey.note(path, "other");
+        else survey.note(path, "scalar", isExtra ? "extra" : "regular");
       }
     } catch {
       // Its row will say so.
     }
   }
 
-  #keep(at: number, fields: readonly Field[]): void {
+  #keep(at: number, fields: readonly TableField[]): void {
     const kept = fields.map((field) =>
       isSmall(field.value) ? field : { path: field.path, isLeftOut: true as const },
     );
@@ -134,14 +162,18 @@ export class TableRows {
   }
 
   /** Undefined if the file has to be read again. */
-  #keptFieldsAt(at: number): Field[] | undefined {
+  #keptFieldsAt(at: number): TableField[] | undefined {
     const kept = this.#kept.get(at);
     const isNeeded = (one: KeptField) => "isLeftOut" in one && this.#results.has(keyOf(one.path));
     return kept?.some(isNeeded) ? undefined : kept?.filter((one) => "value" in one);
   }
 
-  #objectFields({ folder, written }: StoredResult): Field[] {
-    return objectFiles(folder, written).flatMap((file) => readFields(file).fields);
+  #objectFields({ folder, written }: StoredResult): TableField[] {
+    return objectFiles(folder, written).flatMap((file) => resultFields(readFields(file)));
+  }
+
+  get isFromPython(): boolean {
+    return this.#inputsAt.areLabels === true;
   }
 
   get inputColumns(): readonly string[] {
@@ -168,22 +200,29 @@ export class TableRows {
     }
   }
 
-  /** Some rows at a time, each with a cell per column. @throws NoResultError if files go meanwhile */
-  async *read(): AsyncGenerator<unknown[][]> {
+  /**
+   * Some rows at a time, each with a cell per column.
+   *
+   * @param options - `isExact`: a field that a call lacks is undefined instead of null, and results keep whole floats
+   * @throws NoResultError if files go meanwhile
+   */
+  async *read({ isExact = false } = {}): AsyncGenerator<unknown[][]> {
     for await (const batch of this.#batches()) {
       const rows: unknown[][] = [];
-      for (const call of batch) rows.push(await this.#rowOf(call));
+      for (const call of batch) rows.push(await this.#rowOf(call, isExact));
       yield rows;
     }
   }
 
-  async #rowOf(call: CallState): Promise<unknown[]> {
+  async #rowOf(call: CallState, isExact: boolean): Promise<unknown[]> {
     const { at, id, failure, result, broken } = call;
-    const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(null);
-    const put = (fields: readonly Field[], places: Places) => {
-      for (const { path, value } of fields) {
-        const place = places.get(keyOf(path));
-        if (place !== undefined) cells[place] = cellOf(value);
+    const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(
+      isExact ? undefined : null,
+    );
+    const put = (fields: readonly TableField[], places: Places) => {
+      for (const field of fields) {
+        const place = places.get(keyOf(field.path));
+        if (place !== undefined) cells[place] = cellOf(isExact ? exactValue(field) : field.value);
       }
     };
     cells[0] = id;
@@ -211,13 +250,15 @@ export class TableRows {
     try {
       const ofArrays = await this.#arrayFields(call, result.written);
       const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result);
-      put([...ofArrays, ...ofObjects], this.#results);
+      const fields = [...ofArrays, ...ofObjects];
+      // A call that has returned None has no fields.
+      put(fields.length > 0 ? fields : [{ path: ["result_0"], value: null }], this.#results);
       return ended("done");
     } catch (error) {
       // A file that is not what its line says may have a good copy in the container.
       const [checked] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
       if (checked?.result?.place === "container" && result.place !== "container") {
-        return this.#rowOf(checked);
+        return this.#rowOf(checked, isExact);
       }
       const { path } = error as NodeJS.ErrnoException;
       const { packed, file } = result.written;
@@ -229,16 +270,22 @@ export class TableRows {
     }
   }
 
-  async #arrayFields(call: CallState, result: WrittenResult): Promise<Field[]> {
+  async #arrayFields(call: CallState, result: WrittenResult): Promise<TableField[]> {
     const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
     if (columns.length === 0) return [];
     const outputs = new Set(columns.map(([, output]) => output));
     const arrays = await arraysOf(this.#state, call, [...outputs]);
     return columns.map(([name, output, element]) => {
       const whole = arrays.get(output) as NDArray;
-      const array =
-        element === undefined ? whole : { ...whole, data: whole.data.slice(element, element + 1) };
-      return { path: [name], value: onlyElement(array) ?? array.data };
+      if (element === undefined) {
+        const isFloat = result.types !== undefined && whole.dtype.startsWith("float");
+        return { path: [name], value: onlyElement(whole) ?? whole.data, isFloat };
+      }
+      const width = whole.dtype.startsWith("complex") ? 2 : 1;
+      const data = whole.data.slice(element * width, (element + 1) * width);
+      const value = onlyElement({ ...whole, data }) ?? data;
+      const type = result.types?.members?.[element];
+      return type === undefined ? { path: [name], value } : memberField([name], value, type);
     });
   }
 }

@@ -1,0 +1,49 @@
+// The fields of a result that is an object, as the table shows them. Beyond the fields of the container,
+// these include the single values that Python has converted for the table, such as a `Decimal`.
+import { asFloat } from "@acme/runtime/values";
+import { type Field, keyOf, scalarOf } from "../container/fields.js";
+import type { StoredFields } from "../container/object-files.js";
+
+export interface TableField extends Field {
+  /** If another column has the same name, only this one is renamed. */
+  readonly isExtra?: boolean;
+  /** Python has returned a float, even if the value is a whole number. */
+  readonly isFloat?: boolean;
+  /** The table cannot show the value although it is no array, so a warning names it. */
+  readonly isUnshown?: boolean;
+}
+
+export function resultFields({ fields, notes }: StoredFields): readonly TableField[] {
+  const marked = fields.map((field) => {
+    const { value } = field;
+    const hidesValues =
+      notes.length === 0 && value instanceof Map && [...value.values()].some(isScalar);
+    return hidesValues ? { ...field, isUnshown: true } : field;
+  });
+  if (notes.length === 0) return marked;
+  const byKey = new Map<string, TableField>(marked.map((field) => [keyOf(field.path), field]));
+  for (const [path, kind, value] of notes) {
+    const key = keyOf(path);
+    const read = byKey.get(key);
+    const isFloat = kind === "float";
+    if (read !== undefined && isScalar(read.value)) byKey.set(key, { ...read, isFloat });
+    else if (kind === "unshown") byKey.set(key, { path, value: read?.value, isUnshown: true });
+    else byKey.set(key, { path, value, isFloat, isExtra: true });
+  }
+  return [...byKey.values()];
+}
+
+const isScalar = (value: unknown): boolean => scalarOf(value) !== undefined;
+
+/** The value in a form that tells `2.0` from `2`. */
+export const exactValue = ({ value, isFloat }: TableField): unknown =>
+  isFloat && typeof value === "number" ? asFloat(value) : value;
+
+/** Restores a member of a tuple that was stored in one array with numbers of other types. */
+export function memberField(path: Field["path"], stored: unknown, type: string): TableField {
+  // The members of a complex array are pairs.
+  const real = ArrayBuffer.isView(stored) ? (stored as Float64Array)[0] : stored;
+  if (type === "bool") return { path, value: Boolean(real) };
+  if (/^-?\d+$/.test(type)) return { path, value: BigInt(type) };
+  return { path, value: type === "complex" ? stored : real, isFloat: type === "float" };
+}
