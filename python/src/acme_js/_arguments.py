@@ -7,9 +7,15 @@ import itertools
 import numbers
 import sys
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
+from acme_js._errors import with_short_traceback
+
+#: The name and the values of one level of a pandas index.
+IndexLevel = tuple[str, list[Any]]
+
+_COLUMNS_NAMED = 5
 _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
 
 
@@ -19,6 +25,7 @@ class Column:
 
     values: list[Any]
     is_shared: bool = False
+    index: list[IndexLevel] = field(default_factory=list)
 
 
 @dataclass(frozen=True)
@@ -27,6 +34,8 @@ class Columns:
 
     columns: list[Column]
     names: list[str]
+    index: list[IndexLevel] = field(default_factory=list)
+    is_frame: bool = False
 
     def rows(self) -> Column:
         rows = zip(*(column.values for column in self.columns), strict=True)
@@ -43,13 +52,36 @@ def shared(value: Any) -> Column:
 def each(values: Iterable[Any]) -> Column | Columns:
     """Gives each call one of the values, as in ``ParallelMap(f, each(matrix), weights)``.
 
-    A data frame gives each call one row, whose columns are the arguments of the same names.
+    A data frame gives each call one row, whose columns are the arguments of the same names. The
+    index of a frame or series is shown in the table, but is not passed to the function.
     """
-    if not _is_a(values, "pandas", "DataFrame"):
+    if is_a(values, "pandas", "Series"):
+        return Column(list(values), index=_index_levels(values))
+    if not is_a(values, "pandas", "DataFrame"):
         return Column(list(values))
     frame: Any = values
     columns = [Column(column.tolist()) for _, column in frame.items()]
-    return Columns(columns, [str(name) for name in frame.columns])
+    names = [str(name) for name in frame.columns]
+    # After set_index(drop=False), a level repeats a column.
+    levels = [
+        (name, labels)
+        for name, labels in _index_levels(frame)
+        if name not in names or repr(labels) != repr(columns[names.index(name)].values)
+    ]
+    return Columns(columns, names, levels, is_frame=True)
+
+
+def _index_levels(data: Any) -> list[IndexLevel]:
+    """Empty for an unnamed index that only counts the rows."""
+    index = data.index
+    if index.names == [None] and index.equals(sys.modules["pandas"].RangeIndex(len(index))):
+        return []
+    levels = []
+    for at, name in enumerate(index.names):
+        unnamed = "index" if index.nlevels == 1 else f"level_{at}"
+        labels = index.get_level_values(at).tolist()
+        levels.append((unnamed if name in (None, "") else str(name), labels))
+    return levels
 
 
 def grid(*lists: Any, **named: Iterable[Any]) -> Columns:
@@ -81,6 +113,10 @@ class Calls:
         if n != "auto" and (not isinstance(n, numbers.Real) or n != int(n) or n < 1):  # type: ignore[call-overload]
             raise ValueError(f'n_inputs is {n!r}: give "auto" or a whole number of at least 1')
         self._parameters = parameters_of(function) or {}
+        args = list(args)
+        markers = [one for one in (*args, *keywords.values()) if isinstance(one, (Column, Columns))]
+        # Series of one frame have the same index. Levels are compared as text, because of pd.NA.
+        self.indexes = list({repr(level): level for one in markers for level in one.index}.values())
         given = self._bind(function, *self._expand(args, keywords))
         marked = {name: one for name, one in given.items() if isinstance(one, Column)}
         lengths = {name: len(one.values) for name, one in marked.items() if not one.is_shared}
@@ -120,11 +156,24 @@ class Calls:
             elif not takes_any and self._parameters.keys().isdisjoint(value.names):
                 positional.append(value.rows())
             else:
+                if value.is_frame and not takes_any:
+                    self._refuse_other_columns(value.names)
                 for name, column in zip(value.names, value.columns, strict=True):
                     if name in named:
                         raise TypeError(f"the argument {name} is given twice")
                     named[name] = column
         return positional, named
+
+    def _refuse_other_columns(self, names: list[str]) -> None:
+        taken = [name for name in names if name in self._parameters]
+        others = [repr(name) for name in names if name not in self._parameters]
+        if others:
+            listed = ", ".join(others[:_COLUMNS_NAMED]) + ", ..." * (len(others) > _COLUMNS_NAMED)
+            message = (
+                f"the function does not take the frame's column{'s' * (len(others) > 1)} {listed}: "
+                f"select its arguments with each(frame[{taken}])"
+            )
+            raise with_short_traceback(TypeError(message))
 
     def _bind(
         self, function: Callable[..., Any], args: list[Any], named: dict[str, Any]
@@ -140,7 +189,8 @@ class Calls:
             try:
                 inspect.signature(function).bind(*given.values(), **named)
             except TypeError as error:
-                raise TypeError(f"the function cannot take these arguments: {error}") from None
+                refusal = TypeError(f"the function cannot take these arguments: {error}")
+                raise with_short_traceback(refusal) from None
         return {**given, **named}
 
     def _default(self, name: str) -> Any:
@@ -150,9 +200,9 @@ class Calls:
         """None unless ACME may spread the value."""
         if isinstance(value, (list, tuple, range)):
             return len(value)
-        is_array = _is_a(value, "numpy", "ndarray") and value.squeeze().ndim == 1
+        is_array = is_a(value, "numpy", "ndarray") and value.squeeze().ndim == 1
         return (
-            value.size if is_array and not _is_a(self._default(name), "numpy", "ndarray") else None
+            value.size if is_array and not is_a(self._default(name), "numpy", "ndarray") else None
         )
 
     def _acme_count(self, given: dict[str, Any], lists: dict[str, int | None], n: Any) -> int:
@@ -189,6 +239,6 @@ def _listed(lengths: dict[str, int]) -> str:
     return ", ".join(f"{name} has {length} entries" for name, length in lengths.items())
 
 
-def _is_a(value: Any, module: str, name: str) -> bool:
+def is_a(value: Any, module: str, name: str) -> bool:
     """Imports nothing: without the module there is no such value."""
     return isinstance(value, getattr(sys.modules.get(module), name, ()))

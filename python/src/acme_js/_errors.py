@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import functools
 import os
 import traceback
 from collections.abc import Sequence
+from typing import Any
 
 
 class AcmeError(RuntimeError):
@@ -15,13 +17,7 @@ class AcmeError(RuntimeError):
         self.code = code
 
     def _render_traceback_(self) -> list[str]:
-        """For IPython, which would show pages of this package's code before the message."""
-        # The first frame is IPython's own.
-        frames = traceback.extract_tb(self.__traceback__)[1:]
-        users = [
-            one for one in frames if os.path.dirname(one.filename) != os.path.dirname(__file__)
-        ]
-        return [*map(str.rstrip, traceback.format_list(users)), f"{type(self).__name__}: {self}"]
+        return _short_traceback(self)
 
 
 class MapError(AcmeError):
@@ -30,3 +26,19 @@ class MapError(AcmeError):
     def __init__(self, message: str, failed: Sequence[int] = ()) -> None:
         super().__init__(message, "MAP_FAILED")
         self.failed = list(failed)
+        #: The ``position``, ``id`` and ``text`` of each call that the message shows.
+        self._shown_calls: list[dict[str, Any]] = []
+
+
+def with_short_traceback(error: Exception) -> Exception:
+    """Makes IPython show a built-in exception as briefly as an :class:`AcmeError`."""
+    vars(error)["_render_traceback_"] = functools.partial(_short_traceback, error)
+    return error
+
+
+def _short_traceback(error: Exception) -> list[str]:
+    """For IPython, which would show pages of this package's code before the message."""
+    # The first frame is IPython's own.
+    frames = traceback.extract_tb(error.__traceback__)[1:]
+    users = [one for one in frames if os.path.dirname(one.filename) != os.path.dirname(__file__)]
+    return [*map(str.rstrip, traceback.format_list(users)), f"{type(error).__name__}: {error}"]

@@ -65,7 +65,7 @@ class Run:
     def table(self) -> Any:
         """A pandas data frame with a row per call: inputs, scalar results, status, time, memory."""
         try:
-            import pandas
+            from acme_js._table import frame_of
         except ModuleNotFoundError:
             raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
         texts: list[str] = []
@@ -73,12 +73,7 @@ class Run:
         for warning in facts["warnings"]:
             warnings.warn(warning, stacklevel=2)
         rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
-        frame = pandas.DataFrame(rows, columns=facts["columns"])
-        if frame["call"].tolist() != list(range(len(rows))):
-            # An update has moved calls. Whichever number is taken from a row must find its result.
-            frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
-            frame["call"] = range(len(rows))
-        return frame
+        return frame_of(rows, facts["columns"], facts["inputColumns"])
 
     def report(self, file: str | os.PathLike[str] | None = None) -> Report:
         """Writes a page with plots, table and failures; by default ``report.html`` in the folder.

@@ -2,10 +2,11 @@
 // label for tables and messages, and a reference that identifies it and that Python resolves.
 import type { MappedArgument } from "@acme/protocol";
 import type { ArgumentSource } from "@acme/runs";
-import { isPlainObject } from "@acme/runtime/values";
+import { asFloat, isPlainObject } from "@acme/runtime/values";
 import type { Column } from "./call-source.js";
 import { type Inputs, makeInputs } from "./inputs.js";
 
+/** Entries of `given` without references come last, and are only shown in the table. */
 export function labelledInputs(count: number, given: readonly MappedArgument[]): Inputs {
   const columns: Column[] = [];
   const shared: unknown[] = [];
@@ -16,14 +17,15 @@ export function labelledInputs(count: number, given: readonly MappedArgument[]):
       sharedByName.push([name, references[0]]);
       return { from: "shared", at: shared.push(labelOf(labels[0])) - 1 };
     }
-    own.push([name, columns.push({ name, values: references }) - 1]);
+    if (references.length === labels.length)
+      own.push([name, columns.push({ name, values: references }) - 1]);
     return { from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 };
   });
   sources.push({ from: "fields", at: shared.push(Object.fromEntries(sharedByName)) - 1, own });
-  const notes = given.map(
-    ({ name, isShared }) =>
-      `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`,
-  );
+  const notes = given.map(({ name, isShared, labels, references }) => {
+    if (references.length < labels.length) return `${name}: only in the table`;
+    return `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`;
+  });
   const layout = { ownCount: columns.length, arguments: sources, isLabelled: true } as const;
   return makeInputs({ count, layout, columns, shared, description: notes.join(" · ") });
 }
@@ -32,13 +34,14 @@ export function labelledInputs(count: number, given: readonly MappedArgument[]):
 export const sharedReferences = ({ shared }: Inputs) =>
   shared.at(-1) as Readonly<Record<string, string>>;
 
-/** JSON cannot tell `1.0` from `1`, and has no NaN. */
+/** JSON cannot tell `1.0` from `1`, and has neither NaN nor large integers. */
 function labelOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(labelOf);
   if (!isPlainObject(value)) return value;
+  if (typeof value.$int === "string") return BigInt(value.$int);
   if (typeof value.$float !== "string") {
     return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, labelOf(one)]));
   }
   const number = Number(value.$float.replace("inf", "Infinity"));
-  return Number.isSafeInteger(number) ? Object(number) : number;
+  return asFloat(number);
 }

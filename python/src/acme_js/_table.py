@@ -1,0 +1,50 @@
+"""Builds the data frame of a run, with column types that keep its values as they were."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pandas
+
+#: A float holds every integer up to this.
+EXACT_INTEGERS = 2**53
+
+
+def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) -> Any:
+    """A row lacks the fields that its call does not have, such as the results of a failed call."""
+    fields = set(columns[1 : columns.index("status")])
+    series = {}
+    for name in columns:
+        values = [row[name] for row in rows if name in row]
+        dtype = _dtype(values, len(values) < len(rows), name in inputs) if name in fields else None
+        series[name] = pandas.Series([row.get(name) for row in rows], dtype=dtype)
+    frame = pandas.DataFrame(series)
+    if frame["call"].tolist() != list(range(len(rows))):
+        # An update has moved calls. Whichever number is taken from a row must find its result.
+        frame.insert(1, "task_id", frame["call"], allow_duplicates=True)
+        frame["call"] = range(len(rows))
+    return frame
+
+
+def _dtype(values: list[Any], has_gaps: bool, is_input: bool) -> str | None:
+    """Returns None where pandas infers a type that changes no value.
+
+    An input may be passed to the function again, so None stays None. Results are sorted and
+    averaged, so numbers among which there is a None get one of pandas' nullable types.
+    """
+    kinds = {type(one) for one in values if one is not None}
+    has_none = None in values
+    if not kinds or not kinds <= {int, float} or (has_none and is_input):
+        return "object" if has_none or len(kinds) > 1 else None
+    integers = {one for one in values if type(one) is int}
+    largest = max(map(abs, integers), default=0)
+    if kinds == {int}:
+        return "object" if largest >= 2**63 else "Int64" if has_none or has_gaps else None
+    floats = [one for one in values if type(one) is float]
+    # To scikit-learn, for example, max_features=1 and max_features=1.0 mean different things.
+    if largest > EXACT_INTEGERS or (is_input and not integers.isdisjoint(floats)):
+        return "object"
+    if has_none:
+        # Float64 would turn NaN and None into the same value.
+        return "object" if any(one != one for one in floats) else "Float64"
+    return None
