@@ -130,7 +130,7 @@ ParallelMap(half, numpy.arange(2, dtype="f4"), output_dir="pickled", local=True,
   const env = { PYTHONPATH: join(repositoryRoot, "python/src") };
   const options = { cwd: project.folder, env, reject: false };
   const { stderr: failure } = await execa(pythonFor(context), ["-c", script], options);
-  expect(failure).toMatch(/to debug: compute\(debug=True\), or .* debug \S+pickled 1$/m);
+  expect(failure).toMatch(/to debug: pmap\.debug\(1\), or .* debug \S+pickled 1$/m);
   const { stderr } = await acme.run("debug", "pickled", "0");
   expect(stderr).toMatch(/half runs as it was stored.*returned np.float32\(0.0\)/s);
 });

@@ -5,6 +5,7 @@ import { basename } from "node:path";
 import {
   consolidate,
   describeRun,
+  pythonText,
   type RunDescription,
   tidy,
   updateContainer,
@@ -166,7 +167,7 @@ const namesText = (names: readonly string[]): string =>
   shortenEnd(names.join(", "), commandLimits.errorChars);
 
 /** The distinct values of each input; `--json` has those of every call. */
-function inputRows({ inputs }: RunDescription): [string, string][] {
+function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
   const { inputsShown } = commandLimits;
   const all = Object.entries(inputs ?? {}).map(([name, values]) => ({
     name,
@@ -174,7 +175,10 @@ function inputRows({ inputs }: RunDescription): [string, string][] {
     keys: values.map(keyOf),
   }));
   const lines = all.map(({ name, values }) => {
-    const shown = values.slice(0, inputsShown).map(shortText).join(", ");
+    const shown = values
+      .slice(0, inputsShown)
+      .map((value) => shortText(value, fromPython))
+      .join(", ");
     return `${name}: ${shown}${values.length > inputsShown ? `, … (${values.length} values)` : ""}`;
   });
   const axes = all.filter(({ values }) => values.length > 1);
@@ -191,19 +195,14 @@ function inputRows({ inputs }: RunDescription): [string, string][] {
 
 const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
 
-function timeRows({
-  totalSeconds,
-  slowest,
-  inputs,
-  done,
-  failed,
-}: RunDescription): [string, string][] {
+function timeRows(run: RunDescription): [string, string][] {
+  const { totalSeconds, slowest, done, failed } = run;
   if (slowest === null) return [];
   const { index, taskId = index, seconds } = slowest;
   const mean = secondsText(totalSeconds / (done + failed));
   return [
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
-    ["slowest", `call ${taskId}${givenText(inputs, index)}: ${secondsText(seconds)}`],
+    ["slowest", `call ${taskId}${givenText(run, index)}: ${secondsText(seconds)}`],
   ];
 }
 
@@ -213,30 +212,34 @@ function secondsText(seconds: number): string {
   return minutes > 0 ? `${minutes} min ${rest} s` : `${Number(seconds.toPrecision(2))} s`;
 }
 
-function shortText(value: unknown): string {
+function shortText(value: unknown, fromPython = false): string {
+  const written = fromPython ? pythonText : JSON.stringify;
   const { inputChars } = commandLimits;
   // Values are listed with commas between them.
-  const text = typeof value === "string" && !value.includes(",") ? value : JSON.stringify(value);
+  const text = typeof value === "string" && !value.includes(",") ? value : written(value);
   return shortenEnd(text, inputChars);
 }
 
 /** What tells one call from the others: `" (subject: s03)"`. */
-function givenText(inputs: RunDescription["inputs"], index: number): string {
+function givenText({ inputs, fromPython }: RunDescription, index: number): string {
   const own = Object.entries(inputs ?? {}).filter(([, values]) =>
     values.some((value) => value !== values[0]),
   );
-  const text = own.map(([name, values]) => `${name}: ${shortText(values[index])}`).join(", ");
+  const text = own
+    .map(([name, values]) => `${name}: ${shortText(values[index], fromPython)}`)
+    .join(", ");
   return text === "" || text.length > commandLimits.errorChars ? "" : ` (${text})`;
 }
 
-function failuresText({ failures, failuresFile, inputs }: RunDescription): string {
+function failuresText(run: RunDescription): string {
+  const { failures, failuresFile } = run;
   const { failuresShown, errorChars } = commandLimits;
   const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
   const shown = [...alike].slice(0, failuresShown);
   const lines = shown.map(([error, group]) => {
     const [{ index, taskId = index }] = group;
     const times = group.length === 1 ? "" : ` (${group.length} times)`;
-    return `  call ${taskId}${givenText(inputs, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
+    return `  call ${taskId}${givenText(run, index)}: ${shortenEnd(error, errorChars)}${times}\n`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
   const place = failuresFile === null ? "--json" : basename(failuresFile);

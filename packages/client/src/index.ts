@@ -178,6 +178,7 @@ export {
   ParallelMap,
   type PerCallOptions,
   PythonReader,
+  pythonText,
   type ResultRow,
   type ResultShape,
   ResultShapeError,

@@ -87,7 +87,9 @@ class Connection:
         if error is None:
             return answer["result"]
         if error["code"] == "MAP_FAILED":
-            raise MapError(error["message"], error["failed"])
+            failure = MapError(error["message"], error["failed"])
+            failure._shown_calls = error.get("shownCalls", [])
+            raise failure
         raise AcmeError(error["message"], error["code"])
 
     def _exchange(

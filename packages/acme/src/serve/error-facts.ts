@@ -7,6 +7,9 @@ export function errorFacts(error: unknown, signal: AbortSignal): object {
   if (error === signal.reason) return { code: "INTERRUPTED", message: "it was interrupted" };
   const { code = "UNEXPECTED", message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
   if (!isAcmeError(error)) return { code, message: code === "UNEXPECTED" ? stack : message };
-  const failed = error instanceof MapError ? error.failedIndexes : undefined;
-  return { code, message: error.pythonMessage ?? message, failed };
+  const calls = error instanceof MapError && {
+    failed: error.failedIndexes,
+    shownCalls: error.shownCalls,
+  };
+  return { code, message: error.pythonMessage ?? message, ...calls };
 }

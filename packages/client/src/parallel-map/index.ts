@@ -11,6 +11,7 @@ export {
   NoRunError,
   OutputExistsError,
   OutputFolderError,
+  pythonText,
   type ResultRow,
   ResultShapeError,
   ResultValueError,

@@ -33,7 +33,7 @@ import {
 } from "../errors/map-errors.js";
 import { differInSize } from "../inputs/call-requests.js";
 import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
-import { allArguments, argumentsToShow } from "../inputs/inputs.js";
+import { allArguments } from "../inputs/inputs.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { adviseReader } from "../report/advice.js";
@@ -41,6 +41,7 @@ import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { RunningReport } from "../report/run-report.js";
+import { type ShownArguments, shownArgumentsOf } from "../report/shown-arguments.js";
 import { inWordsOfMap } from "../report/value-path.js";
 import type { RunFolder } from "../session/run-folder.js";
 import { placeCalls } from "./call-placement.js";
@@ -118,9 +119,9 @@ export class RunCalls {
   }
 
   /** Of a call that has not ended, by its number; else undefined. */
-  argumentsOf(taskId: number): readonly unknown[] | undefined {
+  argumentsOf(taskId: number): ShownArguments | undefined {
     const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return ownArgs && argumentsToShow(this.#plan.inputs, ownArgs);
+    return ownArgs && shownArgumentsOf(this.#plan, ownArgs);
   }
 
   /** Hands out what the folder has from earlier sessions, in place of making any call. */
@@ -383,9 +384,15 @@ export class RunCalls {
 
   #failed({ index, attempts, payload }: Outcome): object {
     const ownArgs = this.#letGo(index);
-    const args = ownArgs === undefined ? [] : argumentsToShow(this.#plan.inputs, ownArgs);
+    const shown = ownArgs === undefined ? { args: [] } : shownArgumentsOf(this.#plan, ownArgs);
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
-    const failure: MapFailure = { index, ...number, args, attempts, ...(payload as FailedCall) };
+    const failure: MapFailure = {
+      index,
+      ...number,
+      ...shown,
+      attempts,
+      ...(payload as FailedCall),
+    };
     adviseReader(inWordsOfMap(failure.error, this.#plan), this.#plan.options.advice);
     this.#tellOfKill(failure);
     const { name, message } = failure.error;

@@ -14,6 +14,8 @@ export interface MapFailure {
   readonly taskId?: number | undefined;
   /** The arguments of the call. */
   readonly args: readonly unknown[];
+  /** @internal The arguments in Python's syntax, if Python has made the map. */
+  readonly pythonArguments?: string | undefined;
   /** The error of the last attempt, with its remote stack trace. */
   readonly error: Error;
   /** Number of attempts made. */
@@ -49,6 +51,8 @@ export class MapError extends AcmeError {
   declare readonly failures: readonly MapFailure[];
   /** Partial results of `compute()`, with undefined (values) or null (paths) for failed calls; empty from `run()`. */
   declare readonly partial: readonly unknown[];
+  /** @internal The calls as the message shows them, so that Python can put in their source. */
+  declare readonly shownCalls?: readonly { position: number; id: number; text: string }[];
   /** Indexes of all failed calls. */
   readonly failedIndexes: readonly number[];
   /** Total number of calls. */
@@ -58,13 +62,17 @@ export class MapError extends AcmeError {
 
   constructor(
     message: string,
-    facts: Pick<MapError, "failures" | "failedIndexes" | "count" | "resultsContainer">,
+    facts: Pick<
+      MapError,
+      "failures" | "failedIndexes" | "count" | "resultsContainer" | "shownCalls"
+    >,
     partial: readonly unknown[] = [],
   ) {
     super(message, { cause: facts.failures[0]?.error });
     // The message tells the first few; all, with stacks, would push it off the screen.
     Object.defineProperty(this, "failures", { value: facts.failures, enumerable: false });
     Object.defineProperty(this, "partial", { value: partial, enumerable: false });
+    Object.defineProperty(this, "shownCalls", { value: facts.shownCalls, enumerable: false });
     this.failedIndexes = facts.failedIndexes;
     this.count = facts.count;
     this.resultsContainer = facts.resultsContainer;

@@ -36,9 +36,18 @@ interface DebuggedRun {
   readonly hasStoredInputs: boolean;
 }
 
-/** To make a failed call again under a debugger; empty if there is no way. */
-export function howToDebug(id: number, run: DebuggedRun | undefined, reader?: Reader): string {
-  const ways = reader === "python" ? ["compute(debug=True)"] : [];
+/**
+ * To make a failed call again under a debugger; empty if there is no way.
+ *
+ * @param position - of the call among the inputs, which after an update may differ from its number
+ */
+export function howToDebug(
+  id: number,
+  run: DebuggedRun | undefined,
+  reader?: Reader,
+  position = id,
+): string {
+  const ways = reader === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
     const folder = reader === "shell" ? asTyped(paths.folder) : shellQuote(paths.folder);

@@ -1,11 +1,12 @@
 // The failed calls of a run in words, for its error, its log and its file of failures: which they were,
 // with which arguments, and why.
 import { isAcmeError } from "@acme/protocol";
-import { argumentsText, wholeArgumentsText } from "@acme/runs";
+import { wholeArgumentsText } from "@acme/runs";
 import { counted } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import { mapLimits } from "../../limits.js";
 import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
+import { shownArgumentsText } from "./shown-arguments.js";
 
 export interface FailedRun {
   readonly name: string;
@@ -24,7 +25,7 @@ export interface FailedRun {
   /** What to do to have the rest computed; empty if there is nothing. */
   readonly howToGoOn: string;
   /** How to make the call with that number again under a debugger; empty if there is no way. */
-  readonly howToDebug?: ((id: number) => string) | undefined;
+  readonly howToDebug?: ((id: number, position: number) => string) | undefined;
 }
 
 /** What failed, the first of each kind in full as far as they are few, and how to go on. */
@@ -33,9 +34,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
   const kept = done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${where})`;
-  // A program that is not there, or a wrong path, fails every call in the same words.
-  const alike = groupBy(byIndex(failures), kindOf);
-  const first = [...alike].slice(0, mapLimits.failuresTold).map(([kind, group]) => {
+  const first = shownKinds(failures).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
   const texts = first.map(({ group, count }) => describe(name, group[0]) + timesText(group, count));
@@ -44,15 +43,27 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
   const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
   const example = first[0]?.group[0];
-  const debug = example && run.howToDebug?.(example.taskId ?? example.index);
+  const debug = example && run.howToDebug?.(example.taskId ?? example.index, example.index);
   const steps = [debug, howToGoOn].filter(Boolean).join("\n");
   return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
+
+/** A program that is not there, or a wrong path, fails every call in the same words. */
+const shownKinds = (failures: readonly MapFailure[]) =>
+  [...groupBy(byIndex(failures), kindOf)].slice(0, mapLimits.failuresTold);
+
+const callText = (name: string, failure: MapFailure): string =>
+  `${name}(${shownArgumentsText(failure)})`;
 
 export function mapError(run: FailedRun): MapError {
   return new MapError(failureText(run), {
     failures: byIndex(run.failures),
     failedIndexes: run.failedIndexes.toSorted((a, b) => a - b),
+    shownCalls: shownKinds(run.failures).map(([, [first]]) => ({
+      position: first.index,
+      id: first.taskId ?? first.index,
+      text: callText(run.name, first),
+    })),
     count: run.count,
     resultsContainer: run.resultsContainer,
   });
@@ -80,13 +91,13 @@ const byIndex = (failures: readonly MapFailure[]): MapFailure[] =>
   failures.toSorted((a, b) => a.index - b.index);
 
 function describe(name: string, failure: MapFailure): string {
-  const { index, args, error, attempts, worker, host, jobId, logTail } = failure;
+  const { index, error, attempts, worker, host, jobId, logTail } = failure;
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
   const place = worker === "" ? "" : `on ${host}, worker ${worker}`;
   const facts = [tries, place, job].filter((fact) => fact !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indented(indented(logTail.trimEnd()))}`;
-  const head = `call ${failure.taskId ?? index}, ${name}(${argumentsText(args)})${facts === "" ? "" : ` ${facts}`}:`;
+  const head = `call ${failure.taskId ?? index}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indented(stackText(error))}${log}`;
 }
 
@@ -146,7 +157,7 @@ export function recordOf({ index, args, error, ...facts }: MapFailure): FailureR
   return {
     index,
     ...(facts.taskId === undefined ? {} : { taskId: facts.taskId }),
-    arguments: wholeArgumentsText(args),
+    arguments: facts.pythonArguments ?? wholeArgumentsText(args),
     error: {
       name: error.name,
       message: error.message,

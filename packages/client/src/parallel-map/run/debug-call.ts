@@ -5,7 +5,6 @@ import { inspect } from "node:util";
 import { ArgumentError } from "@acme/protocol";
 import { PythonException } from "@acme/python";
 import {
-  argumentsText,
   findRun,
   type KnownRun,
   NoRunError,
@@ -25,9 +24,9 @@ import { pickledOf, pythonFacts } from "../../python/python-function.js";
 import { taskOfMap } from "../dispatch/map-cluster.js";
 import { pythonSpecOf } from "../dispatch/python-route.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
-import { argumentsToShow } from "../inputs/inputs.js";
 import { adviseReader } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
+import { shownArgumentsOf, shownArgumentsText } from "../report/shown-arguments.js";
 import { type RestoredRun, restoreRun } from "../rerun/restore-run.js";
 import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
@@ -70,7 +69,7 @@ export async function debugCall(
   const run = await restoreHere(known, tell);
   const row = run.inputs.row(position);
   const attempt = await lastAttempt(known, position);
-  tell(`call ${id}: ${known.run.function}(${argumentsText(argumentsToShow(run.inputs, row))})`);
+  tell(`call ${id}: ${known.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
   for (const note of await differences(run)) tell(note);
   const fn = await attached(run, options).catch((error: unknown) => {
     throw adviseReader(error, "shell");

@@ -4,7 +4,6 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { FailedCall, MapStatus } from "@acme/protocol/dashboard";
 import type { RunPaths } from "@acme/runs";
-import { argumentsText } from "@acme/runs";
 import { mapLimits } from "../../limits.js";
 import type { Session } from "../../shell/session.js";
 import type { RunCalls } from "../dispatch/run-calls.js";
@@ -12,6 +11,7 @@ import type { MapFailure } from "../errors/map-errors.js";
 import { reportCommand } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import type { RunningReport } from "../report/run-report.js";
+import { shownArgumentsText } from "../report/shown-arguments.js";
 
 /** What there is to know of a run. */
 interface ToldRun {
@@ -99,7 +99,7 @@ export class MapReporter {
     const indexes = await this.#ask({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
       const args = calls.argumentsOf(index);
-      return args === undefined ? [] : [{ map, index, inputs: argumentsText(args) }];
+      return args === undefined ? [] : [{ map, index, inputs: shownArgumentsText(args) }];
     });
   }
 
@@ -137,13 +137,13 @@ function stateOf({ status, failed }: RunningReport): MapStatus["state"] {
 
 /** @param paths - undefined if calls have no log files */
 function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
-  const { args, error, worker, logTail: output } = failure;
+  const { error, worker, logTail: output } = failure;
   const index = failure.taskId ?? failure.index;
   return {
     index,
     error: `${error.name}: ${error.message}`.slice(0, mapLimits.newsChars),
     traceback: stackText(error).slice(0, mapLimits.newsChars),
-    inputs: argumentsText(args),
+    inputs: shownArgumentsText(failure),
     worker,
     output,
     log: paths === undefined ? null : join(paths.logs, `${paths.name}_${index}.log`),

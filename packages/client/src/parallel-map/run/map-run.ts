@@ -457,7 +457,8 @@ export class MapRun<R, O extends Output = "files">
         resultsContainer: this.resultsContainer,
         failuresFile: this.#folder?.paths.failures,
         howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
-        howToDebug: (id: number) => howToDebug(id, this.#folder, this.#plan.options.advice),
+        howToDebug: (id: number, position: number) =>
+          howToDebug(id, this.#folder, this.#plan.options.advice, position),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);

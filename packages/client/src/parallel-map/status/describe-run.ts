@@ -93,6 +93,8 @@ export interface RunDescription {
   readonly failuresFile: string | null;
   /** Inputs by argument name: `inputs.subject[17]` belongs to call 17. Null if not recorded or too large. */
   readonly inputs: Readonly<Record<string, readonly unknown[]>> | null;
+  /** @internal Python has made the map, so `inputs` are shown in its syntax. */
+  readonly fromPython?: true;
   /** Paths of result files, by index of the call; in a packed run, that of the container for each. */
   readonly paths: readonly string[];
 }
@@ -174,6 +176,7 @@ export async function describeCalls(
     inputs: given
       ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
       : null,
+    ...(given?.[0]?.isLabel && { fromPython: true }),
     paths: inFiles.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),

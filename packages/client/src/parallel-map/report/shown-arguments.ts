@@ -1,0 +1,33 @@
+// The arguments of a call as messages show them: in Python's syntax for a map that Python has made, and
+// otherwise in JavaScript's.
+import { argumentNames, argumentsText, passedCount, pythonText } from "@acme/runs";
+import { shortenMiddle } from "@acme/runtime/text";
+import { mapLimits } from "../../limits.js";
+import { pickledOf } from "../../python/python-function.js";
+import type { MapFailure } from "../errors/map-errors.js";
+import type { OwnArgs } from "../inputs/call-source.js";
+import { argumentsToShow } from "../inputs/inputs.js";
+import type { MapPlan } from "../options/compute-options.js";
+
+export type ShownArguments = Pick<MapFailure, "args" | "pythonArguments">;
+
+export function shownArgumentsOf(
+  { fn, inputs }: Pick<MapPlan, "fn" | "inputs">,
+  row: OwnArgs,
+): ShownArguments {
+  const args = argumentsToShow(inputs, row).slice(0, passedCount(inputs));
+  const positional = pickledOf(fn)?.positional;
+  if (positional === undefined) return { args };
+  const names = argumentNames(inputs);
+  const texts = args.map((label, k) => {
+    const text = shortenMiddle(pythonText(label), mapLimits.argumentsBytes);
+    return k < positional.length ? text : `${names[k]}=${text}`;
+  });
+  return { args, pythonArguments: texts.join(", ") };
+}
+
+/** Short enough for one line of a message. */
+export function shownArgumentsText({ args, pythonArguments }: ShownArguments): string {
+  if (pythonArguments === undefined) return argumentsText(args);
+  return shortenMiddle(pythonArguments, mapLimits.argumentsChars);
+}
