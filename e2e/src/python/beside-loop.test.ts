@@ -1,0 +1,17 @@
+// A few notebooks whose maps must behave as loops do. `pnpm test:systems loop` has all cases.
+import { it } from "vitest";
+import { installShared } from "../harness/python-environments.js";
+import { skipWithReason } from "../skip-with-reason.js";
+import { expectLoopCase } from "./loop-cases.js";
+
+const sample = ["family_scipy_sparse", "python_function_identity"];
+
+it.for(sample)("%s", { timeout: 600_000 }, async (name, context) => {
+  let python = "";
+  try {
+    python = installShared("loop-sample").python;
+  } catch (error) {
+    skipWithReason(context, "ipykernel and SciPy cannot be installed here", error);
+  }
+  await expectLoopCase(python, name);
+});

@@ -1,0 +1,25 @@
+// Lists and runs the cases of python/tests/beside_loop, which compare maps with loops in real kernels.
+// Asserts only that they pass.
+import { readdirSync } from "node:fs";
+import { basename, join } from "node:path";
+import { execa } from "execa";
+import { expect } from "vitest";
+import { repositoryRoot } from "../tidy/repository.js";
+
+const cwd = join(repositoryRoot, "python/tests/beside_loop");
+
+const namesIn = (folder: string): string[] =>
+  readdirSync(join(cwd, folder))
+    .filter((file) => file.endsWith(".py"))
+    .map((file) => basename(file, ".py"));
+
+export const loopCases = (): string[] => [
+  ...namesIn("families").map((name) => `family_${name}`),
+  ...namesIn("notebooks"),
+];
+
+export async function expectLoopCase(python: string, name: string): Promise<void> {
+  const words = ["-m", "unittest", `test_loop.BesideLoop.test_${name}`];
+  const { exitCode, stderr } = await execa(python, words, { cwd, reject: false });
+  expect(exitCode, stderr).toBe(0);
+}
