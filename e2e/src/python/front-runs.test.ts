@@ -11,6 +11,10 @@ it("resumes and updates, also from the shell", { timeout }, (context) =>
   expectFrontTests(pythonFor(context), "test_runs"),
 );
 
+it("shows inputs, results and failed calls as they were", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_table"),
+);
+
 it.for(["3.10", "3.14"])("fingerprints and maps on Python %s", { timeout }, (release) => {
   const packages = ["cloudpickle", "numpy", "pandas"];
   const { python } = install("front", packages, interpreterOfRelease(release));

@@ -30,9 +30,9 @@ export interface PickledFunction {
 export interface MappedArgument {
   readonly name: string;
   readonly isShared: boolean;
-  /** What tables and messages show. `{ $float: "1.0" }` stands for a float that JSON has no form for. */
+  /** What tables and messages show. `{ $float: "1.0" }` and `{ $int: "…" }` are numbers that JSON would change. */
   readonly labels: readonly unknown[];
-  /** What identifies the values, and what Python gets them from. Empty: only the table has this column. */
+  /** What identifies the values, and what Python gets them from. Empty for a column of the table only. */
   readonly references: readonly string[];
 }
 

@@ -12,6 +12,7 @@ files among them. Any other object is described. Unequal values of an argument n
 from __future__ import annotations
 
 import dataclasses
+import functools
 import datetime
 import hashlib
 import json
@@ -143,10 +144,10 @@ class _Labeller:
         groups = defaultdict(list)
         for one in self._descriptions.values():
             groups[one.text].append(one)
-        fingerprints = Fingerprints()
+        fingerprints = functools.cache(Fingerprints)
         for group in (one for one in groups.values() if len(one) > 1):
             identities = [
-                references.get(id(one.value)) or fingerprints.of(self._name, one.value)
+                references.get(id(one.value)) or fingerprints().of(self._name, one.value).digest
                 for one in group
             ]
             values = {key: one.value for key, one in zip(identities, group, strict=True)}

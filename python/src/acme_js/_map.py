@@ -232,6 +232,9 @@ class ParallelMap:
                 request = {"op": op, "map": pickled.request, "options": options}
                 answer = connection.ask(request, display, on_value)
             except BaseException as error:
+                from acme_js._call_source import show_calls_as_python
+
+                show_calls_as_python(error, self.func, self._name, calls)
                 # After a refusal the folder holds the results of other code or inputs.
                 if run and (display.progress.get("done") or display.progress.get("failed")):
                     self._run = run._pinned()

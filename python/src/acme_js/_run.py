@@ -12,14 +12,14 @@ from typing import Any
 
 from acme_js._connection import Connection, Event
 from acme_js._display import Display
-from acme_js._options import OF_DETACH, OURS, for_node, refuse_unknown
+from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
 
 #: Results that are asked for at once while iterating.
 VALUES_AT_ONCE = 1000
 
 _OF_RESUME = {"n_workers", "partition", "mem_per_worker", "setup_timeout", "verbose", "logfile"}
-_OF_RESUME |= OURS - {"pack", "seed"}
+_OF_RESUME |= OURS - {"pack", "seed", *OF_CODE}
 
 #: Answers all short requests, so that they do not wait for Node to start.
 _reader: tuple[int, Connection] | None = None

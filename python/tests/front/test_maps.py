@@ -181,12 +181,13 @@ class Maps(unittest.TestCase):
             return 1 / x
 
         pmap = ParallelMap(invert, each(pd.DataFrame({"x": [1, 0], "unit": ["m", "s"]})))
-        with self.assertRaisesRegex(MapError, r"invert\(0, 's'\)[\s\S]*return 1 / x") as raised:
+        shown = r"invert\(x=0, unit='s'\)[\s\S]*return 1 / x"
+        with self.assertRaisesRegex(MapError, shown) as raised:
             pmap.compute(output_dir="inverted")
         self.assertEqual((raised.exception.failed, pmap.results[0]), ([1], 1.0))
         self.assertRaisesRegex(AcmeError, "ZeroDivisionError", list, pmap.results)
         [failure] = json.loads(pathlib.Path("inverted/failures.json").read_text())["failures"]
-        self.assertEqual(failure["arguments"], "0, 's'")
+        self.assertEqual(failure["arguments"], "x=0, unit='s'")
         self.assertRaises(ZeroDivisionError, pmap.compute, debug=True)
 
     def test_imported_generators_and_the_environment_are_the_workers_own(self):

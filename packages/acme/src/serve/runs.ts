@@ -38,9 +38,10 @@ export class RunReader {
   async table(request: OfRun): Promise<object> {
     const { folder, name } = await this.#unlessUpdated(request);
     const results = await readResults(folder, { name });
-    for await (const text of results.text("jsonl"))
+    for await (const text of results.pythonLines())
       await this.#answers.tell({ event: "rows", text });
-    return { columns: results.columns, warnings: results.warnings };
+    const { columns, inputColumns, warnings } = results;
+    return { columns, inputColumns, warnings };
   }
 
   async report(request: OfRun & { readonly op: "report" }): Promise<string> {
