@@ -18,5 +18,11 @@ it("shows inputs, results and failed calls as they were", { timeout }, (context)
 it.for(["3.10", "3.14"])("fingerprints and maps on Python %s", { timeout }, (release) => {
   const packages = ["cloudpickle", "numpy", "pandas"];
   const { python } = install("front", packages, interpreterOfRelease(release));
-  return expectFrontTests(python, "test_fingerprints", "test_maps");
+  return expectFrontTests(
+    python,
+    "test_fingerprints",
+    "test_maps",
+    "test_language",
+    "test_surroundings",
+  );
 });

@@ -2,6 +2,8 @@
 // The tests themselves are Python's.
 import { execa } from "execa";
 import { expect, it } from "vitest";
+import { install, interpreterOfRelease } from "../harness/python-environments.js";
+import { skipWithReason } from "../skip-with-reason.js";
 import { repositoryRoot } from "../tidy/repository.js";
 import { expectFrontTests } from "./front-tests.js";
 import { pythonFor } from "./site.js";
@@ -9,6 +11,21 @@ import { pythonFor } from "./site.js";
 it("spreads, fingerprints and maps", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_arguments", "test_fingerprints", "test_maps"),
 );
+
+it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
+);
+
+it("continues a run of 0.3.0", { timeout: 300_000 }, (context) => {
+  let python = pythonFor(context);
+  try {
+    // The run holds bytecode of that release.
+    python = install("migration", ["cloudpickle", "numpy"], interpreterOfRelease("3.11")).python;
+  } catch (error) {
+    skipWithReason(context, "Python 3.11 cannot be installed here", error);
+  }
+  return expectFrontTests(python, "test_migration");
+});
 
 it("imports neither Dask, pandas nor NumPy", async (context) => {
   const program =

@@ -210,7 +210,7 @@ def home_of(value: Any) -> tuple[Any, str] | None:
 
 def reduce_machinery(value: Any) -> Any:
     """Reduces the helpers of the standard library that pickle refuses; None for other values."""
-    kind = type(value)
+    kind: Any = type(value)
     if home := home_of(value):
         return getattr, home
     if issubclass(kind, functools.cached_property):
@@ -228,7 +228,7 @@ def reduce_machinery(value: Any) -> Any:
 
 
 def _reduce_typing(value: Any) -> Any:
-    kind = type(value)
+    kind: Any = type(value)
     if kind is typing.ForwardRef:
         return kind, (value.__forward_arg__,)
     if kind.__name__ not in ("TypeVar", "ParamSpec", "TypeVarTuple", "NewType", "TypeAliasType"):
@@ -255,7 +255,7 @@ class Call:
     def __reduce__(self) -> Any:
         return self._reduced
 
-    def __call__(self) -> None:
+    def __call__(self, *_: Any) -> None:
         """Pickle insists that what stands for a function is callable."""
 
 
@@ -321,7 +321,7 @@ class Pickler(cloudpickle.Pickler):
         return []
 
     def reducer_override(self, value: Any) -> Any:
-        kind = type(value)
+        kind: Any = type(value)
         if kind is types.CodeType:
             # cloudpickle drops the file name, by which tracebacks find their lines.
             return marshal.loads, (marshal.dumps(value),)
@@ -390,9 +390,9 @@ class Pickler(cloudpickle.Pickler):
 
     def _class(self, kind: Any) -> Any:
         members = members_of(kind)
-        early = {k: members.pop(k) for k in ("__slots__", "__dict__") if k in members}
+        early: dict[str, Any] = {"__qualname__": kind.__qualname__}
+        early.update({k: members.pop(k) for k in ("__slots__", "__dict__") if k in members})
         early.update({k: members[k] for k in ("__module__", "__orig_bases__") if k in members})
-        early["__qualname__"] = kind.__qualname__
         maker = next(filter(is_imported, type(kind).__mro__))
         hooked = [base for base in kind.__mro__[1:] if not is_imported(base)]
         make = functools.partial(helper("new_class"), type(kind), maker, hooked)
@@ -425,7 +425,7 @@ class Pickler(cloudpickle.Pickler):
         return waiting
 
     def _instance(self, value: Any) -> Any:
-        kind = type(value)
+        kind: Any = type(value)
         if kind in (Call, _Later) or is_imported(kind):
             return NotImplemented
         if is_own_member(value):
@@ -435,7 +435,7 @@ class Pickler(cloudpickle.Pickler):
 
 def reduce_instance(value: Any) -> Any:
     """Copies an instance of a notebook's class without running its constructor again."""
-    kind = type(value)
+    kind: Any = type(value)
     if kind in copyreg.dispatch_table:
         return copyreg.dispatch_table[kind](value)
     if issubclass(kind, property):
@@ -445,7 +445,7 @@ def reduce_instance(value: Any) -> Any:
     reduced = kind.__reduce_ex__(value, 5)
     if isinstance(reduced, str):
         return reduced
-    make, args, state, items, entries, setter = (*reduced, None, None, None, None)[:6]
+    make, args, state, items, entries, setter = reduced + (None,) * (6 - len(reduced))
     own_classes = [one for one in kind.__mro__ if not is_imported(one)]
     own = {name for one in own_classes for name in vars(one)}
     if own.isdisjoint({"__reduce__", "__reduce_ex__", "__getnewargs__", "__getnewargs_ex__"}):

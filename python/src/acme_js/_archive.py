@@ -66,7 +66,10 @@ class Archive:
         kinds = [set(map(type, values)) for values in own.values()]
         classes = [kind for one in kinds if len(one) == 1 for kind in one]
         classes = [kind for kind in classes if id(kind) in self.fingerprinted]
-        with self._publishing(next(iter(self._files))) as file, zipfile.ZipFile(file, "w") as zipped:
+        with (
+            self._publishing(next(iter(self._files))) as file,
+            zipfile.ZipFile(file, "w") as zipped,
+        ):
             self._zipped = zipped
             process = _Layer(self, initializer)
             whole = {"function": function, "arguments": arguments, "classes": classes}
@@ -149,7 +152,7 @@ class Archive:
                 os.remove(temporary)
 
 
-class _Layer(definitions.Pickler):  # type: ignore[name-defined]
+class _Layer(definitions.Pickler):
     """The pickle of a value. It refers to the objects that the layers above it contain."""
 
     def __init__(self, archive: Archive, value: Any, above: Sequence[_Layer] = ()) -> None:

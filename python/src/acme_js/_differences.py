@@ -35,7 +35,9 @@ def differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
             f"{name} is a memmap that is open for writing, but each call gets a copy, and what it "
             "writes does not reach the file: return the values, or open the memmap in the function"
         )
-    lookups = {"globals", "eval", "exec"} & found.global_names - vars(sys.modules["__main__"]).keys()
+    lookups = {"globals", "eval", "exec"} & found.global_names - vars(
+        sys.modules["__main__"]
+    ).keys()
     lookups |= {"__subclasses__"} & found.mentioned
     for name in sorted(lookups):
         yield (

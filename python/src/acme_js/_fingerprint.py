@@ -206,7 +206,7 @@ class _Walk:
         return step + digest
 
     def _digest(self, value: Any) -> str:
-        kind = type(value)
+        kind: Any = type(value)
         if kind in definitions.PLAIN:
             return self._plain(value)
         if id(value) not in self._known:
@@ -238,7 +238,7 @@ class _Walk:
         return twins.setdefault(id(thing), len(twins))
 
     def _pieces(self, value: Any) -> list[str]:
-        kind = type(value)
+        kind: Any = type(value)
         if kind in (list, tuple) and definitions.PLAIN.issuperset(map(type, value)):
             return [self._plain(value)]
         if kind in (list, tuple, dict):
@@ -331,7 +331,7 @@ class _Walk:
         return f"{name} {self._number(f'variable {name}', holder)}"
 
     def _contents(self, value: Any) -> Iterator[Field]:
-        kind = type(value)
+        kind: Any = type(value)
         if issubclass(kind, property):
             yield "?", (kind, value.fget, value.fset, value.fdel)
             yield from _attributes(getattr(value, "__dict__", {}))
@@ -354,7 +354,7 @@ class _Walk:
 
 def has_identity(value: Any) -> bool:
     """Whether a copy could be told from the object: it is mutable, or compared by identity."""
-    kind = type(value)
+    kind: Any = type(value)
     if issubclass(kind, (*definitions.DEFINITIONS, numpy.ufunc, datetime.tzinfo)):
         return False
     if kind.__module__ == "builtins":

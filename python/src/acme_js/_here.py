@@ -73,7 +73,9 @@ class LocalCalls:
         if isinstance(value, numpy.ndarray) and not value.flags.writeable:
             return True
         is_variable = id(value) in self._found.code.marks
-        return (is_variable and not self._isolates) or bool(self._found.users_modules.home_of(value))
+        return (is_variable and not self._isolates) or bool(
+            self._found.users_modules.home_of(value)
+        )
 
     def _variables(self) -> Iterator[tuple[Callable[[Any], None], Any]]:
         """Each place where the code keeps data: a function that assigns to it, and its value."""

@@ -12,8 +12,8 @@ files among them. Any other object is described. Unequal values of an argument n
 from __future__ import annotations
 
 import dataclasses
-import functools
 import datetime
+import functools
 import hashlib
 import json
 import math

@@ -7,7 +7,6 @@ than a recomputation. Classes are named as ``package.Class``, and no library is 
 
 from __future__ import annotations
 
-import functools
 import operator
 import os
 import sys
@@ -22,8 +21,6 @@ from acme_js._programs import definitions, program
 #: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
 #: larger one that is still on disk is compared by its file and selection.
 LAZY_BYTES = 2**26
-#: The ancestry of so many classes is remembered.
-CLASSES_MAX = 1000
 
 State = dict[str, Any]
 
@@ -43,9 +40,9 @@ _CACHES = {
 
 
 def without_caches(value: Any, state: State) -> State:
-    caches = {name for one in _ancestry(type(value)) for name in _CACHES.get(one, ())}
+    caches = {name for one in _ancestry(value) for name in _CACHES.get(one, ())}
     kept = {name: one for name, one in state.items() if name not in caches}
-    for name in _ancestry(type(value)):
+    for name in _ancestry(value):
         if name in _CORRECTIONS:
             kept.update(_CORRECTIONS[name](value))
     return kept
@@ -53,7 +50,7 @@ def without_caches(value: Any, state: State) -> State:
 
 def whole_state(value: Any) -> State | None:
     """What identifies an object in place of its pickle; None if there is no rule for it."""
-    rule = next((_RULES[one] for one in _ancestry(type(value)) if one in _RULES), None)
+    rule = next((_RULES[one] for one in _ancestry(value) if one in _RULES), None)
     return rule(value) if rule else None
 
 
@@ -71,9 +68,10 @@ def class_members(members: State) -> State:
     return members
 
 
-@functools.lru_cache(CLASSES_MAX)
-def _ancestry(kind: type) -> list[str]:
-    return [f"{str(one.__module__).partition('.')[0]}.{one.__name__}" for one in kind.__mro__]
+def _ancestry(value: Any) -> list[str]:
+    return [
+        f"{str(one.__module__).partition('.')[0]}.{one.__name__}" for one in type(value).__mro__
+    ]
 
 
 def _numpy_masked(array: Any) -> State:
@@ -214,7 +212,7 @@ _CORRECTIONS: dict[str, Callable[[Any], State]] = {
 
 def reduce(value: Any) -> Any:
     """Pickles an object whose own pickle is missing or incomplete; None for other values."""
-    ancestry = _ancestry(type(value))
+    ancestry = _ancestry(value)
     if "h5py.HLObject" in ancestry:
         opening = sys.modules["h5py"].File, (h5py_path(value), "r")
         if "h5py.File" in ancestry:

@@ -21,7 +21,8 @@ OURS = frozenset(
     """cpus_per_call mem_per_call gpus_per_call time_limit grace_period walltime max_mem
     max_walltime account prologue job_options batch_system allocation local parallelism retries
     on_error seed needs makes ignore calls_per_process python result_dims units container pack
-    cleanup_payload fsync attributes update accept_new_code redo progress initializer initargs""".split()
+    cleanup_payload fsync attributes update accept_new_code redo progress
+    initializer initargs""".split()
 )
 OF_DETACH = frozenset(["then", "coordinator", "coordinator_options"])
 #: These are pickled with the function, so a stored run cannot be given others.

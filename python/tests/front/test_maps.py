@@ -201,4 +201,4 @@ class Maps(unittest.TestCase):
         with warnings.catch_warnings(record=True) as caught:
             ParallelMap(lambda i: large[i] + generator.random(), [0, 1]).plan()
         texts = " ".join(str(one.message) for one in caught)
-        self.assertRegex(texts, r"variable large \(101 MB\).*generator in generator")
+        self.assertRegex(texts, r"generator in generator.*variable large \(101 MB\)")

@@ -48,7 +48,7 @@ class Model:
 def labels(values):
     """The labels of each column that one argument gives."""
     calls = Calls(lambda x: x, [each(values)], {}, "auto")
-    references = {"x": [Fingerprints().of("x", one) for one in calls.columns["x"].values]}
+    references = {"x": [Fingerprints().of("x", one).digest for one in calls.columns["x"].values]}
     return {one["name"]: one["labels"] for one in describe_arguments(calls, references)}
 
 
