@@ -1,36 +1,19 @@
-"""Takes the functions and classes of a notebook apart, and pickles them so that they behave alike.
-
-The kernel uses this for a map's function and arguments, and for their fingerprints. Workers use it
-for results. It builds on cloudpickle, and differs from it where a call could tell:
-
-- Closures keep sharing their cells, and a class body finds the variables that it uses.
-- A class keeps its slots and the order of its members, and its metaclass does not run again.
-- Enums keep their aliases and the attributes of their members.
-- A wrapper that a library has made uses that library's globals, not a copy of them.
-
-Reading such a pickle needs only cloudpickle.
-"""
+"""Takes the functions and classes of a notebook apart, for their pickles and their fingerprints."""
 
 from __future__ import annotations
 
 import abc
 import builtins
-import copyreg
 import dis
 import enum
 import functools
-import hashlib
-import importlib
-import io
-import marshal
-import operator
 import os
 import re
 import sys
 import types
 import typing
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any
 
 from cloudpickle import cloudpickle
@@ -80,9 +63,14 @@ def _imported_module(name: object) -> Any:
 def library_of(function: Any) -> Any:
     """The installed module whose globals a function has, or None."""
     module = _imported_module(function.__globals__.get("__name__"))
-    path = function.__globals__.get("__file__") or ""
-    is_installed = "-packages/" in path or path.startswith(_STANDARD_LIBRARY)
-    return module if module and is_installed and vars(module) is function.__globals__ else None
+    scope = function.__globals__
+    return module if module and vars(module) is scope and is_installed(scope) else None
+
+
+def is_installed(scope: dict[str, Any]) -> bool:
+    """Whether these are the globals of a module of the standard library or an installed package."""
+    path = str(scope.get("__file__"))
+    return "-packages/" in path or path.startswith(_STANDARD_LIBRARY)
 
 
 def nested_codes(code: types.CodeType) -> Iterator[types.CodeType]:
@@ -244,241 +232,3 @@ def _reduce_typing(value: Any) -> Any:
         options = {k: getattr(value, f"__{k}__") for k in ("bound", "covariant", "contravariant")}
         return functools.partial(kind, **options), (name, *value.__constraints__)
     return kind, (name,)
-
-
-class Call:
-    """Stands in a pickle for the result of a call, which is made when the pickle is read."""
-
-    def __init__(self, function: Any, *args: Any) -> None:
-        self._reduced = function, args
-
-    def __reduce__(self) -> Any:
-        return self._reduced
-
-    def __call__(self, *_: Any) -> None:
-        """Pickle insists that what stands for a function is callable."""
-
-
-class _Later:
-    """Stands for a list that is made only when the pickler gets to it."""
-
-    def __init__(self, make: Callable[[], list[Any]]) -> None:
-        self._make = make
-
-    def __reduce__(self) -> Any:
-        return list, (self._make(),)
-
-
-@functools.cache
-def _rebuild_module() -> Call:
-    """Source rather than bytecode, so that another version of Python can read a result."""
-    # Not `open`, which workers observe.
-    text = __loader__.get_data(os.path.join(os.path.dirname(__file__), "rebuild.py"))  # type: ignore[name-defined]
-    name = f"_acme_rebuild_{hashlib.sha256(text).hexdigest()[:12]}"
-    once = "known.get(name) or exec(text, vars(new)) or known.setdefault(name, new)"
-    known, new = Call(getattr, sys, "modules"), Call(types.ModuleType, name)
-    return Call(eval, once, {"known": known, "new": new, "name": name, "text": text})
-
-
-@functools.cache
-def helper(name: str) -> Call:
-    """Stands for a function of ``rebuild.py``."""
-    return Call(getattr, _rebuild_module(), name)
-
-
-def with_steps(function: Any, args: tuple[Any, ...], steps: list[Any]) -> Any:
-    """A reduction whose steps are read once the object exists, so that they may refer to it."""
-    return function, args, steps, None, None, operator.is_
-
-
-class Pickler(cloudpickle.Pickler):
-    """``acme_js`` overrides the public methods, to place definitions in a call's ``__main__``."""
-
-    def __init__(self, file: Any, buffer_callback: Any = None) -> None:
-        super().__init__(file, protocol=5, buffer_callback=buffer_callback)
-        #: What stands for each scope and cell, by its id.
-        self.stand_ins: dict[int, Call] = {}
-        #: The variables that are in the pickle, by the id of their holder's stand-in and by name.
-        self.sent: set[tuple[int, str]] = set()
-        self._open_classes = 0
-        self._waiting: list[Call] = []
-
-    def module_of(self, function: Any) -> Call:
-        """Stands for the module whose variables are the function's globals."""
-        return self._module_with(function.__globals__)
-
-    def is_unsent(self, holder: Call, name: str) -> bool:
-        """True only the first time that it is asked for a variable."""
-        is_new = (id(holder), name) not in self.sent
-        self.sent.add((id(holder), name))
-        return is_new
-
-    def tracking_id(self, kind: type) -> str | None:
-        """A reader who already has a class with this id uses that class."""
-        return cloudpickle._get_or_create_tracker_id(kind)
-
-    def last_steps(self, definition: Any) -> list[Call]:
-        return []
-
-    def reducer_override(self, value: Any) -> Any:
-        kind: Any = type(value)
-        if kind is types.CodeType:
-            # cloudpickle drops the file name, by which tracebacks find their lines.
-            return marshal.loads, (marshal.dumps(value),)
-        if not issubclass(kind, DEFINITIONS):
-            return reduce_machinery(value) or self._instance(value)
-        if kind is types.ModuleType and value is sys.modules["__main__"]:
-            return NotImplemented
-        if is_imported(value):
-            if issubclass(kind, types.ModuleType):
-                return importlib.import_module, (value.__name__,)
-            return super().reducer_override(value)
-        if kind is types.FunctionType:
-            return self._function(value)
-        if kind is CACHED_FUNCTION:
-            settings = value.cache_parameters()
-            decorator = Call(functools.lru_cache, settings["maxsize"], settings["typed"])
-            attributes = Call(helper("set_state"), value, members_of(value))
-            return with_steps(
-                decorator, (value.__wrapped__,), [attributes, *self.last_steps(value)]
-            )
-        if issubclass(kind, type):
-            return self._class(value)
-        module = self._module_with(vars(value))
-        return with_steps(operator.getitem, ([module], 0), self._assign(module, members_of(value)))
-
-    def _module_with(self, scope: dict[str, Any]) -> Call:
-        return self.stand_ins.setdefault(id(scope), Call(types.ModuleType, ""))
-
-    def _assign(self, module: Call, variables: dict[str, Any]) -> list[Call]:
-        steps: list[Call] = []
-        for name, value in variables.items():
-            if self.is_unsent(module, name):
-                # Data may hold instances of an open class, which could not be hashed yet.
-                is_data = type(value) not in PLAIN and not issubclass(type(value), DEFINITIONS)
-                place = self._waiting if is_data and self._open_classes else steps
-                place.append(Call(setattr, module, name, value))
-        return steps
-
-    def _function(self, function: Any) -> Any:
-        code, scope = function.__code__, function.__globals__
-        cells = [self._cell(one) for one in function.__closure__ or ()]
-        names = ("__qualname__", "__module__", "__doc__", "__defaults__", "__kwdefaults__")
-        attributes = {name: getattr(function, name) for name in names}
-        attributes.update(__annotations__=annotations_of(function), __dict__=members_of(function))
-        steps = [Call(setattr, function, *one) for one in attributes.items() if one[1] != {}]
-        variables = globals_of(function)
-        used = list(variables.values())
-        for _, cell, value in closure_of(function):
-            used.append(value)
-            if self.is_unsent(self._cell(cell), ""):
-                steps.append(Call(setattr, self._cell(cell), "cell_contents", value))
-        module = library_of(function)
-        if module is None:
-            module = self.module_of(function)
-            about = {k: scope[k] for k in ("__name__", "__package__", "__file__") if k in scope}
-            about["__builtins__"] = Call(vars, builtins)
-            steps += self._assign(module, {**about, **variables})
-        # `scipy.signal.welch` works only once the submodule has been imported.
-        for inner in nested_codes(code):
-            steps += cloudpickle._find_imported_submodules(inner, used)
-        args = (code, Call(vars, module), function.__name__, None, tuple(cells))
-        return with_steps(types.FunctionType, args, steps + self.last_steps(function))
-
-    def _cell(self, cell: Any) -> Call:
-        return self.stand_ins.setdefault(id(cell), Call(types.CellType))
-
-    def _class(self, kind: Any) -> Any:
-        members = members_of(kind)
-        early: dict[str, Any] = {"__qualname__": kind.__qualname__}
-        early.update({k: members.pop(k) for k in ("__slots__", "__dict__") if k in members})
-        early.update({k: members[k] for k in ("__module__", "__orig_bases__") if k in members})
-        maker = next(filter(is_imported, type(kind).__mro__))
-        hooked = [base for base in kind.__mro__[1:] if not is_imported(base)]
-        make = functools.partial(helper("new_class"), type(kind), maker, hooked)
-        # Methods come before data, which may hold instances of the class itself.
-        data = {
-            name: one
-            for name, one in members.items()
-            if not name.startswith("__") and not hasattr(type(one), "__get__")
-        }
-        steps = [
-            _Later(self._open_class),
-            Call(helper("fill"), kind, {**members, **dict.fromkeys(data)}),
-            Call(helper("fill"), kind, data),
-            Call(helper("finish"), kind, virtual_subclasses(kind)),
-            *self.last_steps(kind),
-            _Later(self._close_class),
-        ]
-        args = (make, kind.__name__, kind.__bases__, early, self.tracking_id(kind), None)
-        return with_steps(cloudpickle._make_skeleton_class, args, steps)
-
-    def _open_class(self) -> list[Any]:
-        self._open_classes += 1
-        return []
-
-    def _close_class(self) -> list[Any]:
-        self._open_classes -= 1
-        if self._open_classes > 0:
-            return []
-        waiting, self._waiting = self._waiting, []
-        return waiting
-
-    def _instance(self, value: Any) -> Any:
-        kind: Any = type(value)
-        if kind in (Call, _Later) or is_imported(kind):
-            return NotImplemented
-        if is_own_member(value):
-            return _reduce_member(value)
-        return reduce_instance(value)
-
-
-def reduce_instance(value: Any) -> Any:
-    """Copies an instance of a notebook's class without running its constructor again."""
-    kind: Any = type(value)
-    if kind in copyreg.dispatch_table:
-        return copyreg.dispatch_table[kind](value)
-    if issubclass(kind, property):
-        accessors = Call(property.__init__, value, value.fget, value.fset, value.fdel)
-        attributes = Call(helper("set_state"), value, vars(value))
-        return with_steps(property.__new__, (kind,), [accessors, attributes])
-    reduced = kind.__reduce_ex__(value, 5)
-    if isinstance(reduced, str):
-        return reduced
-    make, args, state, items, entries, setter = reduced + (None,) * (6 - len(reduced))
-    own_classes = [one for one in kind.__mro__ if not is_imported(one)]
-    own = {name for one in own_classes for name in vars(one)}
-    if own.isdisjoint({"__reduce__", "__reduce_ex__", "__getnewargs__", "__getnewargs_ex__"}):
-        if make is vars(copyreg)["__newobj__"] and "__new__" in own:
-            make = _imported_new(kind)
-        elif kind.__reduce__ is BaseException.__reduce__ and "__init__" in own:
-            make, args = _imported_new(kind), (kind, *args)
-    if setter is None and "__getattr__" in own and not hasattr(kind, "__setstate__"):
-        setter = helper("set_state")
-    # A dict whose keys are its attributes, through `self.__dict__ = self`.
-    if issubclass(kind, dict) and getattr(value, "__dict__", None) is value:
-        state, setter = Call(object.__setattr__, value, "__dict__", value), operator.is_
-    return make, args, state, items, entries, setter
-
-
-def _imported_new(kind: type) -> Any:
-    return next(one.__new__ for one in kind.__mro__ if "__new__" in vars(one) and is_imported(one))
-
-
-def _reduce_member(member: Any) -> Any:
-    base = type(member)._member_type_
-    new = _imported_new(base)
-    if new is object.__new__:
-        args = ()
-    elif hasattr(new.__self__, "__getnewargs__"):
-        args = new.__self__.__getnewargs__(member)
-    else:
-        args = base.__reduce__(member)[1]
-    identity = (type(member), member._name_, new, args)
-    return helper("enum_member"), identity, members_of(member), None, None, helper("fill_member")
-
-
-def dumps(value: Any) -> bytes:
-    file = io.BytesIO()
-    Pickler(file).dump(value)
-    return file.getvalue()

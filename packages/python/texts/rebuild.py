@@ -1,4 +1,4 @@
-"""Rebuilds the classes that ``definitions.py`` has pickled. Each such pickle contains this text."""
+"""Rebuilds the classes that ``pickler.py`` has pickled. Each such pickle contains this text."""
 
 from __future__ import annotations
 

@@ -10,7 +10,6 @@ import contextlib
 import faulthandler
 import functools
 import importlib
-import importlib.util
 import json
 import os
 import pickle
@@ -35,13 +34,8 @@ OWN_FILES = (
 @functools.cache
 def program(name: str) -> Any:
     """Another file of this folder, as a module."""
-    module_name = f"_acme_{name}"
-    if module_name not in sys.modules:
-        path = os.path.join(OWN_FILES[0], f"{name}.py")
-        spec: Any = importlib.util.spec_from_file_location(module_name, path)
-        sys.modules[module_name] = importlib.util.module_from_spec(spec)
-        spec.loader.exec_module(sys.modules[module_name])
-    return sys.modules[module_name]
+    sys.modules.setdefault("_acme", type(sys)("_acme")).__path__ = [OWN_FILES[0]]
+    return sys.modules.get(f"_acme_{name}") or importlib.import_module(f"_acme.{name}")
 
 
 def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others: Any) -> None:
@@ -61,7 +55,7 @@ def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others:
     def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
         if "pickled" in facts:
             function = program("notebook").Function(facts, program)
-            dumps = program("definitions").dumps
+            dumps = program("pickler").dumps
             stored = program("pickled").Results(results, dumps, facts.get("rank")).stored
         else:
             function, stored = source.Function(None, facts), results.stored

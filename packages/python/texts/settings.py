@@ -94,8 +94,21 @@ def _read_logging(logging: Any) -> Values:
 
 
 def _apply_logging(logging: Any, values: Values) -> None:
-    for name, level in values.get("levels", {}).items():
-        logging.getLogger(name).setLevel(level)
+    levels, manager = values.get("levels", {}), logging.root.manager
+    logging.root.setLevel(levels.pop("", logging.root.level))
+
+    # No logger is made here: astropy, for one, first has to choose the class of its own.
+    def get_logger(name: str) -> Any:
+        logger = type(manager).getLogger(manager, name)
+        if name in levels:
+            logger.setLevel(levels.pop(name))
+        if any(name.startswith(f"{one}.") for one in levels):
+            get_logger(name.rpartition(".")[0])
+        return logger
+
+    manager.getLogger = get_logger
+    for name in levels.keys() & manager.loggerDict.keys():
+        get_logger(name)
     logging.disable(values.get("disable", 0))
     # The kernel's handlers stay behind. Without a handler, lines go to the call's log.
     logging.lastResort.setLevel(logging.NOTSET)

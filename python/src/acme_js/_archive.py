@@ -24,17 +24,17 @@ import numpy
 from acme_js import _arrays, _libraries
 from acme_js._arguments import Calls
 from acme_js._fingerprint import Fingerprints, has_identity
-from acme_js._programs import definitions, program
+from acme_js._programs import pickler, program
 
 #: Memory of this size gets a file of its own, which workers map instead of reading it.
 MAPPED_BYTES = 2**20
 #: Memory of this size gets an entry of its own, so that it is stored once for all arguments.
 SEPARATE_BYTES = 2**14
 
-Call = definitions.Call
+Call = pickler.Call
 _MAIN = Call(importlib.import_module, "__main__")
-_CLASS_IDS = Call(getattr, definitions.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS")
-_CLASSES = Call(getattr, definitions.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
+_CLASS_IDS = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_CLASS")
+_CLASSES = Call(getattr, pickler.cloudpickle, "_DYNAMIC_CLASS_TRACKER_BY_ID")
 
 
 class Archive:
@@ -78,7 +78,7 @@ class Archive:
             self._add("shared", shared)
             self._add_values(own, references, [process, shared])
             for library, values in settings.items():
-                zipped.writestr(f"settings of {library}", definitions.dumps(values))
+                zipped.writestr(f"settings of {library}", pickler.dumps(values))
             sources = {name: linecache.getlines(name) for name in self.found.sources}
             zipped.writestr("sources", json.dumps(sources))
             names = [name for name in vars(sys.modules["__main__"]) if isinstance(name, str)]
@@ -152,7 +152,7 @@ class Archive:
                 os.remove(temporary)
 
 
-class _Layer(definitions.Pickler):
+class _Layer(pickler.Pickler):
     """The pickle of a value. It refers to the objects that the layers above it contain."""
 
     def __init__(self, archive: Archive, value: Any, above: Sequence[_Layer] = ()) -> None:
@@ -222,7 +222,7 @@ class _Layer(definitions.Pickler):
             return _arrays.reduce(value)
         if home := self._archive.found.users_modules.home_of(value):
             state = value.__reduce_ex__(5)[2]
-            return getattr, home, state, None, None, definitions.helper("set_state")
+            return getattr, home, state, None, None, pickler.helper("set_state")
         return _libraries.reduce(value) or super().reducer_override(value)
 
 

@@ -66,7 +66,14 @@ class _Writer:
         }
 
     def call(self, callee: str, args: Iterable[Any], keywords: Mapping[str, Any]) -> str:
-        return _call(callee, args, keywords, lambda one: self.source(one) or f"<{brief(one)}>")
+        return _call(callee, args, keywords, self._argument)
+
+    def _argument(self, value: Any) -> str:
+        text = self.source(value)
+        # A group of a data frame still shows its key.
+        if text is None and type(value) is tuple and 1 < len(value) <= SOURCE_ENTRIES:
+            text = f"({', '.join(map(self._argument, value))})"
+        return text or f"<{brief(value)}>"
 
     def source(self, value: Any) -> str | None:
         try:

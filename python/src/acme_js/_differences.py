@@ -49,10 +49,12 @@ def differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
             yield f"{name} was set here, and workers do not have it: register it {_INITIALIZER}"
 
 
-def module_differences(modules: UsersModules, initializer: Any) -> Iterator[str]:
+def module_differences(found: Fingerprints, initializer: Any) -> Iterator[str]:
     """Yields warnings about the user's modules that are not here as their files make them."""
     code = getattr(getattr(initializer, "func", initializer), "__code__", None)
     initialized = code.co_names if code else ()
+    modules = found.users_modules
+    assigned = _assigned_in_cells(modules) if modules.files else set()
     changes: dict[str, str] = {}
     constants: set[str] = set()
     for name, path in sorted(modules.files.items()):
@@ -64,10 +66,11 @@ def module_differences(modules: UsersModules, initializer: Any) -> Iterator[str]
                 f"process: reload it with importlib.reload({name}), or restart the kernel"
             )
             continue
-        for text in file.changed_constants(module):
+        for text in file.changed_constants(module, assigned):
             changes[text.partition(" ")[0]] = text
-    for name in _assigned_in_cells(modules) - constants if modules.files else ():
-        changes[name] = f"{name} was assigned here and not in its file"
+    for name in assigned - constants:
+        if not any(name.startswith(f"{one}.") for one in found.restored):
+            changes[name] = f"{name} was assigned here and not in its file"
     for name, text in sorted(changes.items()):
         if name.rpartition(".")[2] not in initialized:
             yield (

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import functools
 import os
+import sys
 import traceback
+import warnings
 from collections.abc import Sequence
 from typing import Any
 
@@ -42,3 +44,13 @@ def _short_traceback(error: Exception) -> list[str]:
     frames = traceback.extract_tb(error.__traceback__)[1:]
     users = [one for one in frames if os.path.dirname(one.filename) != os.path.dirname(__file__)]
     return [*map(str.rstrip, traceback.format_list(users)), f"{type(error).__name__}: {error}"]
+
+
+def warn(text: str) -> None:
+    """Attributes the warning to the user's line."""
+    frame, level = sys._getframe(), 1
+    while frame.f_back and frame.f_globals.get("__name__", "").startswith(
+        ("acme_js", "contextlib")
+    ):
+        frame, level = frame.f_back, level + 1
+    warnings.warn(text, stacklevel=level)

@@ -74,6 +74,8 @@ class Fingerprints:
         self.variable_names: set[str] = set()
         #: The variables that the initializer sets, by the id of their scope and by name.
         self.initialized: set[tuple[int, str]] = set()
+        #: The objects of the user's modules that calls get with their present state.
+        self.restored: set[str] = set()
         #: By the name of a captured variable or an argument.
         self.sizes: dict[str, int] = {}
         self.generators: set[str] = set()
@@ -340,13 +342,18 @@ class _Walk:
             yield from _attributes(definitions.members_of(value))
         elif reduced := definitions.reduce_machinery(value):
             yield from _reduced_fields(value, reduced)
+        elif home := _libraries.home_of(value):
+            self._found.imported[id(value)] = value
+            yield "?", home
         elif (state := _libraries.whole_state(value)) is not None:
             yield "?", kind
             yield from _attributes(state)
         else:
             if kind.__name__ in ("Generator", "RandomState", "Random"):
                 self._found.generators.add(self._name)
-            yield "?", self._found.users_modules.home_of(value)
+            if home := self._found.users_modules.home_of(value):
+                self._found.restored.add(f"{home[0].__name__}.{home[1]}")
+                yield "?", home
             reducer = cloudpickle.Pickler.dispatch_table.get(kind)
             reduced = reducer(value) if reducer else kind.__reduce_ex__(value, 5)
             yield from _reduced_fields(value, reduced)
@@ -358,9 +365,9 @@ def has_identity(value: Any) -> bool:
     if issubclass(kind, (*definitions.DEFINITIONS, numpy.ufunc, datetime.tzinfo)):
         return False
     if kind.__module__ == "builtins":
-        return kind in (list, dict, set, bytearray, object)
+        return not _libraries.home_of(value) if kind is object else kind.__hash__ is None
     if kind.__hash__ is None or kind.__hash__ is object.__hash__:
-        return not definitions.home_of(value)
+        return not (definitions.home_of(value) or _libraries.home_of(value))
     # A frozen dataclass is often told by `is`, and a tensor's own hash is its id.
     is_tensor = issubclass(kind, getattr(sys.modules.get("torch"), "Tensor", ()))
     return is_tensor or hasattr(kind, "__dataclass_fields__")

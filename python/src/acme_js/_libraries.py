@@ -7,16 +7,17 @@ than a recomputation. Classes are named as ``package.Class``, and no library is 
 
 from __future__ import annotations
 
+import functools
 import operator
 import os
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import numpy
 
 from acme_js._modules import portable_path
-from acme_js._programs import definitions, program
+from acme_js._programs import definitions, pickler, program
 
 #: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
 #: larger one that is still on disk is compared by its file and selection.
@@ -28,13 +29,27 @@ State = dict[str, Any]
 _CACHES = {
     "numpy.vectorize": {"_ufunc"},
     "scipy._spbase": {"_has_canonical_format", "_has_sorted_indices", "has_canonical_format"},
+    "scipy._QhullUser": {
+        "_transform",
+        "_vertex_to_simplex",
+        "_vertex_neighbor_vertices",
+        "_vertices",
+    },
+    # Its samples come from the generator of its `_dist`.
+    "scipy.matrix_t_frozen": {"_random_state"},
+    "scipy.UnivariateDistribution": {"_support_cache", "_method_cache", "_constant_cache"},
+    "sklearn.MultiLabelBinarizer": {"_cached_dict"},
     "sklearn._VectorizerMixin": {"_stop_words_id"},
     "pandas.ExtensionDtype": {"_cache"},
     "pandas.PandasObject": {"_cache"},
+    "pandas.BaseWindow": {"_cache"},
     "pandas.BaseGrouper": {"_cache"},
     "pandas.Grouping": {"_cache"},
     "xarray.Dataset": {"_cache", "_close"},
     "xarray.DataArray": {"_cache", "_close"},
+    "matplotlib.CallbackRegistry": {"_cid_gen"},
+    "matplotlib.Colormap": {"_isinit", "_lut"},
+    "networkx.Graph": {"adj", "succ", "pred", "nodes", "edges", "degree", "in_edges", "out_edges"},
     "joblib.MemorizedFunc": {"func_id", "_func_code_info", "__annotations__"},
 }
 
@@ -52,6 +67,29 @@ def whole_state(value: Any) -> State | None:
     """What identifies an object in place of its pickle; None if there is no rule for it."""
     rule = next((_RULES[one] for one in _ancestry(value) if one in _RULES), None)
     return rule(value) if rule else None
+
+
+def home_of(value: Any) -> tuple[Any, str] | None:
+    """The module and name of a library's object that code recognizes by identity."""
+    if type(value) is object:
+        return _markers(len(sys.modules)).get(id(value))
+    # As in `if distribution is stats.norm`.
+    if "scipy.rv_generic" in _ancestry(value) and definitions.home_of(value.random_state):
+        stats, name = sys.modules["scipy.stats"], value.name
+        return (stats, name) if vars(stats).get(name) is value else None
+    return None
+
+
+@functools.lru_cache(1)
+def _markers(_module_count: int) -> dict[int, tuple[Any, str]]:
+    """Each ``object()`` of a library, by id. Its own module is listed before its users."""
+    found: dict[int, tuple[Any, str]] = {}
+    for module in sys.modules.copy().values():
+        if type(module) is type(sys) and definitions.is_installed(vars(module)):
+            for name, one in vars(module).copy().items():
+                if type(one) is object and definitions.is_imported(module):
+                    found.setdefault(id(one), (module, name))
+    return found
 
 
 def class_members(members: State) -> State:
@@ -78,6 +116,26 @@ def _numpy_masked(array: Any) -> State:
     """The default fill value is set when it is first asked for."""
     mask = numpy.ma.getmaskarray(array)
     return {"data": array.data, "mask": mask, "fill_value": array.view().fill_value}
+
+
+def _scipy_tree(tree: Any) -> State:
+    """Fields 5 and 6 of each node are the addresses of its children, whose numbers follow."""
+    nodes, *others = tree.__getstate__()
+    return {"?": (numpy.delete(nodes.view("i8").reshape(tree.size, -1), [5, 6], axis=1), *others)}
+
+
+def _scipy_spline(spline: Any) -> State:
+    """FITPACK's arrays are longer than what it has filled in, and the rest is not initialized."""
+    knots, coefficients, degree = spline._eval_args
+    used = (knots, coefficients[: len(knots) - degree - 1], degree)
+    return {"_data": (*spline._data[:8], spline._data[10]), "_eval_args": used}
+
+
+def _matplotlib_colors(colormap: Any) -> State:
+    """The table is made on first use, and some notebooks then edit it."""
+    copy = colormap.copy()
+    copy(0.0)
+    return {"_lut": copy._lut}
 
 
 def _sklearn_tree(tree: Any) -> State:
@@ -163,11 +221,33 @@ def _torch_tensor(tensor: Any) -> State | None:
 def _h5py_object(opened: Any) -> State:
     """Each call opens the file again, which makes it one of that call's watched files."""
     path = h5py_path(opened)
-    state: State = {"file": path, "name": opened.name}
+    # Workers see neither the files that HDF5 opens by itself, nor temporary folders and caches.
+    unwatched = set(_linked_files(opened, set()))
     if not program("places").Places([os.getcwd()]).is_users_data(os.path.abspath(path)):
-        # Workers do not watch temporary folders and caches.
-        state["file"] = (path, os.path.getsize(path), os.path.getmtime(path))
-    return state
+        unwatched.add(path)
+    versions = {
+        portable_path(one): (os.path.getsize(one), os.path.getmtime(one))
+        for one in sorted(unwatched)
+        if os.path.exists(one)
+    }
+    return {"file": path, "name": opened.name, "files": versions}
+
+
+def _linked_files(opened: Any, seen: set[Any]) -> Iterator[str]:
+    """The places where the sources of virtual datasets and external links may be."""
+    h5py = sys.modules["h5py"]
+    if opened.id in seen:
+        return
+    if isinstance(opened, h5py.Dataset):
+        names = [one.file_name for one in opened.virtual_sources()] if opened.is_virtual else []
+        for name in {*names, *(one[0] for one in opened.external or ())} - {"."}:
+            yield from (name, os.path.join(os.path.dirname(opened.file.filename), name))
+    elif isinstance(opened, h5py.Group):
+        seen.add(opened.id)
+        for member in filter(None, opened.values()):
+            if member.id.fileno != opened.id.fileno:
+                yield member.file.filename
+            yield from _linked_files(member, seen)
 
 
 def h5py_path(opened: Any) -> str:
@@ -187,6 +267,7 @@ def h5py_path(opened: Any) -> str:
 _RULES: dict[str, Callable[[Any], State | None]] = {
     "numpy.MaskedConstant": lambda _: {},
     "numpy.MaskedArray": _numpy_masked,
+    "scipy.cKDTree": _scipy_tree,
     "sklearn.BinaryTree64": _sklearn_tree,
     "sklearn.BinaryTree32": _sklearn_tree,
     "pandas.DataFrame": _pandas_frame,
@@ -204,6 +285,8 @@ _RULES: dict[str, Callable[[Any], State | None]] = {
 
 #: Replace attributes of a pickled state that are filled in when they are first used.
 _CORRECTIONS: dict[str, Callable[[Any], State]] = {
+    "scipy.UnivariateSpline": _scipy_spline,
+    "matplotlib.Colormap": _matplotlib_colors,
     "xarray.Dataset": lambda data: {"_attrs": data.attrs, "_encoding": data.encoding},
     # This is the name of the class together with its address.
     "pydantic.Decorator": lambda _: {"cls_ref": None},
@@ -217,10 +300,18 @@ def reduce(value: Any) -> Any:
         opening = sys.modules["h5py"].File, (h5py_path(value), "r")
         if "h5py.File" in ancestry:
             return opening
-        return operator.getitem, (definitions.Call(opening[0], *opening[1]), value.name)
+        return operator.getitem, (pickler.Call(opening[0], *opening[1]), value.name)
+    if home := home_of(value):
+        return getattr, home
+    if "scipy.poisson_binom_gen" in ancestry:
+        # SciPy replaces these methods on the instance, and its pickle loses them.
+        methods = {k: one for k, one in vars(value).items() if k.startswith("_parse_args")}
+        steps = [pickler.Call(type(value).__setstate__, value, value.__getstate__())]
+        steps += [pickler.Call(setattr, value, *one) for one in methods.items()]
+        return pickler.with_steps(object.__new__, (type(value),), steps)
     if "numpy.vectorize" in ancestry:
         return object.__new__, (type(value),), {**vars(value), "_ufunc": {}}
     if "torch.Tensor" in ancestry and value.is_leaf and value.grad is not None:
-        gradient = definitions.Call(setattr, value, "grad", value.grad)
-        return definitions.with_steps(*value.__reduce_ex__(5), [gradient])
+        gradient = pickler.Call(setattr, value, "grad", value.grad)
+        return pickler.with_steps(*value.__reduce_ex__(5), [gradient])
     return None

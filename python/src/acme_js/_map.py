@@ -8,7 +8,6 @@ import operator
 import os
 import random
 import sys
-import warnings
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -16,7 +15,7 @@ from acme_js import _clusters
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._connection import Connection, Event
 from acme_js._display import Display, in_notebook
-from acme_js._errors import AcmeError
+from acme_js._errors import AcmeError, warn
 from acme_js._options import OF_ACME, OF_CODE, OF_DETACH, OURS, checked, for_node, refuse_unknown
 from acme_js._report import Report
 from acme_js._run import Results, Run
@@ -181,7 +180,7 @@ class ParallelMap:
 
     def _warn_if_redefined(self) -> None:
         if self._was_defined and not self._is_defined():
-            _warn(
+            warn(
                 f"{self._name} was defined again after this map was made, and the map still has "
                 "the earlier function: make a new ParallelMap for the new one"
             )
@@ -212,7 +211,7 @@ class ParallelMap:
         with _connected(op) as connection, Display(self._name, shows_progress) as display:
             pickled = self._pickled(calls, given, connection)
             for text in pickled.warnings:
-                _warn(text)
+                warn(text)
             if op == "plan":
                 return connection.ask(
                     {"op": op, "map": pickled.request, "options": options}, display
@@ -286,7 +285,7 @@ class ParallelMap:
                 found, request["map"] = pickled.found, pickled.request
             variables = connection.ask(request, Display())
         for text in pickled.module_warnings if found else ():
-            _warn(text)
+            warn(text)
         positions = _chosen(variables, options.get("redo")) if position is None else [position]
         initializer, args = _initializer(options)
         if initializer is not None:
@@ -330,20 +329,12 @@ def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
         raise ValueError(f"redo names the call {error}, which this map does not have") from None
 
 
-def _warn(text: str) -> None:
-    """Attributes the warning to the user's line."""
-    frame, level = sys._getframe(), 1
-    while frame.f_back is not None and frame.f_code.co_filename == __file__:
-        frame, level = frame.f_back, level + 1
-    warnings.warn(text, stacklevel=level)
-
-
 @contextlib.contextmanager
 def _connected(op: str) -> Iterator[Connection]:
     """That of the running workers, if the map can use them; else one of its own."""
     kept = _clusters.current() if op == "compute" else None
     if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):
-        warnings.warn("the map starts its own workers: it does not use Dask's client", stacklevel=5)
+        warn("the map starts its own workers: it does not use Dask's client")
     connection = kept or Connection()
     try:
         yield connection

@@ -20,7 +20,7 @@ import sys
 import time
 import types
 import warnings
-from collections.abc import Iterator
+from collections.abc import Container, Iterator
 from typing import Any
 
 from acme_js import _bytecode
@@ -70,8 +70,11 @@ class ModuleFile:
             if isinstance(value, ast.Call)
         )
 
-    def changed_constants(self, module: Any) -> Iterator[str]:
-        """Yields texts such as ``config.K is 5 here and 3 in its file``."""
+    def changed_constants(self, module: Any, assigned: Container[str] = ()) -> Iterator[str]:
+        """Yields texts such as ``config.K is 5 here and 3 in its file``.
+
+        ``assigned`` has the dotted names that the notebook is known to have changed.
+        """
         for name, written in self.constants.items():
             value = module
             for part in name.split("."):
@@ -80,7 +83,8 @@ class ModuleFile:
             if "." in name and type(value) not in (*definitions.PLAIN, list, dict, tuple):
                 continue
             is_same = value == written if type(value) is set else repr(value) == repr(written)
-            if not is_same and not self._changes_itself(name.rpartition(".")[2], written):
+            is_assigned = f"{module.__name__}.{name}" in assigned
+            if not is_same and (is_assigned or not self._changes_itself(name, written)):
                 here, there = reprlib.repr(value), reprlib.repr(written)
                 yield f"{module.__name__}.{name} is {here} here and {there} in its file"
 
@@ -88,7 +92,12 @@ class ModuleFile:
         """Whether the variable is set again during the import, or is a cache or a counter."""
         nodes = list(ast.walk(self._tree))
         parents = {child: node for node in nodes for child in ast.iter_child_nodes(node)}
-        uses = [one for one in nodes if name == getattr(one, "id", getattr(one, "attr", None))]
+        last = name.rpartition(".")[2]
+        forms = {last, name, f"cls.{last}", f"type(self).{last}"}
+        uses = [one for one in nodes if last == getattr(one, "id", getattr(one, "attr", None))]
+        # Through an instance, only a list or dict of its class can be changed.
+        if "." not in name or not isinstance(written, (list, dict, set)):
+            uses = [one for one in uses if ast.unparse(one) in forms]
         changes = 0
         for use in uses:
             while isinstance(parents[use], ast.Subscript) and use is vars(parents[use])["value"]:

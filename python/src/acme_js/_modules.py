@@ -57,6 +57,8 @@ class UsersModules:
         """The dotted name of a module of the user's, or of an object that one of them holds."""
         if isinstance(value, types.ModuleType):
             return value.__name__ if value.__name__ in self.files else None
+        if isinstance(value, type) and value.__module__ in self.files:
+            return f"{value.__module__}.{value.__qualname__}"
         return next((".".join(one) for one in self._variables.get(id(value), ())), None)
 
     @functools.cached_property

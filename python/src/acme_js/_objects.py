@@ -41,7 +41,7 @@ class PickledMap:
         self._code_parts = found.parts({name: function, **self._initializer_roots()})
         self._references = self._refer_to_arguments()
         self._settings = self._read_settings()
-        self.module_warnings = list(module_differences(found.users_modules, initializer[0]))
+        self.module_warnings = list(module_differences(found, initializer[0]))
         self.warnings += [*self.module_warnings, *differences(found, initializer[0])]
         self.warnings += [
             f"{name} uses the variable {variable} ({size / 1e6:.0f} MB), which is stored with the "

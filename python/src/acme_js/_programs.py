@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-import functools
-import importlib.util
+import importlib
+import sys
+import types
 from pathlib import Path
 from typing import Any
 
@@ -12,13 +13,14 @@ from acme_js._node import find_program
 FOLDER = Path(find_program("acme", "acme.js")).parents[2] / "python/texts"
 
 
-@functools.cache
+_package = sys.modules.setdefault("_acme", types.ModuleType("_acme"))
+_package.__path__ = [str(FOLDER)]
+
+
 def program(name: str) -> Any:
-    """A file of ``packages/python/texts``, as a module."""
-    spec: Any = importlib.util.spec_from_file_location(f"_acme_{name}", FOLDER / f"{name}.py")
-    module = importlib.util.module_from_spec(spec)
-    spec.loader.exec_module(module)
-    return module
+    """A file of ``packages/python/texts``, as a module of the package that workers have too."""
+    return importlib.import_module(f"_acme.{name}")
 
 
 definitions = program("definitions")
+pickler = program("pickler")

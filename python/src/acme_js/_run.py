@@ -6,12 +6,12 @@ import contextlib
 import json
 import operator
 import os
-import warnings
 from collections.abc import Callable, Iterator
 from typing import Any
 
 from acme_js._connection import Connection, Event
 from acme_js._display import Display
+from acme_js._errors import warn
 from acme_js._options import OF_CODE, OF_DETACH, OURS, for_node, refuse_unknown
 from acme_js._report import Report
 
@@ -71,7 +71,7 @@ class Run:
         texts: list[str] = []
         facts = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
         for warning in facts["warnings"]:
-            warnings.warn(warning, stacklevel=2)
+            warn(warning)
         rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
         return frame_of(rows, facts["columns"], facts["inputColumns"])
 

@@ -17,7 +17,8 @@ def frame_of(rows: list[dict[str, Any]], columns: list[str], inputs: list[str]) 
     for name in columns:
         values = [row[name] for row in rows if name in row]
         dtype = _dtype(values, len(values) < len(rows), name in inputs) if name in fields else None
-        series[name] = pandas.Series([row.get(name) for row in rows], dtype=dtype)
+        gap = pandas.NA if name in inputs and None in values else None
+        series[name] = pandas.Series([row.get(name, gap) for row in rows], dtype=dtype)
     frame = pandas.DataFrame(series)
     if frame["call"].tolist() != list(range(len(rows))):
         # An update has moved calls. Whichever number is taken from a row must find its result.

@@ -100,6 +100,7 @@ class Modules(InNotebook):
         lines += ["HOME = os.getcwd()", "LEVEL = 1", "class Net:\n    depth = 2"]
         lines += ["def load(x):\n    CACHE[x] = P['a']"]
         lines += ["def set_level(level):\n    global LEVEL\n    LEVEL = level"]
+        lines += ["def deepen(other):\n    other.depth = 9"]
         write("config.py", "\n".join(lines))
         self.cell("import config as c", "f = lambda x: x", "c.load(1)")
         self.assertEqual(warnings_of(self.map().plan), "")
@@ -119,7 +120,8 @@ class Settings(InNotebook):
         self.cell(
             "def f(x):",
             "    import decimal, logging, numpy",
-            "    logging.getLogger('study').info('converged')",
+            "    assert 'study' not in logging.root.manager.loggerDict",
+            "    logging.getLogger('study.fit').info('converged')",
             "    return str(decimal.Decimal(1) / 3), numpy.geterr()['divide']",
         )
         with decimal.localcontext() as context, np.errstate(divide="raise"):
