@@ -11,32 +11,22 @@ import { writePickle } from "./pickle/write-pickle.js";
 
 /** Names of the files in `texts/`, without suffix. */
 export type PythonTextName =
+  | "acme-python"
   | "aside"
   | "calls"
   | "check"
   | "check_call"
-  | "debugger"
-  | "draws"
-  | "ending"
   | "fields"
-  | "functions"
   | "guard"
-  | "held"
-  | "helper"
   | "hollow"
   | "imports"
   | "keywords"
   | "materialize"
   | "modules"
-  | "observe"
-  | "openers"
   | "places"
-  | "pools"
   | "results"
-  | "serve"
   | "shuffle"
   | "source"
-  | "wire"
   | "workers";
 
 const known = new Map<PythonTextName, string>();
@@ -63,6 +53,15 @@ export function pythonText(name: PythonTextName): string {
  * ```
  */
 export const pythonTextPath = (name: PythonTextName): string => fileURLToPath(textFile(name));
+
+/** What a Python process of acme is for; `acme-python.py` has the program of each role. */
+export type PythonRole = "calls" | "dask-graphs" | "scheduler-functions";
+
+/** The arguments with which an interpreter starts such a process. */
+export const pythonArguments = (role: PythonRole): string[] => [
+  pythonTextPath("acme-python"),
+  role,
+];
 
 /** Beside the manifest: programs of other packages may carry this code inside. */
 const textFile = (name: PythonTextName): URL => {

@@ -9,20 +9,19 @@ import os
 import pickle
 import re
 import sys
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
+
+from . import archive, pools, settings, source
+from .openers import after_import
 
 
 class Function:
-    """Each call gets the function and its arguments anew, so none sees what another has changed.
+    """Each call gets the function and its arguments anew, so none sees what another has changed."""
 
-    ``program`` loads another of these programs by its name.
-    """
-
-    def __init__(self, facts: dict[str, Any], program: Callable[[str], Any]) -> None:
+    def __init__(self, facts: dict[str, Any]) -> None:
         self._facts = facts["pickled"]
         self._name = facts["name"]
-        self._program = program
         #: What the kernel calls its cells, such as ``Cell In[3]``, by their file names.
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
@@ -39,11 +38,10 @@ class Function:
         # Jupyter sets this for its kernels, and that backend needs a notebook to draw in.
         if "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
-        self._archive = self._program("archive").Archive(self._facts)
+        self._archive = archive.Archive(self._facts)
         entries = self._archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
-        after_import = self._program("openers").after_import
         for name in kernel.get("settings", ()):
             after_import(name, self._apply_settings)
         for name in {one.rpartition(".")[0] for one in self._facts.get("modules", ())} - {""}:
@@ -57,9 +55,9 @@ class Function:
                 self._apply_settings(sys.modules[name])
 
     def call(self, references: Mapping[str, str]) -> Any:
-        function = self._program("source").Function(None, {"name": self._name})
+        function = source.Function(None, {"name": self._name})
         function._found, keywords = self._archive.load(references)
-        self._program("pools").current_call = self._facts, references
+        pools.current_call = self._facts, dict(references)
         args = [keywords.pop(name) for name in self._facts["positional"]]
         return function.call(*args, **keywords)
 
@@ -85,7 +83,7 @@ class Function:
 
     def _apply_settings(self, module: Any) -> None:
         values = pickle.loads(self._archive.entries.read(f"settings of {module.__name__}"))
-        self._program("settings").LIBRARIES[module.__name__].apply(module, values)
+        settings.LIBRARIES[module.__name__].apply(module, values)
 
     def _offer_submodules(self, package: Any) -> None:
         """Importing them all at once would make every edit of one outdate the results."""

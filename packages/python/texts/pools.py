@@ -13,15 +13,20 @@ import multiprocessing.process
 import multiprocessing.reduction
 import os
 import sys
-import types
 from collections.abc import Callable
 from typing import Any
+
+from . import modules, observe, openers
+from .places import Places
 
 #: The variables of a call are a few numbers and one path.
 VARIABLES_BYTES = 65_536
 
-#: Evaluated by a new interpreter, which can import nothing of ours.
-BOOTSTRAP = "exec(compile(text, path, 'exec'), scope) or scope['adopt'](**state)"
+#: Evaluated by a new interpreter, which does not know where this package is.
+BOOTSTRAP = (
+    "(lambda sys: setattr(sys.modules.setdefault('_acme', type(sys)('_acme')), '__path__', path))"
+    "(__import__('sys')) or __import__('_acme.pools').pools.adopt(**state)"
+)
 
 #: Of a function from a notebook: its archive, and the references of the running call's arguments.
 current_call: tuple[dict[str, Any], dict[str, str]] | None = None
@@ -67,28 +72,23 @@ class Variables:
         connection.Connection._recv_bytes = receive_and_refresh
 
 
-def share(programs: dict[str, Any], stored: Any, project: list[str]) -> tuple[Variables, Any]:
-    """Installs ``stored``, a finder of ``modules.py``, and an observer, here and in all children.
-
-    ``programs`` has the modules ``modules``, ``places``, ``openers`` and ``observe``.
-    """
-    texts = {name: _program_named(name) for name in (*programs, "archive", "pools")}
+def share(stored: Any, project: list[str]) -> tuple[Variables, Any]:
+    """Installs ``stored``, a finder of ``modules.py``, and an observer, here and in children."""
     variables = Variables(_nameless_file())
-    observer = _install(programs, stored, project, _nameless_file())
-    _hand_down(texts, stored, variables, observer)
+    observer = _install(stored, project, _nameless_file())
+    _hand_down(stored, variables, observer)
     return variables, observer
 
 
-def _install(programs: dict[str, Any], stored: Any, project: list[str], journal: int) -> Any:
-    places = programs["places"].Places(project)
-    observer = programs["observe"].Observer(places, journal)
-    observer.install(programs["openers"])
+def _install(stored: Any, project: list[str], journal: int) -> Any:
+    places = Places(project)
+    observer = observe.Observer(places, journal)
+    observer.install(openers)
     stored.install(places, observer.note)
     return observer
 
 
 def adopt(
-    programs: dict[str, tuple[str, str]],
     stored: tuple[dict[str, str], dict[str, str]],
     observed: tuple[list[str], Any],
     descriptor: Any,
@@ -100,34 +100,30 @@ def adopt(
     global current_call
     import multiprocessing.connection  # noqa: F401
 
-    loaded = {name: types.ModuleType(f"_acme_{name}") for name in programs if name != "pools"}
-    for name, module in loaded.items():
-        path, text = programs[name]
-        exec(compile(text, path, "exec"), vars(module))
     if environment is not None:
         for name in os.environ.keys() - environment.keys():
             del os.environ[name]
         os.environ.update(environment)
-    finder = loaded["modules"].StoredModules(*stored)
+    finder = modules.StoredModules(*stored)
     project, journal = observed
-    observer = _install(loaded, finder, project, journal.detach())
+    observer = _install(finder, project, journal.detach())
     observer.is_child = True
     variables = Variables(descriptor.detach(), applied)
     variables.follow()
-    _hand_down(programs, finder, variables, observer)
+    _hand_down(finder, variables, observer)
     if call is not None:
         # The pool's tasks name functions and classes of the call's `__main__`.
+        from .archive import Archive
+
         facts, references = call
-        archive = loaded["archive"].Archive(facts)
+        archive = Archive(facts)
         archive.initialize()
         archive.load(references)
         current_call = call
     return _call
 
 
-def _hand_down(
-    programs: dict[str, tuple[str, str]], stored: Any, variables: Variables, observer: Any
-) -> None:
+def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
     """A forked process inherits everything; any other begins by unpickling its Process object."""
 
     class Bootstrap:
@@ -139,7 +135,6 @@ def _hand_down(
             method = getattr(multiprocessing.context.get_spawning_popen(), "method", None)
             journal = multiprocessing.reduction.DupFd(observer.journal)
             state = {
-                "programs": programs,
                 "stored": (stored.texts, stored.paths),
                 "observed": (observer.places.project, journal),
                 "descriptor": multiprocessing.reduction.DupFd(variables.descriptor),
@@ -149,9 +144,7 @@ def _hand_down(
                 # joblib sends functions whole.
                 "call": None if method == "loky" else current_call,
             }
-            path, text = programs["pools"]
-            scope = {"__name__": "_acme_pools"}
-            return eval, (BOOTSTRAP, {"path": path, "text": text, "scope": scope, "state": state})
+            return eval, (BOOTSTRAP, {"path": [os.path.dirname(__file__)], "state": state})
 
     def reduce(process: object, protocol: int) -> Any:
         reduced = object.__reduce_ex__(process, protocol)
@@ -166,12 +159,6 @@ def _hand_down(
 
 def _call(function: Callable[..., Any], *args: Any) -> Any:
     return function(*args)
-
-
-def _program_named(name: str) -> tuple[str, str]:
-    path = os.path.join(os.path.dirname(share.__code__.co_filename), f"{name}.py")
-    with open(path, encoding="utf-8") as file:
-        return path, file.read()
 
 
 def _nameless_file() -> int:

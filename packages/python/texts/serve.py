@@ -1,7 +1,7 @@
 """Makes the calls of one function for a slot of our worker, one after the other on the main thread.
 
-It needs nothing but the standard library. ``wire.py`` starts it, and ``call-process.ts`` is the
-other side: the first request names the function, and each further one is a call.
+It needs nothing but the standard library. ``call-process.ts`` is the other side: the
+first request names the function, and each further one is a call.
 """
 
 from __future__ import annotations
@@ -20,6 +20,9 @@ import traceback
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
+from . import debugger, draws, fields, held, modules, observe, pools, results, source
+from . import ending as endings
+
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
@@ -31,15 +34,7 @@ OWN_FILES = (
 )
 
 
-@functools.cache
-def program(name: str) -> Any:
-    """Another file of this folder, as a module."""
-    sys.modules.setdefault("_acme", type(sys)("_acme")).__path__ = [OWN_FILES[0]]
-    return sys.modules.get(f"_acme_{name}") or importlib.import_module(f"_acme.{name}")
-
-
-def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others: Any) -> None:
-    modules, pools, draws, endings, places, openers, observe, debugger = others
+def serve(wire: Any) -> None:
     holder = held.Holder(wire)
     faulthandler.enable()
     flush = _output_flusher()
@@ -54,17 +49,17 @@ def serve(wire: Any, held: Any, source: Any, results: Any, fields: Any, *others:
 
     def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
         if "pickled" in facts:
-            function = program("notebook").Function(facts, program)
-            dumps = program("pickler").dumps
-            stored = program("pickled").Results(results, dumps, facts.get("rank")).stored
+            from . import notebook, pickled, pickler
+
+            function: Any = notebook.Function(facts)
+            stored = pickled.Results(results, pickler.dumps, facts.get("rank")).stored
         else:
             function, stored = source.Function(None, facts), results.stored
         if is_attached:
             return function, debugger.shown
         return function, functools.partial(fields.with_fields, stored)
 
-    shared = {"modules": modules, "places": places, "openers": openers, "observe": observe}
-    calls = Calls(function_of, shared, pools, draws, ending)
+    calls = Calls(function_of, ending)
     usage = Usage()
     step: Callable[[Sequence[bytes]], Any] = calls.load
     while request is not None:
@@ -111,34 +106,26 @@ class Calls:
     def __init__(
         self,
         function_of: Callable[[dict[str, Any]], tuple[Any, Callable[[Any, str], Any]]],
-        shared: dict[str, Any],
-        pools: Any,
-        draws: Any,
         ending: Any,
     ) -> None:
         #: Gives the function, and the rule for storing its results.
         self._function_of = function_of
-        #: The programs that process pools get too.
-        self._shared = shared
         self.reports: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
         #: Whether the worker lets this process write the large arrays of the current call.
         self.holds_arrays = False
-        self._pools = pools
-        self._draws = draws
         self._ending = ending
         #: The pickles of the arguments of the call before.
         self._pickles: list[Sequence[bytes]] = []
 
     def load(self, request: Sequence[bytes]) -> None:
         facts = json.loads(request[0])
-        modules = self._shared["modules"]
         module, finder = modules.prepare(facts)
         project = modules.project_of(facts)
-        self._variables, observer = self._pools.share(self._shared, finder, project)
-        self.reports = self._shared["observe"].Reports(observer, finder)
-        self.draws = self._draws.Draws(module)
+        self._variables, observer = pools.share(finder, project)
+        self.reports = observe.Reports(observer, finder)
+        self.draws = draws.Draws(module)
         self._function, self._stored = self._function_of({**facts, "module": module})
         self.notebook = self._function if "pickled" in facts else None
         try:

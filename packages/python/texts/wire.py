@@ -1,14 +1,7 @@
-# Runs one of these programs in a process beside a scheduler: started with its path, it hands it what
-# comes on standard input and writes its answers to what was standard output, each one a length and
+# The requests on standard input and the answers on what was standard output, each one a length and
 # joined pieces of bytes. Must not know what they mean, nor who asks.
-import sys
-
-# First of all Python looks where the scheduler was started, and others may put a struct.py there.
-sys.path[:] = [folder for folder in sys.path if folder != ""]
-
-import os  # noqa: E402
-import struct  # noqa: E402
-import types  # noqa: E402
+import os
+import struct
 
 
 class Wire:
@@ -46,17 +39,3 @@ class Wire:
         for part in parts:
             self.answers.write(part)
         self.answers.flush()
-
-
-def load(path):
-    module = types.ModuleType("_acme_" + os.path.basename(path).removesuffix(".py"))
-    sys.modules[module.__name__] = module
-    with open(path, encoding="utf-8") as file:
-        exec(compile(file.read(), path, "exec"), module.__dict__)
-    return module
-
-
-if __name__ == "__main__":
-    wire = Wire()
-    program, *others = map(load, sys.argv[1:])
-    program.serve(wire, *others)

@@ -133,10 +133,7 @@ export class CallProcess {
       group: { cwd },
       isAttached,
       onSaid: isAttached ? undefined : onSaid,
-      programs: [
-        ...(["serve", "held", "source", "results", "fields", "modules", "pools", "draws"] as const),
-        ...(["ending", "places", "openers", "observe", "debugger"] as const),
-      ],
+      role: "calls",
       onAnswer: (answer) => {
         this.#answers.push(answer);
         this.#wake();

@@ -55,7 +55,7 @@ export class FunctionProcess {
     const { executable, address, id } = options;
     this.#child = new PythonChild({
       executable,
-      programs: ["functions"],
+      role: "scheduler-functions",
       onAnswer: (answer) => this.#take(splitPieces(answer)),
       onEnd: (why) => this.#over(why),
     });

@@ -6,13 +6,12 @@ import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 import { PythonError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
-import { type PythonTextName, pythonText, pythonTextPath } from "../python-programs.js";
+import { type PythonRole, pythonArguments } from "../python-programs.js";
 
 interface ChildOptions {
   /** A path, or a command of the PATH. */
   readonly executable: string;
-  /** The program that answers, then others that it uses. */
-  readonly programs: readonly PythonTextName[];
+  readonly role: PythonRole;
   readonly env?: NodeJS.ProcessEnv | undefined;
   /** It runs a user's function in this folder, and leads a process group of its own unless it is attached. */
   readonly group?: { readonly cwd: string } | undefined;
@@ -34,8 +33,8 @@ export class PythonChild {
   readonly #child: Child;
 
   constructor(options: ChildOptions) {
-    const { executable, programs, env, group, onAnswer, memoryFor, onEnd, onSaid } = options;
-    const args = ["-c", pythonText("wire"), ...programs.map(pythonTextPath)];
+    const { executable, role, env, group, onAnswer, memoryFor, onEnd, onSaid } = options;
+    const args = pythonArguments(role);
     const errors = onSaid === undefined ? "inherit" : "pipe";
     const place = group && { ...group, detached: !options.isAttached };
     const stdio = ["pipe", "pipe", errors, ...(options.isAttached ? [0, 1] : [])] as const;

@@ -134,7 +134,7 @@ export class PythonProcess {
     this.#executable = executable;
     this.#child = new PythonChild({
       executable,
-      programs: ["helper", "materialize", "hollow"],
+      role: "dask-graphs",
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
       onEnd: (why) => this.#over(why),
