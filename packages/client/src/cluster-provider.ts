@@ -1,6 +1,6 @@
 // Where a cluster comes from when nobody names one: providers are asked in order, the local
 // machine last. Packages for batch systems register theirs when they are imported.
-import { LocalCluster } from "@acme/cluster";
+import { LocalCluster, type LocalClusterOptions } from "@acme/cluster";
 import { checkOptions, expectKind, isAcmeError } from "@acme/protocol";
 import { ArgumentError, NoClusterError } from "./errors.js";
 import type { KeptCluster, RunJobs } from "./kept-cluster.js";
@@ -132,7 +132,7 @@ async function firstOf(
   return undefined;
 }
 
-async function startWith(
+export async function startWith(
   provider: ClusterProvider,
   options: ProvideOptions,
 ): Promise<ProvidedCluster> {
@@ -154,7 +154,12 @@ async function startWith(
 }
 
 export async function startLocalCluster(wish: ProvideOptions = {}): Promise<ClusterHandle> {
+  return LocalCluster.start(localOptions(wish));
+}
+
+/** @throws NoClusterError if not even one call fits on this machine */
+export function localOptions(wish: ProvideOptions): LocalClusterOptions {
   const options = wish.withoutJobs ?? wish;
-  if (options.needs !== undefined) return LocalCluster.start(localSize(options, thisMachine()));
-  return LocalCluster.start({ nWorkers: options.workers, memoryLimit: options.memPerWorker });
+  if (options.needs !== undefined) return localSize(options, thisMachine());
+  return { nWorkers: options.workers, memoryLimit: options.memPerWorker };
 }

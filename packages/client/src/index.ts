@@ -149,6 +149,7 @@ export {
   getTaskContext,
   grid,
   InputsChangedError,
+  keepWorkersWarm,
   type Lazy,
   type ListedRun,
   type ListRunsOptions,

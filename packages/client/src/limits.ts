@@ -115,6 +115,10 @@ export const clientLimits = Object.freeze({
 });
 
 export const mapLimits = Object.freeze({
+  /** How long the idle local workers of a Python kernel stay, as loky's do. */
+  warmMs: 300_000,
+  /** If the Python processes of a map take longer than this to end, its workers are closed instead of kept. */
+  renewMs: 10_000,
   ...storageLimits,
   /** Inputs of this size are read before the core is asked again. */
   lotBytes: 32 * 2 ** 20,
@@ -257,6 +261,8 @@ export const pythonProcessLimits = Object.freeze({
   checkedCalls: 1_000,
   /** What the imports of a file may take besides the time limit of a call. */
   importMs: 600_000,
+  /** How often a task that waits for a call checks whether earlier results are due to be flushed. */
+  flushMs: 50,
   /** A process without a call ends after this long; a thread keeps so many, for maps that take turns. */
   idleMs: 10_000,
   idlePerThread: 2,

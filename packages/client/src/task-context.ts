@@ -39,6 +39,10 @@ export interface ProgramContext extends TaskContext {
   setUpMs?: number;
   /** The call ran out of memory in a process that had made other calls, and is to be started again. */
   needsNewProcess?: boolean;
+  /** How long a Python process took for the call, which it may have made before the task got to it. */
+  pythonMs?: number;
+  /** The further calls of its task. */
+  batch?: BatchSource | undefined;
   /** What the programs and Python processes of the call have used. */
   usage?: CallUsage | undefined;
   /** Undefined where nobody asks what the call does with files. */
@@ -51,6 +55,25 @@ export interface ProgramContext extends TaskContext {
   holdArrays?: ((arrays: HeldArrays, done: () => void) => void) | undefined;
   /** A call whose time is over waits for this. */
   stopsWith?(programEnded: Promise<unknown>): void;
+}
+
+/** How long a task may still run, and how many bytes it may still take in. */
+export interface BatchLimits {
+  readonly ms: number;
+  readonly answerBytes: number;
+}
+
+/** Lets a Python process make the next calls of a task without waiting to be asked for each. */
+export interface BatchSource {
+  readonly limits: BatchLimits;
+  /** Up to `most` calls that directly follow the current one, and are ready to start. */
+  following(
+    most: number,
+  ): readonly { readonly context: ProgramContext; readonly inputs: readonly unknown[] }[];
+  /** Set while the process is ahead of the task, which must either take all answers or call this. */
+  stop: (() => Promise<void>) | undefined;
+  /** The process has died or was stopped, and may have begun calls that it has not answered. */
+  wasCutShort: boolean;
 }
 
 /**

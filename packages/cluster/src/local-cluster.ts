@@ -33,6 +33,8 @@ import type { PythonWorkers } from "./python-workers.js";
 export interface LocalClusterOptions {
   /** Number of worker processes; default: one per core. */
   nWorkers?: number | undefined;
+  /** @internal Starts only so many of the workers, each sized as one of `nWorkers`. */
+  firstWorkers?: number | undefined;
   /** Tasks that each worker runs at once; default: so that all cores are used. */
   threadsPerWorker?: number | undefined;
   /** Memory limit per worker, such as `"4 GiB"`, or 0 for none; default: an equal share of the machine's. */
@@ -67,6 +69,7 @@ export interface LocalClusterOptions {
 
 const ofCluster = Object.keys({
   nWorkers: true,
+  firstWorkers: true,
   threadsPerWorker: true,
   memoryLimit: true,
   localDirectory: true,
@@ -161,7 +164,8 @@ export class LocalCluster implements Cluster {
     const shape = shapeOf(options, cores);
     // Worker processes load their code while everything that they wait for comes into being. That
     // takes a core too: with a worker on each, the first result would wait for the last of them.
-    const spares = await spawnWorkers(Math.min(shape.nWorkers, Math.max(cores - 1, 1)));
+    const { firstWorkers = shape.nWorkers } = options;
+    const spares = await spawnWorkers(Math.min(firstWorkers, Math.max(cores - 1, 1)));
     try {
       return await LocalCluster.#startAround(spares, options, shape);
     } finally {
@@ -196,7 +200,7 @@ export class LocalCluster implements Cluster {
     const cluster = new LocalCluster(starting, worker, onLog);
     cluster.#freeGpus = [...(options.gpus ?? [])];
     try {
-      cluster.#scaling = cluster.#scale(shape.nWorkers, spares);
+      cluster.#scaling = cluster.#scale(options.firstWorkers ?? shape.nWorkers, spares);
       cluster.#scaling.catch(() => {});
       cluster.#use(await starting);
       if (python !== undefined) {

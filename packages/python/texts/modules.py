@@ -25,6 +25,9 @@ class StoredModules:
     """
 
     def __init__(self, texts: dict[str, str], paths: dict[str, str]) -> None:
+        self.replace(texts, paths)
+
+    def replace(self, texts: dict[str, str], paths: dict[str, str]) -> None:
         self.texts = texts
         self.paths = paths
         self._by_real_path = {os.path.realpath(path): path for path in texts}

@@ -5,7 +5,6 @@ from __future__ import annotations
 import functools
 import importlib
 import json
-import os
 import pickle
 import re
 import sys
@@ -35,9 +34,6 @@ class Function:
                 f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
                 "cannot run: use that version, or run the map again from this one"
             )
-        # Jupyter sets this for its kernels, and that backend needs a notebook to draw in.
-        if "backend_inline" in os.environ.get("MPLBACKEND", ""):
-            del os.environ["MPLBACKEND"]
         self._archive = archive.Archive(self._facts)
         entries = self._archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}

@@ -1,7 +1,10 @@
 """Makes the calls of one function for a slot of our worker, one after the other on the main thread.
 
-It needs nothing but the standard library. ``call-process.ts`` is the other side: the
-first request names the function, and each further one is a call.
+It needs nothing but the standard library. ``call-process.ts`` is the other side, and sends:
+
+    prepare, suits   only to a spare, which starts before its function is known
+    load             the function, once
+    call             a batch of calls, each of which gets an answer of its own
 """
 
 from __future__ import annotations
@@ -11,9 +14,11 @@ import faulthandler
 import functools
 import importlib
 import json
+import math
 import os
 import pickle
 import resource
+import stat
 import sys
 import time
 import traceback
@@ -21,11 +26,14 @@ from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import debugger, draws, fields, held, modules, observe, pools, results, source
-from . import ending as endings
+from .ending import TERMINATED, Ending
+from .spare import Spare
 
 CAUSES_MAX = 5
 SIGNAL_WAIT_SHARE = 0.05
 SIGNAL_WAIT_SECONDS = 0.5
+#: What a function from a notebook needs besides its own packages.
+NOTEBOOK_PROGRAMS = ("_acme.notebook", "_acme.pickled", "_acme.pickler", "zipfile")
 OWN_FILES = (
     os.path.dirname(sys._getframe().f_code.co_filename),
     "<_acme_",
@@ -35,99 +43,136 @@ OWN_FILES = (
 
 
 def serve(wire: Any) -> None:
-    holder = held.Holder(wire)
     faulthandler.enable()
-    flush = _output_flusher()
-    pid = os.getpid()
-    ending = endings.Ending()
-    request = wire.receive()
-    is_attached = request is not None and json.loads(request[0])["isAttached"]
-    if is_attached:
-        debugger.attach()
-    else:
-        debugger.refuse_breakpoints()
-
-    def function_of(facts: dict[str, Any]) -> tuple[Any, Callable[[Any, str], Any]]:
-        if "pickled" in facts:
-            from . import notebook, pickled, pickler
-
-            function: Any = notebook.Function(facts)
-            stored = pickled.Results(results, pickler.dumps, facts.get("rank")).stored
-        else:
-            function, stored = source.Function(None, facts), results.stored
-        if is_attached:
-            return function, debugger.shown
-        return function, functools.partial(fields.with_fields, stored)
-
-    calls = Calls(function_of, ending)
-    usage = Usage()
-    step: Callable[[Sequence[bytes]], Any] = calls.load
-    while request is not None:
-        sent: list[memoryview] = []
-        kept: list[memoryview] = []
-        head: dict[str, Any] = {"outcome": "done", "buffers": []}
-        has_result = False
-        try:
-            body, head["buffers"], sent, kept = held.pickled(step(request), calls.holds_arrays)
-            has_result = step == calls.call
-            step = calls.call
-            # Those of a failed call wait for the next result, since only results are compared.
-            head["randomStates"] = calls.draws.take() or None
-        except BaseException as error:
-            sent, kept = [], []
-            head.update(outcome="failed", buffers=[])
-            described = _described(error, source, calls.notebook)
-            if debugger.has_quit(error):
-                described.update(debugger.quit_facts(is_attached))
-            elif is_attached and not ending.has_begun and os.getpid() == pid:
-                debugger.post_mortem(error, OWN_FILES)
-            body = json.dumps(described).encode()
-        flush()
-        if os.getpid() != pid:
-            # The function has forked, and the copy has come back here.
-            os._exit(0)
-        if ending.has_begun:
-            # Whatever the function has made of the interruption is no result.
-            sys.exit(endings.TERMINATED)
+    ending = Ending()
+    calls = Calls(ending, wire.answers.fileno())
+    answers = Answers(wire, calls, ending)
+    while True:
         with ending.between_calls():
-            # Before the usage, whose reset would count as something that the call wrote.
-            head["files"] = calls.reports and calls.reports.take(has_result)
-            answer_bytes = len(body) + sum(buffer.nbytes for buffer in sent + kept)
-            head["usage"] = usage.take(answer_bytes)
-            wire.answer(json.dumps(head).encode(), body)
-            while sent:
-                wire.write(sent.pop(0))
-            holder.hand_over(kept)
             request = wire.receive()
             ending.has_begun = request is None
+        if request is None:
+            return
+        head = json.loads(request[0])
+        if head["op"] == "call":
+            steps = calls.batch(head["calls"], request[1:])
+        else:
+            steps = [functools.partial(getattr(calls, head["op"]), head)]
+        answers.run(head, steps)
+
+
+class Answers:
+    """Carries out the steps of a request, and sends the outcome of each."""
+
+    def __init__(self, wire: Any, calls: Calls, ending: Ending) -> None:
+        self._wire, self._calls, self._ending = wire, calls, ending
+        self._holder = held.Holder(wire)
+        self._flush = _output_flusher()
+        self._pid = os.getpid()
+        self._usage = Usage()
+
+    def run(self, request: dict[str, Any], steps: list[Callable[[], Any]]) -> None:
+        # JSON has null for a limit that is infinite.
+        limits = {k: one for k, one in request.get("limits", {}).items() if one is not None}
+        deadline = time.perf_counter() + limits.get("ms", math.inf) / 1000
+        room = limits.get("answerBytes", math.inf)
+        for step in steps:
+            head, body, sent, kept = self._outcome(step)
+            with self._ending.between_calls():
+                reports = self._calls.reports
+                # Before the usage and the marker, which would count as something the call wrote.
+                has_result = request["op"] == "call" and head["outcome"] == "done"
+                head["files"] = reports and reports.take(has_result)
+                sent_bytes = len(body) + sum(buffer.nbytes for buffer in sent)
+                head["usage"] = self._usage.take(sent_bytes + sum(one.nbytes for one in kept))
+                room -= sent_bytes
+                has_grown = head["usage"]["keptBytes"] >= limits.get("keptBytes", math.inf)
+                is_spent = has_grown or room <= 0 or time.perf_counter() >= deadline
+                head["isLast"] |= is_spent or step is steps[-1]
+                if not head["isLast"]:
+                    self._calls.print_marker()
+                self._wire.answer(json.dumps(head).encode(), body)
+                while sent:
+                    self._wire.write(sent.pop(0))
+                self._holder.hand_over(kept)
+            if head["isLast"]:
+                return
+
+    def _outcome(self, step: Callable[[], Any]) -> tuple[dict[str, Any], bytes, Any, Any]:
+        """The head and body of an answer, the buffers to send after it, and those to hold."""
+        calls, start = self._calls, time.perf_counter()
+        head: dict[str, Any] = {"outcome": "done", "isLast": False}
+        try:
+            body, head["buffers"], sent, kept = held.pickled(step(), calls.holds_arrays)
+            # Those of a failed call wait for the next result, since only results are compared.
+            head["randomStates"] = (calls.draws and calls.draws.take()) or None
+        except BaseException as error:
+            sent, kept = [], []
+            # The worker may want to replace a process that has run out of memory.
+            lacks_memory = type(error).__name__.endswith("MemoryError")
+            head.update(outcome="failed", buffers=[], isLast=lacks_memory)
+            described = _described(error, calls.notebook)
+            if debugger.has_quit(error):
+                described.update(debugger.quit_facts(calls.is_attached))
+            elif calls.is_attached and not self._ending.has_begun and os.getpid() == self._pid:
+                debugger.post_mortem(error, OWN_FILES)
+            body = json.dumps(described).encode()
+        self._flush()
+        if os.getpid() != self._pid:
+            # The function has forked, and the copy has come back here.
+            os._exit(0)
+        if self._ending.has_begun:
+            # Whatever the function has made of the interruption is no result.
+            sys.exit(TERMINATED)
+        head["ms"] = (time.perf_counter() - start) * 1000
+        return head, body, sent, kept
 
 
 class Calls:
-    def __init__(
-        self,
-        function_of: Callable[[dict[str, Any]], tuple[Any, Callable[[Any, str], Any]]],
-        ending: Any,
-    ) -> None:
-        #: Gives the function, and the rule for storing its results.
-        self._function_of = function_of
+    def __init__(self, ending: Ending, answers: int) -> None:
+        self._answers = answers
         self.reports: Any = None
+        self.draws: Any = None
         #: The function, if it comes from a notebook.
         self.notebook: Any = None
+        self.is_attached = False
         #: Whether the worker lets this process write the large arrays of the current call.
         self.holds_arrays = False
         self._ending = ending
+        self._finder = modules.StoredModules({}, {})
+        self._observer: Any = None
+        #: A call may redirect its standard error.
+        self._output = os.dup(2)
         #: The pickles of the arguments of the call before.
         self._pickles: list[Sequence[bytes]] = []
 
-    def load(self, request: Sequence[bytes]) -> None:
-        facts = json.loads(request[0])
-        module, finder = modules.prepare(facts)
-        project = modules.project_of(facts)
-        self._variables, observer = pools.share(finder, project)
-        self.reports = observe.Reports(observer, finder)
+    def _observe(self, facts: dict[str, Any]) -> None:
+        if self._observer is None:
+            self._variables, self._observer = pools.share(self._finder, modules.project_of(facts))
+        # Jupyter sets this for its kernels, and that backend needs a notebook to draw in.
+        if "pickled" in facts and "backend_inline" in os.environ.get("MPLBACKEND", ""):
+            del os.environ["MPLBACKEND"]
+
+    def prepare(self, facts: dict[str, Any]) -> None:
+        self._observe(facts)
+        self._spare = Spare([*NOTEBOOK_PROGRAMS, *facts["packages"]], self._observer)
+
+    def suits(self, facts: dict[str, Any]) -> bool:
+        return self._spare.suits(modules.project_of(facts), facts["pickled"].get("modules", ()))
+
+    def load(self, facts: dict[str, Any]) -> bool:
+        """Returns whether markers reach the worker. A wrapper script may have redirected them."""
+        self.is_attached = facts["isAttached"]
+        if self.is_attached:
+            debugger.attach()
+        else:
+            debugger.refuse_breakpoints()
+        module, stored = modules.prepare(facts)
+        self._finder.replace(stored.texts, stored.paths)
+        self._observe(facts)
+        self.reports = observe.Reports(self._observer, self._finder)
         self.draws = draws.Draws(module)
-        self._function, self._stored = self._function_of({**facts, "module": module})
-        self.notebook = self._function if "pickled" in facts else None
+        self._choose_function({**facts, "module": module})
         try:
             if "text" in facts and "pickled" not in facts:
                 # Without the advice for a missing module, which is to name its file.
@@ -139,19 +184,43 @@ class Calls:
                 'imported: put what it does as a script below if __name__ == "__main__":'
             )
             raise RuntimeError(message).with_traceback(error.__traceback__) from None
-        self._form = facts["form"]
+        self._form, self._marker = facts["form"], facts["marker"].encode()
         self._folder = os.getcwd()
+        is_separate = not os.path.sameopenfile(self._output, self._answers)
+        return is_separate and stat.S_ISSOCK(os.fstat(self._output).st_mode)
 
-    def call(self, request: Sequence[bytes]) -> Any:
-        head = json.loads(request[0])
+    def _choose_function(self, facts: dict[str, Any]) -> None:
+        """Sets the function, and the rule for storing its results."""
+        if "pickled" in facts:
+            from . import notebook, pickled, pickler
+
+            self.notebook = notebook.Function(facts)
+            stored = pickled.Results(results, pickler.dumps, facts.get("rank")).stored
+        else:
+            stored = results.stored
+        self._function = self.notebook or source.Function(None, facts)
+        with_fields = functools.partial(fields.with_fields, stored)
+        self._stored: Any = debugger.shown if self.is_attached else with_fields
+
+    def print_marker(self) -> None:
+        os.write(self._output, self._marker)
+
+    def batch(self, heads: list[Any], request: Sequence[bytes]) -> list[Callable[[], Any]]:
+        """An argument without pieces is that of the call before, whether that is made or not."""
+        pieces = iter(request)
+        steps: list[Callable[[], Any]] = []
+        for head in heads:
+            self._pickles = [
+                [next(pieces) for _ in range(count)] if count else self._pickles[at]
+                for at, count in enumerate(head["pieces"])
+            ]
+            steps.append(functools.partial(self._call, head, self._pickles))
+        return steps
+
+    def _call(self, head: dict[str, Any], pickles: list[Sequence[bytes]]) -> Any:
         self.holds_arrays = head["holdsArrays"]
-        pieces = iter(request[1:])
-        self._pickles = [
-            [next(pieces) for _ in range(count)] if count else self._pickles[at]
-            for at, count in enumerate(head["pieces"])
-        ]
         # Made anew each time, so that a call which changes an argument harms no other.
-        values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in self._pickles]
+        values = [pickle.loads(one[0], buffers=map(bytearray, one[1:])) for one in pickles]
         count = len(values) - len(head["keywords"])
         self._variables.publish(head["environment"])
         self.reports.begin()
@@ -172,7 +241,7 @@ def _awaiting_signal(ending: Any) -> Iterator[None]:
         time.sleep(min((time.perf_counter() - start) * SIGNAL_WAIT_SHARE, SIGNAL_WAIT_SECONDS))
 
 
-def _described(error: BaseException, source: Any, notebook: Any, depth: int = 0) -> dict[str, Any]:
+def _described(error: BaseException, notebook: Any, depth: int = 0) -> dict[str, Any]:
     frames = traceback.extract_tb(error.__traceback__)
     own = [frame for frame in frames if not frame.filename.startswith(OWN_FILES)]
     message = type(error).__name__
@@ -196,9 +265,7 @@ def _described(error: BaseException, source: Any, notebook: Any, depth: int = 0)
         "args": list(_plain_arguments(error)),
         "traceback": lines,
         "notes": notes,
-        "cause": (
-            _described(cause, source, notebook, depth + 1) if cause and depth < CAUSES_MAX else None
-        ),
+        "cause": (_described(cause, notebook, depth + 1) if cause and depth < CAUSES_MAX else None),
     }
 
 
@@ -230,6 +297,8 @@ class Usage:
 
     def __init__(self) -> None:
         self._children_peak = 0
+        self._faults = -1
+        self._resident = 0
         self._status = self._reset = -1
         # Only Linux can reset the peak; elsewhere it is that of all calls so far.
         with contextlib.suppress(OSError):
@@ -240,16 +309,25 @@ class Usage:
         """The answer is still in memory, but is not among what the process keeps."""
         own = resource.getrusage(resource.RUSAGE_SELF)
         children = resource.getrusage(resource.RUSAGE_CHILDREN)
-        peak = resident = own.ru_maxrss
-        with contextlib.suppress(OSError, IndexError):
-            status = os.pread(self._status, 4096, 0)
-            peak = int(status.split(b"VmHWM:")[1].split(None, 1)[0])
-            resident = int(status.split(b"VmRSS:")[1].split(None, 1)[0])
-            os.write(self._reset, b"5")
+        faults = own.ru_minflt + own.ru_majflt
+        # Memory cannot grow without a page fault, and most short calls have none.
+        peak = self._resident if faults == self._faults else self._read_memory(own.ru_maxrss)
+        # A large answer is about to be freed, which the next reading has to show.
+        self._faults = faults if answer_bytes < held.OUT_OF_BAND_BYTES else -1
         if children.ru_maxrss > self._children_peak:
             self._children_peak = children.ru_maxrss
             peak = max(peak, children.ru_maxrss)
         seconds = own.ru_utime + own.ru_stime + children.ru_utime + children.ru_stime
         unit = 1 if sys.platform == "darwin" else 1024
-        kept = max(0, resident * unit - answer_bytes)
+        kept = max(0, self._resident * unit - answer_bytes)
         return {"cpuMs": seconds * 1000, "peakBytes": peak * unit, "keptBytes": kept}
+
+    def _read_memory(self, peak: int) -> int:
+        """Notes the resident memory, and returns its peak since the last time."""
+        self._resident = peak
+        with contextlib.suppress(OSError, IndexError):
+            status = os.pread(self._status, 4096, 0)
+            peak = int(status.split(b"VmHWM:")[1].split(None, 1)[0])
+            self._resident = int(status.split(b"VmRSS:")[1].split(None, 1)[0])
+            os.write(self._reset, b"5")
+        return peak

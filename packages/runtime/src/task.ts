@@ -36,6 +36,8 @@ export interface RunningTask {
    * @returns to be called when the process is gone, for whatever reason
    */
   beforeExecutorEnds?(end: () => unknown, ms: number): () => void;
+  /** Ends such processes in all executors of the worker, and waits for them. No other task may be using one. */
+  endKeptProcesses?(): Promise<void>;
   /** Leaves the slot to other tasks while this one goes on, for example to wait for them. */
   secede(): void;
   /**

@@ -6,6 +6,7 @@ import sys
 from collections.abc import Sequence
 from typing import Any
 
+from acme_js import _pool
 from acme_js._connection import Connection
 from acme_js._display import Display
 from acme_js._options import camel_case, refuse_unknown
@@ -79,11 +80,12 @@ def bic_cluster_setup(partition: str, n_workers: int = 2, *args: Any, **options:
 
 
 def cluster_cleanup(client: Cluster | None = None) -> None:
-    """Ends workers and cancels their jobs; by default those that were started last."""
-    if client is None and current() is None:
-        sys.stderr.write("acme: no workers are running, so nothing was cleaned up\n")
-    else:
+    """Ends workers and cancels their jobs; by default the last cluster. Idle workers end too."""
+    had_warm_workers = _pool.close_idle()
+    if client is not None or current() is not None:
         (client or _started[-1]).close()
+    elif not had_warm_workers:
+        sys.stderr.write("acme: no workers are running, so nothing was cleaned up\n")
 
 
 def _at_site(

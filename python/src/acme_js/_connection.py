@@ -7,6 +7,7 @@ import codecs
 import contextlib
 import json
 import os
+import resource
 import selectors
 import subprocess
 import tempfile
@@ -33,6 +34,7 @@ class Connection:
 
     def __init__(self) -> None:
         command = acme_command()
+        self.surroundings = surroundings()
         read, write = os.pipe()
         self._answers = os.fdopen(read, "rb", buffering=0)
         # Not a pipe, which would fill up while nobody reads between two requests.
@@ -54,7 +56,8 @@ class Connection:
         self._shown_bytes = 0
         self._unread = b""
         self._requests = self._answered = 0
-        self._lock = threading.Lock()
+        #: Held by the thread that makes requests. Those of one map must follow each other.
+        self.in_use = threading.Lock()
         self.close = weakref.finalize(self, _end, self._process, self._answers, self._messages)
         #: The scheduler's address, while the process has workers that outlast a map.
         self.cluster: str | None = None
@@ -70,19 +73,18 @@ class Connection:
         on_event: Callable[[Event], None] | None = None,
     ) -> Any:
         """The result of a request. Before a KeyboardInterrupt is passed on, its work is stopped."""
-        with self._lock:
-            try:
-                if self._answered < self._requests:
-                    # After a second interrupt: the events of that request are not this one's.
-                    self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
-                answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
-            except BaseException as cause:
-                with contextlib.suppress(AcmeError):
-                    self._exchange({"op": "interrupt"}, display, None)
-                # Where in the waiting an interrupt has arrived is of no interest.
-                if isinstance(cause, KeyboardInterrupt):
-                    cause.__traceback__ = None
-                raise
+        try:
+            if self._answered < self._requests:
+                # After a second interrupt: the events of that request are not this one's.
+                self._exchange({"op": "interrupt"}, Display(shows_progress=False), None)
+            answer = self._exchange({**request, "cwd": os.getcwd()}, display, on_event)
+        except BaseException as cause:
+            with contextlib.suppress(AcmeError):
+                self._exchange({"op": "interrupt"}, display, None)
+            # Where in the waiting an interrupt has arrived is of no interest.
+            if isinstance(cause, KeyboardInterrupt):
+                cause.__traceback__ = None
+            raise
         error = answer.get("error")
         if error is None:
             return answer["result"]
@@ -136,6 +138,19 @@ class Connection:
             with contextlib.suppress(ValueError):
                 events.append(json.loads(line))
         return events
+
+
+def surroundings() -> list[Any]:
+    """What a process inherits from this one when it starts, and passes on to its workers."""
+    names = ("RLIMIT_AS", "RLIMIT_CPU", "RLIMIT_NOFILE", "RLIMIT_STACK")
+    inherited: list[Any] = [
+        inherited_variables(),
+        *(resource.getrlimit(vars(resource)[x]) for x in names),
+    ]
+    inherited.append(os.getpriority(os.PRIO_PROCESS, 0))
+    with contextlib.suppress(OSError), open("/proc/self/status", "rb") as status:
+        inherited += [line for line in status if line.startswith((b"Umask", b"Cpus_allowed"))]
+    return inherited
 
 
 def _plain(value: Any) -> Any:

@@ -116,6 +116,18 @@ class Fingerprints:
             self._definitions[id(value)] = Fingerprint(_joined(map(str, parts)), walk.marks)
         return self._definitions[id(value)]
 
+    def packages(self, initializer: Any) -> list[str]:
+        """The installed modules that a process may import before it gets this map.
+
+        Not those that a function imports itself, perhaps after it has set an environment variable.
+        """
+        names = {_module_name(one) for one in self.imported.values()}
+        if self.modules <= names or self.mentioned.isdisjoint({"environ", "putenv"}):
+            names.add("numpy")
+        scopes = {name: getattr(sys.modules.get(name), "__dict__", {}) for name in names}
+        installed = [name for name in names if "-packages/" in str(scopes[name].get("__file__"))]
+        return sorted({*installed} - {"__main__"}) if initializer is None else []
+
     def notes_of(self, definition: Any) -> str:
         """The docstring and type hints, as far as the code of the map reads such."""
         notes = [definition.__doc__] if self._read_by_code & _READS_DOCSTRINGS else []
@@ -283,7 +295,7 @@ class _Walk:
         is_module = isinstance(value, types.ModuleType)
         name = "" if is_module else getattr(value, "__qualname__", "")
         if definitions.is_imported(value) or value is sys.modules["__main__"]:
-            module = value.__name__ if is_module else str(value.__module__)
+            module = _module_name(value)
             found.modules.add(module)
             found.imported[id(value)] = value
             return [module, name, found.users_modules.pinned.get(module, "")]
@@ -407,6 +419,11 @@ def _entries(collection: Any) -> Iterator[Field]:
             return
     for key, value in collection.items() if is_dict else enumerate(collection):
         yield f"[{key!r}]" if is_short and type(key) in (str, int) else "?", value
+
+
+def _module_name(value: Any) -> str:
+    is_module = isinstance(value, types.ModuleType)
+    return value.__name__ if is_module else str(getattr(value, "__module__", None))
 
 
 def _is_variable_name(constant: object) -> bool:

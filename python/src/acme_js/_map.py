@@ -11,7 +11,7 @@ import sys
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, NoReturn
 
-from acme_js import _clusters
+from acme_js import _clusters, _pool
 from acme_js._arguments import Calls, Column, parameters_of
 from acme_js._connection import Connection, Event
 from acme_js._display import Display, in_notebook
@@ -149,7 +149,7 @@ class ParallelMap:
         return self.run.report(file)
 
     def cleanup(self) -> None:
-        """Does nothing: workers that were started for a map end with it."""
+        """Does nothing: a map's jobs end with it, and its local workers when they stay idle."""
 
     def __enter__(self) -> ParallelMap:
         return self
@@ -189,6 +189,7 @@ class ParallelMap:
         from acme_js._objects import PickledMap
 
         pickled = PickledMap(self.func, self._name, calls, _initializer(given))
+        pickled.request["pickled"]["packages"] = pickled.found.packages(given.get("initializer"))
         pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
         return pickled
 
@@ -208,7 +209,11 @@ class ParallelMap:
         shows_progress = options.get("progress", True) and options.get("verbose") is not False
         self._warn_if_redefined()
         # Node starts while NumPy is imported and the fingerprints are made.
-        with _connected(op) as connection, Display(self._name, shows_progress) as display:
+        with contextlib.ExitStack() as ending:
+            if options.get("stopClient") is True:
+                ending.callback(_pool.close_idle)
+            connection = ending.enter_context(_connected(op, options))
+            display = ending.enter_context(Display(self._name, shows_progress))
             pickled = self._pickled(calls, given, connection)
             for text in pickled.warnings:
                 warn(text)
@@ -236,7 +241,7 @@ class ParallelMap:
                 show_calls_as_python(error, self.func, self._name, calls)
                 # After a refusal the folder holds the results of other code or inputs.
                 if run and (display.progress.get("done") or display.progress.get("failed")):
-                    self._run = run._pinned()
+                    self._run = run._pinned(connection if connection.is_open else None)
                     self.results_container = run.results_container
                     if isinstance(error, KeyboardInterrupt):
                         folder = f"output_dir={run.folder!r}"
@@ -278,7 +283,7 @@ class ParallelMap:
         seed = self._seed if options.get("seed") is None else options["seed"]
         request = {"op": "variables", "count": calls.count, "seed": seed, **self._place(options)}
         found = None
-        with contextlib.closing(Connection()) as connection:
+        with _pool.borrowed() as connection:
             # What cannot be sent to workers can still be called here.
             with contextlib.suppress(TypeError):
                 pickled = self._pickled(calls, options, connection)
@@ -330,16 +335,24 @@ def _chosen(variables: list[dict[str, str]], redo: Any) -> Sequence[int]:
 
 
 @contextlib.contextmanager
-def _connected(op: str) -> Iterator[Connection]:
-    """That of the running workers, if the map can use them; else one of its own."""
+def _connected(op: str, options: dict[str, Any]) -> Iterator[Connection]:
+    """That of the running workers, if the map can use them; else one of the pool."""
     kept = _clusters.current() if op == "compute" else None
     if kept is None and getattr(sys.modules.get("distributed.client"), "_global_clients", None):
         warn("the map starts its own workers: it does not use Dask's client")
-    connection = kept or Connection()
-    try:
-        yield connection
-    finally:
-        if connection.cluster is None:
-            connection.close()
-        elif kept is None:
-            _clusters.Cluster(connection)
+    if kept is not None and kept.in_use.acquire(blocking=False):
+        try:
+            yield kept
+        finally:
+            if kept.cluster is None:
+                kept.close()
+            kept.in_use.release()
+        return
+    if kept is not None and not options.get("local"):
+        options["client"] = kept.cluster
+    with _pool.borrowed(starts_workers=True) as connection:
+        try:
+            yield connection
+        finally:
+            if connection.cluster is not None:
+                _clusters.Cluster(connection)

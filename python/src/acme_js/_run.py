@@ -9,6 +9,7 @@ import os
 from collections.abc import Callable, Iterator
 from typing import Any
 
+from acme_js import _pool
 from acme_js._connection import Connection, Event
 from acme_js._display import Display
 from acme_js._errors import warn
@@ -20,9 +21,6 @@ VALUES_AT_ONCE = 1000
 
 _OF_RESUME = {"n_workers", "partition", "mem_per_worker", "setup_timeout", "verbose", "logfile"}
 _OF_RESUME |= OURS - {"pack", "seed", *OF_CODE}
-
-#: Answers all short requests, so that they do not wait for Node to start.
-_reader: tuple[int, Connection] | None = None
 
 
 def open_run(
@@ -125,18 +123,15 @@ class Run:
         return self
 
     def _work(self, request: dict[str, Any], display: Display) -> Any:
+        """In a process of its own: a wait cannot be cancelled, nor JavaScript be unloaded."""
         with contextlib.closing(Connection()) as connection:
             return connection.ask({**request, **self._which}, display)
 
     def _read(
         self, request: dict[str, Any], on_event: Callable[[Event], None] | None = None
     ) -> Any:
-        global _reader
-        # A forked process must not use its parent's pipes.
-        if _reader is None or _reader[0] != os.getpid() or not _reader[1].is_open:
-            _reader = os.getpid(), Connection()
-        with Display() as display:
-            return _reader[1].ask({**request, **self._which}, display, on_event)
+        with _pool.borrowed() as connection, Display() as display:
+            return connection.ask({**request, **self._which}, display, on_event)
 
 
 class Results:

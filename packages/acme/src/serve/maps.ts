@@ -1,6 +1,7 @@
 // The requests of `acme serve` that make calls or start workers. The options are those of JavaScript, but
 // for the few that JSON has no form for.
 import {
+  Client,
   type ComputeMapOptions,
   type DetachOptions,
   describeRun,
@@ -32,7 +33,10 @@ export async function startMap(
   const pmap = ParallelMap.fromPython(map);
   const options = { ...optionsOf(given, map), ...fixed };
   if (op === "plan") return pmap.plan(options);
-  return op === "detach" ? pmap.detach(options) : compute(pmap, { ...options, signal }, answers);
+  if (op === "detach") return pmap.detach(options);
+  // The workers of a setup function belong to another process if that is busy with another thread's map.
+  const client = given.client ? await Client.connect(String(given.client), { signal }) : undefined;
+  return compute(pmap, { ...options, client, signal }, answers).finally(() => client?.close());
 }
 
 export async function resumeMap(

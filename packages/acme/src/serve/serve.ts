@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 import {
   currentClient,
+  keepWorkersWarm,
   makeObjectsFolder,
   type ObjectsFolder,
   storedFunctionIn,
@@ -30,6 +31,7 @@ interface ServeOptions {
 /** When it resolves, maps have been cancelled, and workers and jobs have been ended. */
 export async function serve({ fd, version, signal }: ServeOptions): Promise<void> {
   const answers = new Answers(fd);
+  const endWarmWorkers = keepWorkersWarm();
   const session = new Session(answers);
   const lines = createInterface({ input: process.stdin, signal });
   // Processes that the parent has forked keep standard input open after its death.
@@ -51,7 +53,7 @@ export async function serve({ fd, version, signal }: ServeOptions): Promise<void
   stop.abort();
   await working;
   await session.release();
-  await currentClient()?.close();
+  await Promise.all([endWarmWorkers(), currentClient()?.close()]);
 }
 
 class Session {

@@ -37,6 +37,7 @@ export { getTaskContext, type TaskContext } from "../task-context.js";
 export { coordinate, listRunJobs } from "./detached/coordinator.js";
 export type { DetachedRun, DetachOptions } from "./detached/submit.js";
 export { supervise } from "./detached/supervisor.js";
+export { keepWorkersWarm } from "./dispatch/local-workers.js";
 export { DiskFullError } from "./errors/disk-full.js";
 export {
   CallKilledError,

@@ -3,9 +3,9 @@
 import { CallProcess } from "@acme/python";
 import { onAbort } from "@acme/runtime";
 import { programLimits } from "../command/command-errors.js";
-import type { PythonResult } from "../parallel-map/calls/make-calls.js";
+import type { PythonResult } from "../parallel-map/calls/python-result.js";
 import { programContext } from "../task-context.js";
-import { type PythonSpec, pythonCall } from "./run-python.js";
+import { type PythonSpec, pythonCall } from "./slot-process.js";
 
 /**
  * @param stop - ends the process

@@ -23,14 +23,18 @@ export class ProcessGrowth {
     this.#keptBytes = keptBytes;
   }
 
+  /** Below this, the memory that a process keeps is no reason to replace it. */
+  harmlessBytes(shareBytes: number): number {
+    return (this.#firstBytes ?? 0) + pythonProcessLimits.grownShare * shareBytes;
+  }
+
   /**
    * @param shareBytes - the part of the worker's memory that a call may use
    * @param workerBytes - gives what the worker itself takes; only asked once the process has grown
    */
   isTooLarge(shareBytes: number, workerBytes: () => number): boolean {
-    const { grownShare, fullShare, workerShare } = pythonProcessLimits;
-    const grownBytes = this.#keptBytes - (this.#firstBytes ?? 0);
-    if (grownBytes < grownShare * shareBytes) return false;
+    const { fullShare, workerShare } = pythonProcessLimits;
+    if (this.#keptBytes < this.harmlessBytes(shareBytes)) return false;
     const othersBytes = Math.min(workerBytes(), workerShare * shareBytes);
     return othersBytes + this.#keptBytes + this.#callBytes > fullShare * shareBytes;
   }

@@ -1,5 +1,5 @@
-// A Python process that imports one function and makes its calls, one at a time; serve.py is the other
-// side. Must not know of tasks, nor when it is to be stopped.
+// A Python process that imports one function and makes its calls; serve.py is the other side. It is sent
+// a batch of calls, makes them one after the other, and answers each as soon as it has ended.
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { Serialized } from "@acme/protocol";
 import { PythonCrashError } from "../errors.js";
@@ -14,6 +14,7 @@ import {
 import { type ExceptionFacts, PythonException } from "../values/exceptions.js";
 import { readPython } from "../values/read-value.js";
 import { valueWriting } from "../values/write-value.js";
+import { CallOutput } from "./call-output.js";
 import { HeldArrays, type HoldingProcess } from "./held-arrays.js";
 import { PythonChild, splitPieces } from "./python-child.js";
 
@@ -91,8 +92,17 @@ interface Call {
   readonly holdsArrays?: boolean | undefined;
 }
 
+/** Python makes no further call of a batch once it has reached one of these. */
+interface BatchLimits {
+  readonly ms?: number;
+  readonly answerBytes?: number;
+  /** Memory that the process holds between calls. */
+  readonly keptBytes?: number;
+}
+
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
-const parsed = (bytes: Uint8Array | undefined) => JSON.parse(new TextDecoder().decode(bytes));
+const decoder = new TextDecoder();
+const parsed = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
 
 /** The process leads a group of its own unless it is attached, and keeps this one alive only during a request. */
 export class CallProcess {
@@ -115,24 +125,26 @@ export class CallProcess {
   #placeholders: ArrayBufferLike[] = [];
   /** For the answers that come next. */
   #memory: Uint8Array[] = [];
-  /** Since the last request. */
-  #printedBytes = 0;
+  /** How long Python took for the last answer. */
+  durationMs = 0;
+  /** Whether its output comes straight to us, so that markers can divide it among calls. */
+  takesBatches = false;
+  /** Further answers to the last request are to come. */
+  hasMoreAnswers = false;
+  readonly #output: CallOutput;
   /** The arguments of the call before, which Python still has. */
   #sent: readonly unknown[] = [];
 
   constructor({ executable, cwd, env, onOutput, isAttached = false }: CallProcessOptions) {
     this.#executable = executable;
     this.#isAttached = isAttached;
-    const onSaid = (bytes: Buffer) => {
-      this.#printedBytes += bytes.byteLength;
-      onOutput?.(bytes);
-    };
+    this.#output = new CallOutput((bytes) => onOutput?.(bytes));
     this.#child = new PythonChild({
       executable,
       env,
       group: { cwd },
       isAttached,
-      onSaid: isAttached ? undefined : onSaid,
+      onSaid: isAttached ? undefined : (bytes) => this.#output.push(bytes),
       role: "calls",
       onAnswer: (answer) => {
         this.#answers.push(answer);
@@ -151,18 +163,57 @@ export class CallProcess {
     return this.#child.pid;
   }
 
+  /** An end in the middle of a batch shows only at the call that it has cut short. */
   get hasEnded(): boolean {
-    return this.#end !== undefined;
+    return this.#end !== undefined && !this.hasMoreAnswers;
+  }
+
+  /**
+   * Makes it a spare for a function like this one, which may be loaded later.
+   *
+   * @param packages - installed modules to import meanwhile
+   * @throws PythonException, PythonCrashError
+   */
+  async prepare(like: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
+    await this.#ask({ ...like, op: "prepare", packages });
+  }
+
+  /** Whether a spare is still as a new process for this function would be. @throws as {@link prepare} */
+  async suits({ texts: _, ...served }: ServedFunction): Promise<boolean> {
+    return (await this.#ask({ ...served, op: "suits" })) === true;
   }
 
   /** Imports the function. @throws PythonException, PythonCrashError */
   async load(served: ServedFunction): Promise<void> {
-    await this.#ask([json({ ...served, by_name: keywordRule(), isAttached: this.#isAttached })]);
+    const rules = {
+      by_name: keywordRule(),
+      isAttached: this.#isAttached,
+      marker: this.#output.marker,
+    };
+    this.takesBatches = (await this.#ask({ ...served, ...rules, op: "load" })) === true;
   }
 
-  /** @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there */
-  call({ args, keywords, environment, holdsArrays = false }: Call): Promise<unknown> {
+  /**
+   * Sends a batch, and returns the value of its first call. Python may end the batch after any call.
+   *
+   * @throws PythonException, PythonCrashError; PythonValueError for an argument without a form there
+   */
+  call(first: Call, following: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
     this.files = undefined;
+    const calls = [this.#encode(first)];
+    try {
+      for (const call of following) calls.push(this.#encode(call));
+    } catch {
+      // That call will be the first of its own batch, and fail there.
+    }
+    const heads = calls.map(({ head }) => head);
+    return this.#ask(
+      { op: "call", calls: heads, limits },
+      calls.flatMap(({ pieces }) => pieces),
+    );
+  }
+
+  #encode({ args, keywords, environment, holdsArrays = false }: Call) {
     const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
     const values = [...args, ...named.map(([, value]) => value)];
     // What all calls share may be large, and is sent once.
@@ -174,7 +225,7 @@ export class CallProcess {
     this.#sent = values;
     const pieces = pickles.map(({ length }) => length);
     const head = { pieces, keywords: named.map(([name]) => name), environment, holdsArrays };
-    return this.#ask([json(head), ...pickles.flat()]);
+    return { head, pieces: pickles.flat() };
   }
 
   /** Lets it free the arrays that it holds, which it must before another call. */
@@ -200,27 +251,36 @@ export class CallProcess {
     this.#child.kill(signal);
   }
 
-  #ask(request: readonly Uint8Array[]): Promise<unknown> {
-    this.#printedBytes = 0;
-    return this.#exchange(request, async () => {
-      const [head, body] = splitPieces(await this.#next());
-      const { outcome, buffers, usage, randomStates, files } = parsed(head);
-      this.usage = usage;
-      this.randomStates = randomStates ?? undefined;
-      const frames = [body as Uint8Array];
-      const held: Uint8Array[] = [];
-      for (const heldBytes of buffers as readonly (number | null)[]) {
-        const frame = heldBytes === null ? await this.#next() : this.#placeholder(heldBytes);
-        if (heldBytes !== null) held.push(frame);
-        frames.push(frame);
-      }
-      if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
-      // What it printed before it answered comes through another pipe, in the same turn at the latest.
-      await nextTurn();
-      if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#printedBytes };
-      if (outcome === "failed") throw exceptionOf(parsed(body));
-      return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
-    });
+  #ask(head: object, pieces: readonly Uint8Array[] = []): Promise<unknown> {
+    this.#child.write([json(head), ...pieces]);
+    return this.nextAnswer();
+  }
+
+  /** The value of the next call of the batch. @throws PythonException, PythonCrashError */
+  async nextAnswer(): Promise<unknown> {
+    this.files = undefined;
+    this.durationMs = 0;
+    this.#output.next();
+    const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#next()));
+    const { outcome, buffers, usage, randomStates, files, ms, isLast } = parsed(head);
+    this.usage = usage;
+    this.randomStates = randomStates ?? undefined;
+    this.durationMs = ms;
+    this.hasMoreAnswers = !isLast;
+    const frames = [body as Uint8Array];
+    const held: Uint8Array[] = [];
+    for (const heldBytes of buffers as readonly (number | null)[]) {
+      const frame = heldBytes === null ? await this.#next() : this.#placeholder(heldBytes);
+      if (heldBytes !== null) held.push(frame);
+      frames.push(frame);
+    }
+    if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
+    // What it printed before it answered comes through another pipe. That may have been polled just before.
+    for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
+    if (isLast) this.#output.end();
+    if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };
+    if (outcome === "failed") throw exceptionOf(parsed(body));
+    return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
   }
 
   /** Reused, because even untouched memory makes the garbage collector run when it is allocated. */
@@ -232,25 +292,17 @@ export class CallProcess {
   }
 
   readonly #holding: HoldingProcess = {
-    ask: (request) =>
-      this.#exchange([json(request)], async () => parsed(splitPieces(await this.#next())[0])),
-    askInto: (request, memory) =>
-      this.#exchange([json(request)], async () => {
-        this.#memory = [...memory];
-        for (const _ of memory) await this.#next();
-      }),
+    ask: async (request) => {
+      this.#child.write([json(request)]);
+      return parsed(splitPieces(await this.#next())[0]);
+    },
+    askInto: async (request, memory) => {
+      this.#memory = [...memory];
+      this.#child.write([json(request)]);
+      for (const _ of memory) await this.#next();
+    },
     tell: (request) => this.#child.write([json(request)]),
   };
-
-  async #exchange<T>(request: readonly Uint8Array[], read: () => Promise<T>): Promise<T> {
-    this.#child.keepAlive(true);
-    try {
-      this.#child.write(request);
-      return await read();
-    } finally {
-      this.#child.keepAlive(false);
-    }
-  }
 
   #woken(): Promise<void> {
     return new Promise((resolve) => {
@@ -259,10 +311,15 @@ export class CallProcess {
   }
 
   async #next(): Promise<Uint8Array> {
+    this.#child.keepAlive(true);
     while (this.#answers.length === 0 && this.#end === undefined) await this.#woken();
+    // The end of a process can be noticed before its last answers and output have been read.
+    if (this.#answers.length === 0) await sleep(pythonLimits.lastWordsMs).then(() => nextTurn());
+    this.#child.keepAlive(false);
     const answer = this.#answers.shift();
     if (answer !== undefined) return answer;
-    await sleep(pythonLimits.lastWordsMs);
+    this.hasMoreAnswers = false;
+    this.#output.end();
     throw new PythonCrashError(this.#executable, this.#end as string);
   }
 }

@@ -57,6 +57,8 @@ export interface ExecContext {
   signal(): JobSignal | null;
   /** A cancelled task keeps its executor for this long. */
   cleansUp(ms: number): void;
+  /** Resolves when no executor keeps a process any more. */
+  endKeptProcesses(): Promise<unknown>;
   emit(event: ExecEvent): void;
   /** Ends a run: its event, and for `ok` the value that waits for the store. */
   end(execution: Execution, outcome: Outcome, value?: StoredValue): void;
@@ -106,6 +108,7 @@ export abstract class Executor {
   /** What the processes that it keeps need to end; null: it keeps none. */
   #keptMs: number | null = null;
   /** It was closed, and waits for those. */
+  readonly #awaitingProcesses: (() => void)[] = [];
   #isEndingProcesses = false;
 
   /** @param cells - states of its runs that both sides see; null: it takes one run at a time */
@@ -244,7 +247,16 @@ export abstract class Executor {
     this.#killTimer = setTimeout(() => this.#processesEnded(), waitMs);
   }
 
+  /** Ends the processes that the executor keeps between tasks, but not the executor. */
+  async endKeptProcesses(): Promise<void> {
+    if (this.#keptMs === null) return;
+    this.#writer.add({ type: "end-processes" });
+    this.flush();
+    await new Promise<void>((resolve) => this.#awaitingProcesses.push(resolve));
+  }
+
   #processesEnded(): void {
+    for (const resolve of this.#awaitingProcesses.splice(0)) resolve();
     if (!this.#isEndingProcesses) return;
     this.#isEndingProcesses = false;
     clearTimeout(this.#killTimer);
@@ -316,6 +328,12 @@ export abstract class Executor {
         // A signal that came before the question is handled within this turn of the event loop.
         setImmediate(() => {
           this.#writer.add({ type: "signal", signal: this.context.signal() });
+          this.flush();
+        });
+        return;
+      case "asks-end-processes":
+        void this.context.endKeptProcesses().then(() => {
+          this.#writer.add({ type: "processes-ended" });
           this.flush();
         });
         return;

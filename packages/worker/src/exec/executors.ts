@@ -262,6 +262,10 @@ export class Executors {
       cluster: options.cluster ?? (() => ({ address: "", security: undefined })),
       signal: options.signal ?? (() => null),
       cleansUp: options.onCleanUp ?? (() => {}),
+      endKeptProcesses: () =>
+        Promise.all(
+          this.#slots.flatMap((slot) => slot.executors.map((one) => one.endKeptProcesses())),
+        ),
       emit: onEvent,
       end: ({ instruction }, outcome, value) => this.#end(instruction, outcome, value),
       fail: ({ instruction }, type, error) => this.#fail(instruction, type, error),

@@ -97,8 +97,10 @@ export type Command =
   | { type: "cancel"; executionId: ExecutionId }
   /** It has a slot again after a task has seceded; the runs before this were all taken back. */
   | { type: "rejoin" }
-  /** The executor is about to be ended: it is to end the processes that it keeps. */
+  /** The executor is to end the processes that it keeps, as before it is ended itself. */
   | { type: "end-processes" }
+  /** The answer to `asks-end-processes`. */
+  | { type: "processes-ended" }
   /** The answer to a report that asks for it. */
   | { type: "cluster"; contact: ClusterContact }
   /** Likewise: the latest signal that the worker got. */
@@ -130,6 +132,8 @@ export type Report =
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
   | { type: "asks-signal" }
+  /** A task wants all executors of the worker to end the processes that they keep. */
+  | { type: "asks-end-processes" }
   /** A cancelled task needs this long to stop its programs. */
   | { type: "cleans-up"; executionId: ExecutionId; ms: number }
   /** It keeps processes between tasks that need this long to end; null: none any more. */

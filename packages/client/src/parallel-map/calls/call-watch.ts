@@ -111,13 +111,34 @@ export class CallWatch implements CallFiles {
     this.#record = record;
   }
 
-  start(): void {
+  start(look?: Look): void {
     const { folder, revision, replaces } = this.#rules;
     if (this.#before !== undefined) return;
     // At once: the call may be killed, or its node lost, when it has half rewritten its outputs.
     const line = { state: "started", i: this.#call.id, revision } as const;
     if (replaces) appendObserved(folder, [line], { syncs: false });
-    this.#before = this.#look();
+    this.#before = look ?? this.#look();
+  }
+
+  /**
+   * Starts the call ahead of its turn, unless it names a file that another call of the batch names. One edit of
+   * that file would seem to have happened during all of them, as if they wrote it.
+   *
+   * @param files - those of the batch so far, to which this call's are added
+   */
+  startInBatch(files: Set<string>): boolean {
+    const look = this.#before ?? this.#look();
+    const own = [...look].flatMap(([path, stamp]) => (typeof stamp === "object" ? path : []));
+    if (own.some((path) => files.has(path))) return false;
+    for (const path of own) files.add(path);
+    this.start(look);
+    return true;
+  }
+
+  /** Its batch has ended before it, so its earlier outputs are as they were. */
+  withdraw(): void {
+    const { revision, replaces } = this.#rules;
+    if (this.#before && replaces) this.#record({ state: "untouched", i: this.#call.id, revision });
   }
 
   #look(): Look {

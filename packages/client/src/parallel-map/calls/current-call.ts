@@ -41,6 +41,8 @@ export class CurrentCall implements ProgramContext {
   /** The first one; all are in its log. */
   warning: string | undefined;
   setUpMs = 0;
+  pythonMs = 0;
+  batch: ProgramContext["batch"];
   needsNewProcess = false;
   usage: CallUsage | undefined;
   files: CallWatch | undefined;

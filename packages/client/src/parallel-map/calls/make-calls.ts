@@ -7,19 +7,13 @@ import { AcmeError, isAcmeError } from "@acme/protocol";
 import type { CallUsage } from "@acme/runs";
 import {
   type ArrayHolder,
-  assembleArguments,
   type CallLayout,
   copyOf,
-  markPythonTuple,
-  markPythonTypes,
-  PickledResult,
-  type PythonTypes,
   type ResultLayout,
   ResultValueError,
   type RunIdentity,
   refuseOtherRun,
   resultArrays,
-  tuple,
 } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { decodeError, encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
@@ -27,9 +21,14 @@ import {
   checkProducts,
   type DeclaredFiles,
   type FilePattern,
-  watchDeclared,
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
+import { pythonProcessLimits } from "../../limits.js";
+import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
+import { type PythonReport, resultToStore } from "./python-result.js";
+
+export type { PythonResult } from "./python-result.js";
+
 import { noteBegun } from "./begun-calls.js";
 import { type Callable, callOnce } from "./call-once.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
@@ -73,7 +72,7 @@ export interface CallJob extends Callable {
 export interface SentCalls {
   /** Counted from 1. */
   readonly attempt: number;
-  readonly rows: readonly (readonly [index: number, ...own: unknown[]])[];
+  readonly rows: readonly CallRow[];
   /** In place of the job's, for the one call of a task whose map has calls that differ in them. */
   readonly limits?: Pick<CallJob, "share" | "timeLimitMs"> | undefined;
 }
@@ -141,7 +140,7 @@ export async function runEach(
   store?: ResultStore,
 ): Promise<CallsReport> {
   const job = sent.limits === undefined ? ofMap : { ...ofMap, ...sent.limits };
-  const calls = new TaskCalls(job, shared, store);
+  const calls = new TaskCalls(job, sent, shared, store);
   const before = job.cwd === undefined ? undefined : process.cwd();
   const resetVariables = job.share && setCallVariables(job.share);
   try {
@@ -151,7 +150,7 @@ export async function runEach(
     resetVariables?.();
     if (before !== undefined) process.chdir(before);
     // Also of a task that ends early: what it has done is not to be done again.
-    await calls.flush();
+    await calls.close();
   }
   return calls.report;
 }
@@ -163,7 +162,7 @@ type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] 
 class TaskCalls {
   readonly report: Growing<CallsReport> & { usages: Measured[] };
   readonly #job: CallJob;
-  readonly #shared: readonly unknown[];
+  readonly #queue: CallQueue;
   readonly #store: ResultStore | undefined;
   readonly #watch: TaskWatch | undefined;
   /** Calls whose results are written but not yet safe: they are told of only when they are. */
@@ -173,12 +172,29 @@ class TaskCalls {
   #interruption: string | undefined;
   /** Of the frames and texts in the report. */
   #bytes = 0;
+  /** Flushes finished results while Python is busy with a slow call. */
+  #flushTimer: NodeJS.Timeout | undefined;
+  #isWaiting = false;
+  #flushing: Promise<void> | undefined;
 
-  constructor(job: CallJob, shared: readonly unknown[], store: ResultStore | undefined) {
+  constructor(
+    job: CallJob,
+    { rows, attempt }: SentCalls,
+    shared: readonly unknown[],
+    store: ResultStore | undefined,
+  ) {
     this.#job = job;
-    this.#shared = shared;
     this.#store = store;
     this.#watch = job.watch && new TaskWatch(job.watch);
+    const { context = nobody, timeLimitMs, declared, calls: layout } = job;
+    const mayHoldArrays = store?.takesHeldArrays;
+    this.#queue = new CallQueue(rows, {
+      ...{ layout, shared, declared, watch: this.#watch },
+      find: (index) => store?.find?.(index),
+      contextOf: (index) =>
+        new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays }),
+      remaining: () => this.#remaining(),
+    });
     const where = whereabouts();
     this.report = {
       where,
@@ -195,32 +211,30 @@ class TaskCalls {
    * One async function for all calls: node runs the hooks that tell calls apart for each promise, which
    * costs more than a quick call does.
    */
-  async make({ rows, attempt }: SentCalls): Promise<void> {
-    const { context = nobody, timeLimitMs, handBackMs = Number.POSITIVE_INFINITY } = this.#job;
-    const { handBackShare = Number.POSITIVE_INFINITY } = this.#job;
-    const handBackBytes = handBackShare * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
+  async make({ rows }: SentCalls): Promise<void> {
+    const { context = nobody, python } = this.#job;
     const store = this.#store;
     // Calls that share a task are short, and without a journal nobody asks what they used.
     const measures = context.logs !== null || rows.length === 1 ? this.#job.measures : undefined;
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
-    const mayHoldArrays = store?.takesHeldArrays;
     // A call that is to run again adds nothing to the report.
     while (this.report.values.length < rows.length) {
-      const [index, ...own] = rows[this.report.values.length] as SentCalls["rows"][number];
+      const queued = this.#queue.take(this.report.values.length);
+      const call = queued.context;
       if (scripts) await scripts.begin(runningTask()?.signal, () => this.flush());
       const startCpuMs = measures === "thread" ? threadCpuMs() : 0;
       let usage: Measured | undefined;
       const startMs = performance.now();
-      runningTask()?.beginCall?.(index);
-      if (this.#job.notesBegun) noteBegun(index);
-      const call = new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays });
+      runningTask()?.beginCall?.(call.taskId);
+      if (this.#job.notesBegun) noteBegun(call.taskId);
       let value: unknown;
       try {
-        const found = store?.find?.(index);
+        const found = queued.find();
         value = isPromise(found) ? await found : found;
         if (value !== undefined) usage = "found";
         else {
-          value = this.#call(call, own);
+          value = this.#call(queued);
+          if (python === "process") value = this.#flushWhile(value);
           // What microtasks of the call print is shown with the rest.
           if (isPromise(value) || context.isShown) value = await value;
           // A function that heeds its signal returns early, with a part of its result.
@@ -242,34 +256,70 @@ class TaskCalls {
         call.close();
       }
       this.report.usages.push(usage ?? null);
-      const pythonMs = this.#job.python === "dask" ? ((own[0] as PythonReport)[3] ?? 0) : 0;
-      this.#end(call, value, pythonMs + performance.now() - startMs - call.setUpMs);
-      if (this.#spentMs >= handBackMs || this.#bytes + (store?.bytes ?? 0) >= handBackBytes) return;
+      const daskMs = python === "dask" ? ((queued.own[0] as PythonReport)[3] ?? 0) : 0;
+      const elapsedMs = daskMs + performance.now() - startMs - call.setUpMs;
+      this.#end(call, value, Math.max(elapsedMs, call.pythonMs));
+      if (this.#flushing !== undefined) return;
+      // Python keeps to the same limits, and the calls that it has made meanwhile must not be lost.
+      const { ms, answerBytes } = this.#remaining();
+      if ((ms <= 0 || answerBytes <= 0) && this.#queue.stop === undefined) return;
       if (store?.isDue) await this.flush();
     }
   }
 
-  #call(call: CurrentCall, own: readonly unknown[]): unknown {
-    const args = assembleArguments(this.#job.calls, [...own, ...this.#shared]);
-    const { declared, python } = this.#job;
-    const run = () => {
-      call.files = this.#watch?.begin(call.taskId, { inputs: args, facts: call }, own);
-      // A Python process says so itself, once it has imported the function.
-      if (python === undefined) call.files?.start();
-      return call.run(() => callOnce(this.#job, call, args));
-    };
+  #remaining() {
+    const { handBackMs = Number.POSITIVE_INFINITY, handBackShare = Number.POSITIVE_INFINITY } =
+      this.#job;
+    const handBackBytes = handBackShare * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
+    const answerBytes = handBackBytes - this.#bytes - (this.#store?.bytes ?? 0);
+    return { ms: handBackMs - this.#spentMs, answerBytes };
+  }
+
+  #call(queued: QueuedCall): unknown {
+    const { python } = this.#job;
     // Python has made the call already; the client has filled in its products.
-    if (python === "dask") checkProducts((own[1] ?? []) as readonly FilePattern[]);
-    if (declared === undefined) return run();
-    const checkMade = watchDeclared(declared, {
-      inputs: args,
-      facts: call,
-      folder: declared.folder,
-    });
-    return Promise.resolve(run()).then((value) => {
+    if (python === "dask") checkProducts((queued.own[1] ?? []) as readonly FilePattern[]);
+    queued.prepare();
+    const { context: call, inputs, checkMade } = queued;
+    // A Python process says so itself, once it has imported the function.
+    if (python === undefined) call.files?.start();
+    const returned = call.run(() => callOnce(this.#job, call, inputs));
+    if (checkMade === undefined) return returned;
+    return Promise.resolve(returned).then((value) => {
       checkMade();
       return value;
     });
+  }
+
+  /** Waits for a call, and does not let the results before it wait for long. */
+  async #flushWhile(running: unknown): Promise<unknown> {
+    this.#flushTimer ??= setInterval(() => {
+      if (!this.#isWaiting || this.#flushing) return;
+      if (this.#store?.isDue) this.#flushing = this.flush();
+      this.#flushing?.catch(() => {});
+      if (this.#flushing || this.#unflushed.length === 0) this.#stopFlushTimer();
+    }, pythonProcessLimits.flushMs);
+    this.#isWaiting = true;
+    try {
+      return await running;
+    } finally {
+      this.#isWaiting = false;
+      // After a rejection this stays set, so that `close` ends the task with that error.
+      if (this.#flushing) await this.#flushing;
+      this.#flushing = undefined;
+    }
+  }
+
+  #stopFlushTimer(): void {
+    clearInterval(this.#flushTimer);
+    this.#flushTimer = undefined;
+  }
+
+  async close(): Promise<void> {
+    this.#stopFlushTimer();
+    await this.#queue.close();
+    await this.#flushing;
+    await this.flush();
   }
 
   /**
@@ -380,31 +430,6 @@ function whereabouts(): Whereabouts {
     host: hostname(),
     jobId: SLURM_JOB_ID ?? PBS_JOBID ?? JOB_ID ?? "",
   };
-}
-
-/**
- * `tuple`: one entry per dataset; `named`: names, and such entries; `outputs`: a tuple that is stored as one
- * value; `pickle`: bytes of what only Python knows; `typed`: their types, names if any, and one entry per dataset.
- */
-export type PythonResult = readonly [
-  kind: "value" | "tuple" | "named" | "outputs" | "pickle" | "typed",
-  value: unknown,
-];
-
-/** What the program `calls` of `@acme/python` gives; that of an older client tells no duration. */
-export type PythonReport = readonly [...PythonResult, shown: string, durationMs?: number];
-
-/** For those who store it. */
-function resultToStore([kind, value]: PythonResult): unknown {
-  if (kind === "pickle") return new PickledResult(value as Uint8Array);
-  if (kind === "outputs") return markPythonTuple(value as unknown[]);
-  if (kind === "typed") {
-    const [types, names, outputs] = value as [PythonTypes, string[], unknown[]];
-    return markPythonTypes(markPythonTuple(tuple(...outputs), names), types);
-  }
-  if (kind !== "named") return kind === "tuple" ? tuple(...(value as unknown[])) : value;
-  const [names, outputs] = value as [string[], unknown[]];
-  return markPythonTuple(tuple(...outputs), names);
 }
 
 /** Nobody but {@link reportIn} gets to see it. */

@@ -12,7 +12,8 @@ import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import type { MapPlan } from "../options/compute-options.js";
 import { type DoneCalls, type JobGroup, jobGroups, jobWish } from "./job-groups.js";
-import { type MapTask, type SenderListener, startOwn } from "./map-cluster.js";
+import { startOwn } from "./map-client.js";
+import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
 import { faultOf, keyOf, TaskSender } from "./task-sender.js";
 

@@ -1,6 +1,5 @@
-// Where the calls of a map are made, and by what: on a cluster, the one that it is given, the current one, the
-// one that runs the task in which it is made, or one that is started for it and ended with it; or in this
-// very process. The task is the same everywhere. Who sends it to workers is not known here.
+// The task that makes the calls of a map, which is the same on every cluster, and the sender that runs it in
+// this very process instead.
 
 import { randomInt, randomUUID } from "node:crypto";
 import { internalKey, mapKeyPrefix } from "@acme/protocol";
@@ -14,7 +13,6 @@ import {
   taskIdAt,
 } from "@acme/runs";
 import { logPacksOf } from "@acme/runs/write";
-import { standardError } from "@acme/runtime";
 import {
   decodeError,
   decodeValue,
@@ -22,16 +20,11 @@ import {
   type Snapshot,
   type StoredModules,
 } from "@acme/serialize";
-import { Client } from "../../client.js";
-import { provideCluster, startLocalCluster, thisMachineTitle } from "../../cluster-provider.js";
 import { commandSpec } from "../../command/command.js";
 import { type FilePattern, fillPatterns, readDeclared } from "../../command/declared-files.js";
-import { currentClient, setCurrentClient } from "../../current-client.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { isInTask } from "../../in-task.js";
 import { mapCoreLimits, mapLimits } from "../../limits.js";
 import { onTeam } from "../../mpi/pack-for-team.js";
-import type { ProvideOptions } from "../../provide-options.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
 import type { CallShare } from "../calls/call-variables.js";
@@ -58,105 +51,12 @@ import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import { differInSize, requestAt } from "../inputs/call-requests.js";
 import type { OwnArgs } from "../inputs/call-source.js";
 import { taskNeeds } from "../options/cluster-options.js";
-import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
-import { idleAllocationText } from "../report/idle-allocation.js";
+import { type MapPlan, storageRules } from "../options/compute-options.js";
 import { callFacts } from "../rerun/call-files.js";
 import { storedModulesOf } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
-
-interface MapClientOptions
-  extends Pick<
-    ComputeMapOptions,
-    "client" | "signal" | "stopClient" | "setupTimeout" | "local" | "advice"
-  > {
-  /** What a cluster is to be like that is started for the map. */
-  readonly wish: ProvideOptions;
-}
-
-interface ClientOrigin {
-  readonly origin: string;
-  readonly isOwn?: true;
-}
-
-/**
- * Has `use` work with a client, and ends what was started for it.
- *
- * @param use - `origin` says in words whose client it is, and `isOwn` whether its cluster was started
- *   for the map; `leave` ends what was started before `use` is through
- * @throws NoClusterError, ConnectError if no cluster can be had
- */
-export async function withClient<T>(
-  options: MapClientOptions,
-  use: (client: Client, from: ClientOrigin, leave: () => Promise<void>) => Promise<T>,
-): Promise<T> {
-  const { stopClient = "auto" } = options;
-  const found = options.client ?? (options.local ? undefined : currentClient());
-  const { client, ...from } =
-    found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
-  const isOwn = found === undefined;
-  let left: Promise<void> | undefined;
-  const leave = () => {
-    left ??= (async () => {
-      if (stopClient === true || (isOwn && stopClient === "auto")) await client.close();
-      else if (isOwn) setCurrentClient(client.unref());
-    })();
-    return left;
-  };
-  try {
-    return await use(client, from, leave);
-  } finally {
-    await leave();
-  }
-}
-
-function originOf({ client }: MapClientOptions): string {
-  if (client !== undefined) return "the given client";
-  return isInTask() ? "the cluster that runs this task" : "the current client";
-}
-
-/** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
-export async function startOwn(
-  options: MapClientOptions,
-): Promise<ClientOrigin & { client: Client }> {
-  const { wish, signal, setupTimeout, local } = options;
-  if (isInTask() && !local) {
-    return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
-  }
-  warnOfIdleAllocation(options);
-  const { cluster, title } = local
-    ? { cluster: await startLocalCluster(wish), title: thisMachineTitle }
-    : await provideCluster({ ...wish, signal });
-  try {
-    const client = await Client.connect(cluster, { signal, closesCluster: true });
-    try {
-      const isAwaited = !wish.isOneOfSeveral || cluster.batchJobs === undefined;
-      if (setupTimeout !== undefined && isAwaited) {
-        await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
-      }
-      return { client, origin: title, isOwn: true };
-    } catch (error) {
-      await client.close();
-      throw error;
-    }
-  } catch (error) {
-    await cluster.close();
-    throw error;
-  }
-}
-
-let hasWarnedOfAllocation = false;
-
-/** Before the cluster starts, since its jobs may wait for the very nodes that the allocation holds. */
-function warnOfIdleAllocation(options: MapClientOptions): void {
-  const { allocation, kept, isQuiet } = options.wish;
-  if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;
-  const text = idleAllocationText(options, process.env);
-  if (text === undefined) return;
-  hasWarnedOfAllocation = true;
-  standardError.write(`acme: WARNING: ${text}\n`);
-}
 
 /** Has calls made that the core of a map orders. */
 export interface CallSender {
@@ -342,7 +242,7 @@ const sharesGpus = ({ inputs: { requests }, options }: MapPlan): boolean =>
   differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskNeeds(options).resources?.GPU);
 
 /** Undefined: the calls keep the variables of their slot. */
-function shareOf({ fn, options }: MapPlan): CallShare | undefined {
+export function shareOf({ fn, options }: MapPlan): CallShare | undefined {
   const { cpusPerCall: cpus } = options;
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
   const gpus = taskNeeds(options).resources?.GPU;

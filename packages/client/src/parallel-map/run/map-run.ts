@@ -12,7 +12,8 @@ import { packerOf } from "../../graph/packers.js";
 import { pythonFacts } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { jobGroups } from "../dispatch/job-groups.js";
-import { localRules, withClient } from "../dispatch/map-cluster.js";
+import { startAhead, withClient } from "../dispatch/map-client.js";
+import { localRules } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
 import { RunCalls } from "../dispatch/run-calls.js";
 import { namingFullDisk } from "../errors/disk-full.js";
@@ -98,6 +99,8 @@ export class MapRun<R, O extends Output = "files">
   #driving: Promise<void> | undefined;
   #folder: RunFolder | undefined;
   #calls: RunCalls | undefined;
+  /** Local workers that have been started early, until the calls take them. */
+  #ahead: ReturnType<typeof startAhead> | undefined;
 
   /** @internal @throws ArgumentError for options that make no sense, and programs that could not be called */
   constructor(plan: MapPlan) {
@@ -228,7 +231,9 @@ export class MapRun<R, O extends Output = "files">
     const { signal, handleSignals } = options;
     signal?.throwIfAborted();
     const signals = [this.#left.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
-    const computing = this.#compute(AbortSignal.any(signals));
+    const stop = AbortSignal.any(signals);
+    this.#ahead = startAhead(this.#plan, stop);
+    const computing = this.#compute(stop).finally(async () => (await this.#ahead)?.release());
     const interrupt = async (name: string) => {
       this.#printer.interrupted(name);
       this.#interrupt.abort(new InterruptedError(name));
@@ -384,7 +389,9 @@ export class MapRun<R, O extends Output = "files">
     const { kept, batchSystem } = coordinator ?? wish;
     const local = coordinator ? batchSystem === undefined : options.local;
     const cluster = { ...options, local, wish: { ...wish, kept, batchSystem }, signal: stop };
-    await withClient(cluster, async (client, { origin, isOwn }, leave) => {
+    const own = { plan: this.#plan, started: await this.#ahead };
+    this.#ahead = undefined;
+    await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, leave) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
       // A cluster that stays may have work to come of which nobody knows yet.

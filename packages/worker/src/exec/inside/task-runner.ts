@@ -100,6 +100,7 @@ export class TaskRunner {
   #held = 0;
   /** Processes that outlive the tasks which started them. */
   readonly #kept = new Set<{ readonly end: () => unknown; readonly ms: number }>();
+  readonly #awaitingProcesses: (() => void)[] = [];
   #clockMs = 0;
   #rungMs = 0;
 
@@ -170,6 +171,9 @@ export class TaskRunner {
         return;
       case "end-processes":
         for (const { end } of this.#kept) end();
+        return;
+      case "processes-ended":
+        this.#awaitingProcesses.shift()?.();
         return;
       case "rejoin":
         this.#isAway = false;
@@ -357,6 +361,11 @@ export class TaskRunner {
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.tell({ type: "cleans-up", executionId, ms }),
       beforeExecutorEnds: (end, ms) => this.#keep({ end, ms }),
+      endKeptProcesses: () =>
+        new Promise((resolve) => {
+          this.#awaitingProcesses.push(resolve);
+          this.#port.tell({ type: "asks-end-processes" });
+        }),
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {

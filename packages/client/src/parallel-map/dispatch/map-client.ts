@@ -1,0 +1,164 @@
+// Finds the cluster of a map: the one that it is given, the current one, the one that runs the task in which
+// it is made, or one that is started for it.
+import { existsSync } from "node:fs";
+import { givenFolder, runPaths } from "@acme/runs";
+import { standardError } from "@acme/runtime";
+import { Client } from "../../client.js";
+import {
+  type ProvidedCluster,
+  providerFor,
+  startLocalCluster,
+  startWith,
+  thisMachineTitle,
+} from "../../cluster-provider.js";
+import { commandSpec } from "../../command/command.js";
+import { currentClient, setCurrentClient } from "../../current-client.js";
+import { isInTask } from "../../in-task.js";
+import type { ProvideOptions } from "../../provide-options.js";
+import { pickledOf, pythonFacts } from "../../python/python-function.js";
+import type { ComputeMapOptions, MapPlan } from "../options/compute-options.js";
+import { idleAllocationText } from "../report/idle-allocation.js";
+import { jobGroups } from "./job-groups.js";
+import { LocalWorkers } from "./local-workers.js";
+import { shareOf } from "./map-cluster.js";
+import { pythonSpecOf } from "./python-route.js";
+
+interface MapClientOptions
+  extends Pick<
+    ComputeMapOptions,
+    "client" | "signal" | "stopClient" | "setupTimeout" | "local" | "advice"
+  > {
+  /** What a cluster is to be like that is started for the map. */
+  readonly wish: ProvideOptions;
+  /** Undefined if the cluster is for other work than the calls. */
+  readonly plan?: MapPlan | undefined;
+  /** From {@link startAhead}. */
+  readonly started?: LocalWorkers | undefined;
+}
+
+interface ClientOrigin {
+  readonly origin: string;
+  readonly isOwn?: true;
+}
+
+type OwnClient = ClientOrigin & {
+  readonly client: Client;
+  readonly workers?: LocalWorkers | undefined;
+};
+
+/** A JavaScript function may submit tasks of its own, and a cluster that stays may get larger maps. */
+function needsOneWorkerPerCall({ fn, options }: MapPlan): boolean {
+  const ranks = commandSpec(fn)?.ranks ?? options.ranks;
+  const isProcess = pythonFacts(fn) !== undefined || commandSpec(fn) !== undefined;
+  return isProcess && ranks === undefined && options.stopClient !== false;
+}
+
+/**
+ * Starts the local workers of a Python map while its function is checked and its folder is opened. That is
+ * not done for an existing run, which may have no calls left. Errors show when the map asks for a cluster.
+ */
+export async function startAhead(
+  plan: MapPlan,
+  signal: AbortSignal,
+): Promise<LocalWorkers | undefined> {
+  const { fn, inputs, options, isHere, coordinator } = plan;
+  const { outputDir, client, local, resume } = options;
+  const hasCluster = isHere || coordinator || client || (!local && (currentClient() || isInTask()));
+  if (hasCluster || !pythonFacts(fn) || !needsOneWorkerPerCall(plan)) return undefined;
+  try {
+    const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
+    if (hasRun || resume?.plan || inputs.count === 0) return undefined;
+    const [{ wish }] = jobGroups(plan);
+    return local || !(await providerFor(wish)) ? await LocalWorkers.take(wish, signal) : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Has `use` work with a client, and ends what was started for it.
+ *
+ * @param use - `origin` says in words whose client it is, and `isOwn` whether its cluster was started
+ *   for the map; `leave` ends what was started before `use` is through
+ * @throws NoClusterError, ConnectError if no cluster can be had
+ */
+export async function withClient<T>(
+  options: MapClientOptions,
+  use: (client: Client, from: ClientOrigin, leave: () => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const { stopClient = "auto" } = options;
+  const found = options.client ?? (options.local ? undefined : currentClient());
+  const { client, workers, ...from }: OwnClient =
+    found === undefined ? await startOwn(options) : { client: found, origin: originOf(options) };
+  const isOwn = found === undefined;
+  let left: Promise<void> | undefined;
+  const leave = () => {
+    left ??= (async () => {
+      if (stopClient === true || (isOwn && stopClient === "auto")) await client.close();
+      else if (isOwn) setCurrentClient(client.unref());
+    })();
+    return left;
+  };
+  try {
+    return await use(client, from, leave);
+  } finally {
+    const { plan, signal } = options;
+    const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
+    if (workers && plan && pickledOf(plan.fn) && mayStay) await workers.release(spareFor(plan));
+    else await leave();
+  }
+}
+
+function spareFor(plan: MapPlan) {
+  const { python, gracePeriodMs } = plan.options;
+  return { like: pythonSpecOf(plan, python as string, []), share: shareOf(plan), gracePeriodMs };
+}
+
+function originOf({ client }: MapClientOptions): string {
+  if (client !== undefined) return "the given client";
+  return isInTask() ? "the cluster that runs this task" : "the current client";
+}
+
+/** A client for one map: of the cluster that runs this task, or of one that ends with the client. */
+export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
+  const { wish, signal, setupTimeout, local, plan, started } = options;
+  if (isInTask() && !local) {
+    return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
+  }
+  warnOfIdleAllocation(options);
+  const provider = local || started ? undefined : await providerFor({ ...wish, signal });
+  const isPerCall = provider === undefined && plan !== undefined && needsOneWorkerPerCall(plan);
+  const workers = started ?? (isPerCall ? await LocalWorkers.take(wish, signal) : undefined);
+  const { cluster, title }: ProvidedCluster = provider
+    ? await startWith(provider, { ...wish, signal })
+    : { cluster: workers?.cluster ?? (await startLocalCluster(wish)), title: thisMachineTitle };
+  try {
+    const client =
+      workers?.client ?? (await Client.connect(cluster, { signal, closesCluster: true }));
+    try {
+      const isAwaited = !wish.isOneOfSeveral || cluster.batchJobs === undefined;
+      if (setupTimeout !== undefined && isAwaited) {
+        await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
+      }
+      return { client, workers, origin: title, isOwn: true };
+    } catch (error) {
+      await client.close();
+      throw error;
+    }
+  } catch (error) {
+    await cluster.close();
+    throw error;
+  }
+}
+
+let hasWarnedOfAllocation = false;
+
+/** Before the cluster starts, since its jobs may wait for the very nodes that the allocation holds. */
+function warnOfIdleAllocation(options: MapClientOptions): void {
+  const { allocation, kept, isQuiet } = options.wish;
+  if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;
+  const text = idleAllocationText(options, process.env);
+  if (text === undefined) return;
+  hasWarnedOfAllocation = true;
+  standardError.write(`acme: WARNING: ${text}\n`);
+}

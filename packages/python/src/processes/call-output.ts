@@ -1,0 +1,66 @@
+// Divides what a Python process prints among the calls of a batch. Python runs ahead of the worker, and
+// prints a marker between two calls.
+import { randomUUID } from "node:crypto";
+
+export class CallOutput {
+  /** Begins with a character that it has nowhere else, and that text does not contain. */
+  readonly marker = `\0${randomUUID()}`;
+  /** What the current call has printed. */
+  bytes = 0;
+  readonly #markerBytes = Buffer.from(this.marker);
+  readonly #write: (bytes: Buffer) => void;
+  /** The output of each later call that has begun. */
+  #later: Buffer[][] = [];
+  /** The end of the last chunk, if that may be the beginning of a marker. */
+  #undecided: Buffer | undefined;
+
+  /** @param write - receives the output of the current call */
+  constructor(write: (bytes: Buffer) => void) {
+    this.#write = write;
+  }
+
+  /** Whether the marker after the current call has arrived. */
+  get isComplete(): boolean {
+    return this.#later.length > 0;
+  }
+
+  push(chunk: Buffer): void {
+    const marker = this.#markerBytes;
+    let rest = this.#undecided ? Buffer.concat([this.#undecided, chunk]) : chunk;
+    for (let at = rest.indexOf(marker); at >= 0; at = rest.indexOf(marker)) {
+      this.#add(rest.subarray(0, at));
+      this.#later.push([]);
+      rest = rest.subarray(at + marker.length);
+    }
+    const last = rest.lastIndexOf(0);
+    const mayBeMarker = last >= 0 && marker.indexOf(rest.subarray(last)) === 0;
+    this.#undecided = mayBeMarker ? rest.subarray(last) : undefined;
+    this.#add(mayBeMarker ? rest.subarray(0, last) : rest);
+  }
+
+  /** Makes the next call the current one, and writes what that has printed so far. */
+  next(): void {
+    this.bytes = 0;
+    for (const bytes of this.#later.shift() ?? []) this.#emit(bytes);
+  }
+
+  /** Ends a batch. No further marker will come, so everything belongs to the current call. */
+  end(): void {
+    const rest = [...this.#later.flat(), ...(this.#undecided ? [this.#undecided] : [])];
+    this.#later = [];
+    this.#undecided = undefined;
+    for (const bytes of rest) this.#emit(bytes);
+  }
+
+  #add(bytes: Buffer): void {
+    if (bytes.length === 0) return;
+    const later = this.#later.at(-1);
+    if (later === undefined) this.#emit(bytes);
+    else later.push(bytes);
+  }
+
+  #emit(bytes: Buffer): void {
+    this.bytes += bytes.length;
+    this.#write(bytes);
+  }
+}

@@ -1,0 +1,155 @@
+"""Local workers stay between maps, and yet no map sees the state of an earlier one."""
+
+import concurrent.futures
+import importlib
+import os
+import pathlib
+import random
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from unittest import mock
+
+import cloudpickle
+import numpy as np
+
+import acme_js
+from acme_js import ParallelMap
+
+cloudpickle.register_pickle_by_value(sys.modules[__name__])
+Path = pathlib.Path
+
+
+def results(function, inputs=(0,), **options):
+    pmap = ParallelMap(function, inputs, **{"local": True, "n_workers": 1, **options})
+    pmap.compute(verbose=False)
+    return list(pmap.results)
+
+
+def until(condition):
+    deadline = time.monotonic() + 60
+    while not (value := condition()):
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
+    return value
+
+
+def read(path):
+    try:
+        return Path(path).read_text()
+    except OSError:
+        return ""
+
+
+def descendants(pid):
+    lists = Path(f"/proc/{pid}/task").glob("*/children")
+    children = [int(child) for one in lists for child in read(one).split()]
+    return children + [one for child in children for one in descendants(child)]
+
+
+def with_command(words):
+    return [one for one in descendants(os.getpid()) if words in read(f"/proc/{one}/cmdline")]
+
+
+def spare():
+    """Waits until it has done its imports."""
+    [pid] = until(lambda: with_command("acme-python.py\0calls"))
+    until(lambda: "numpy" in read(f"/proc/{pid}/maps") and ") S " in read(f"/proc/{pid}/stat"))
+    return pid
+
+
+def worker(_):
+    return os.getppid()
+
+
+class Warm(unittest.TestCase):
+    def setUp(self):
+        folder = tempfile.TemporaryDirectory()
+        self.addCleanup(folder.cleanup)
+        self.addCleanup(os.chdir, os.getcwd())
+        self.addCleanup(acme_js.cluster_cleanup)
+        os.chdir(folder.name)
+
+    def test_a_later_map_gets_the_same_worker_and_a_spare_with_its_own_numbers(self):
+        def draw(_):
+            np.earlier = getattr(np, "earlier", 0) + 1
+            np.log_file = open("unflushed", "a")
+            np.log_file.write("x")
+            return os.getppid(), os.getpid(), np.earlier, random.random(), np.random.rand()
+
+        [first] = results(draw)
+        self.assertEqual(read("unflushed"), "x")
+        waiting = spare()
+        [second], [third] = results(draw), results(draw)
+        self.assertEqual(second[:3], (first[0], waiting, 1))
+        self.assertEqual(len({*first[3:], *second[3:], *third[3:]}), 6)
+        self.assertEqual(len(with_command("\0serve\0")), 1)
+        self.assertNotEqual(results(worker, mem_per_worker="1 GB"), [first[0]])
+        results(worker, stop_client=True, write_worker_results=False)
+        self.assertEqual(descendants(os.getpid()), [])
+
+    def test_a_later_map_sees_the_present_data_module_variable_and_folder(self):
+        def look(_):
+            import lab
+
+            return read("data"), lab.K, os.environ.get("STUDY", ""), Path.cwd().name
+
+        def prepare(folder, text):
+            os.makedirs(folder, exist_ok=True)
+            os.chdir(folder)
+            Path("data").write_text(text)
+            Path("lab.py").write_text(f"K = '{text}'")
+
+        with mock.patch.object(sys, "path", ["", *sys.path]), mock.patch.dict(os.environ):
+            options = {"output_dir": "out", "update": True, "pack": True}
+            for folder, text in ("a", "1"), (".", "2"), ("../b", "3"):
+                prepare(folder, text)
+                self.assertEqual(results(look, **options), [(text, text, "", Path.cwd().name)])
+            shutil.rmtree("out")
+            self.assertEqual(results(look, **options), [("3", "3", "", "b")])
+            Path("data").write_text("5")
+            self.assertEqual(results(look, **options), [("5", "3", "", "b")])
+            os.environ["STUDY"] = "x"
+            self.assertEqual(results(look), [("5", "3", "x", "b")])
+
+    def test_a_spare_is_discarded_when_a_package_has_changed(self):
+        folder = Path("site-packages").absolute()
+        folder.mkdir()
+        (folder / "a_library.py").write_text("VERSION = 1")
+        variable = {"PYTHONPATH": f"{folder}:{os.environ.get('PYTHONPATH', '')}"}
+        with mock.patch.object(sys, "path", [str(folder), *sys.path]):
+            library = importlib.import_module("a_library")
+        with mock.patch.dict(os.environ, variable):
+            self.assertEqual(results(lambda _: library.VERSION), [1])
+            spare()
+            (folder / "a_library.py").write_text("VERSION = 20")
+            self.assertEqual(results(lambda _: library.VERSION), [20])
+
+    def test_threads_do_not_wait_for_each_other(self):
+        def wait(name):
+            Path(f"{name}.begun").touch()
+            return until(Path(f"{name}.go").exists)
+
+        for name, options in ("own", {}), ("shared", {"local": None, "n_workers": None}):
+            if options:
+                acme_js.local_cluster_setup(2)
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                slow = pool.submit(results, wait, [name], **options)
+                until(Path(f"{name}.begun").exists)
+                self.assertEqual(results(abs, [-2], **options), [2])
+                Path(f"{name}.go").touch()
+                self.assertEqual(slow.result(), [True])
+
+    def test_no_helper_outlives_a_killed_kernel(self):
+        program = "import acme_js; acme_js.ParallelMap(abs, [1], local=True).compute(); input(1)"
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        with subprocess.Popen([sys.executable, "-c", program], **pipes) as kernel:
+            kernel.stdout.read(1)
+            helpers = {spare(), *descendants(kernel.pid)}
+            self.assertEqual(len(with_command("worker-process")), 1)
+            kernel.send_signal(signal.SIGKILL)
+        until(lambda: not any(read(f"/proc/{one}/cmdline") for one in helpers))
