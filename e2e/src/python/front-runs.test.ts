@@ -15,6 +15,10 @@ it("shows inputs, results and failed calls as they were", { timeout }, (context)
   expectFrontTests(pythonFor(context), "test_table"),
 );
 
+it("leaves idle workers next to no CPU time", { timeout }, (context) =>
+  expectFrontTests(pythonFor(context), "test_warm.Idle"),
+);
+
 it.for(["3.10", "3.14"])("fingerprints and maps on Python %s", { timeout }, (release) => {
   const packages = ["cloudpickle", "numpy", "pandas"];
   const { python } = install("front", packages, interpreterOfRelease(release));

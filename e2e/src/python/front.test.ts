@@ -16,6 +16,10 @@ it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
 );
 
+it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches"),
+);
+
 it("continues a run of 0.3.0", { timeout: 300_000 }, (context) => {
   let python = pythonFor(context);
   try {

@@ -266,6 +266,11 @@ export class LocalCluster implements Cluster {
     return scaling;
   }
 
+  /** @internal While no tasks are submitted, workers on standby use next to no CPU time. */
+  setStandby(isOn: boolean): void {
+    for (const nanny of this.#nannies) nanny.setStandby(isOn);
+  }
+
   /** Lets the process exit while the cluster is running, which shuts the cluster down. */
   unref(): void {
     this.#keepsAlive = false;

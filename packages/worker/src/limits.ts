@@ -243,6 +243,8 @@ export const shellLimits = Object.freeze({
   stillWaitingMs: 60_000,
   /** How often this process' real memory is measured (dask's 100 ms, doubled). */
   memoryProbeMs: 200,
+  /** Between the heartbeats of a worker on standby. After 6 s, the scheduler would check that it is reachable. */
+  standbyHeartbeatS: 5,
   /** Lines of its log that a worker remembers for who asks. */
   logLines: 1_000,
   /** Over how much time it is measured how busy it was. */

@@ -66,7 +66,7 @@ def worker(_):
     return os.getppid()
 
 
-class Warm(unittest.TestCase):
+class InFolder(unittest.TestCase):
     def setUp(self):
         folder = tempfile.TemporaryDirectory()
         self.addCleanup(folder.cleanup)
@@ -74,6 +74,8 @@ class Warm(unittest.TestCase):
         self.addCleanup(acme_js.cluster_cleanup)
         os.chdir(folder.name)
 
+
+class Warm(InFolder):
     def test_a_later_map_gets_the_same_worker_and_a_spare_with_its_own_numbers(self):
         def draw(_):
             np.earlier = getattr(np, "earlier", 0) + 1
@@ -153,3 +155,16 @@ class Warm(unittest.TestCase):
             self.assertEqual(len(with_command("worker-process")), 1)
             kernel.send_signal(signal.SIGKILL)
         until(lambda: not any(read(f"/proc/{one}/cmdline") for one in helpers))
+
+
+class Idle(InFolder):
+    def test_idle_helpers_use_under_one_percent_of_a_cpu(self):
+        def seconds():
+            tasks = (Path(f"/proc/{pid}/task").iterdir() for pid in descendants(os.getpid()))
+            return sum(int(read(x / "schedstat").split()[0]) for one in tasks for x in one) / 1e9
+
+        results(abs, range(8), n_workers=2)
+        time.sleep(20)
+        before = seconds()
+        time.sleep(30)
+        self.assertLess(seconds() - before, 0.3)

@@ -28,6 +28,7 @@ export class Child {
   #spare: ChildProcess | undefined;
   #keepsAlive = true;
   /** The last process that has registered: it listens to messages, and may have tasks. */
+  #isOnStandby = false;
   #registered: ChildProcess | undefined;
 
   constructor(options: ChildOptions) {
@@ -64,6 +65,7 @@ export class Child {
     });
     const { scheduler, ...known } = options;
     tell(child, { type: "start", options: known });
+    if (this.#isOnStandby) tell(child, { type: "standby", isOn: true });
     void Promise.resolve(scheduler).then(
       (address) => tell(child, { type: "scheduler", address }),
       // Whoever starts the scheduler knows, and ends this nanny.
@@ -97,6 +99,11 @@ export class Child {
   finish(): void {
     const child = this.#process;
     if (child !== undefined && child === this.#registered) tell(child, { type: "finish" });
+  }
+
+  setStandby(isOn: boolean): void {
+    this.#isOnStandby = isOn;
+    if (this.#process !== undefined) tell(this.#process, { type: "standby", isOn });
   }
 
   signal(signal: "SIGTERM" | "SIGKILL"): void {

@@ -72,6 +72,8 @@ export interface NannyServer {
   readonly workerPid: number | undefined;
   /** The process may end although the nanny and its worker are there; the worker ends then. */
   unref(): void;
+  /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
+  setStandby(isOn: boolean): void;
   /**
    * Lets the worker finish or hand over within this time, then ends.
    *
@@ -103,6 +105,8 @@ class Nanny implements NannyServer {
   readonly #logger: Logger;
   readonly #loop: TurnLoop<NannyEvent, NannyOutbox>;
   readonly #replies = new ParkedReplies();
+  /** Resolved when the standby ends. */
+  #standby: ReturnType<typeof deferred<void>> | undefined;
   readonly #over = new AbortController();
   readonly #connections = new Set<Connection>();
   #listener!: Listener;
@@ -142,6 +146,12 @@ class Nanny implements NannyServer {
   unref(): void {
     this.#listener.unref();
     this.#child.unref();
+  }
+
+  setStandby(isOn: boolean): void {
+    this.#standby?.resolve();
+    this.#standby = isOn ? deferred<void>() : undefined;
+    this.#child.setStandby(isOn);
   }
 
   leave(graceMs: number, { clusterEnds = false } = {}): void {
@@ -245,6 +255,7 @@ class Nanny implements NannyServer {
         if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measured });
       }
       await sleep(memoryProbeMs, undefined, { ref: false });
+      await this.#standby?.promise;
     }
   }
 

@@ -54,6 +54,7 @@ export type ToWorkerProcess =
   | { type: "leave" }
   /** The job is near its time limit: start no more tasks, and exit when the running ones have ended. */
   | { type: "finish" }
+  | { type: "standby"; isOn: boolean }
   /** One of its own processes takes too much memory and is about to be ended. */
   | { type: "ends-for-memory"; pid: number };
 

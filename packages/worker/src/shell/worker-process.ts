@@ -18,6 +18,8 @@ const tell = (message: FromWorkerProcess, then = () => {}): void => {
 // Before there is a worker there is nothing to hand over.
 let leave: (graceMs: number, reason: string) => void = () => process.exit(exitCodes.asked);
 let signalled: (name: string) => void = () => {};
+let isOnStandby = false;
+let applyStandby = (): void => {};
 let leaveGraceMs: number = shellLimits.leaveGraceMs;
 let orphanGraceMs: number = shellLimits.orphanGraceMs;
 
@@ -40,6 +42,8 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     const worker = await startWorker({ ...options, scheduler: scheduler.promise }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
     signalled = (name) => worker.signalled(name);
+    applyStandby = () => worker.setStandby(isOnStandby);
+    applyStandby();
     const { exitCode, schedulerEnded } = await worker.ended;
     if (schedulerEnded) await new Promise<void>((sent) => tell({ type: "scheduler-ended" }, sent));
     return exitCode;
@@ -73,5 +77,8 @@ process.on("message", (message: ToWorkerProcess) => {
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
   else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitWarning);
   else if (message.type === "scheduler") scheduler.resolve(message.address);
-  else void run(message.options).then((code) => process.exit(code));
+  else if (message.type === "standby") {
+    isOnStandby = message.isOn;
+    applyStandby();
+  } else void run(message.options).then((code) => process.exit(code));
 });

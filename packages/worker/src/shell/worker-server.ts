@@ -42,6 +42,8 @@ export interface WorkerServer {
   leave(graceMs: number, reason: string): void;
   /** This process got a signal, and so may those of its tasks: what they give now does not count. */
   signalled(name: string): void;
+  /** On standby no tasks are expected, so memory is not measured and heartbeats are rare. */
+  setStandby(isOn: boolean): void;
 }
 
 export interface WorkerHooks {
@@ -107,6 +109,7 @@ class RunningWorker implements WorkerServer {
   #store!: ValueStore;
   #peers!: PeerServer;
   #link!: SchedulerLink;
+  #isOnStandby = false;
   #memoryProbe: NodeJS.Timeout | undefined;
   readonly #usage = new UsageMeter();
   /** What a scheduler of dask's compares. */
@@ -137,6 +140,13 @@ class RunningWorker implements WorkerServer {
     this.#signal = { name, atMs: Date.now() };
   }
 
+  setStandby(isOn: boolean): void {
+    this.#isOnStandby = isOn;
+    clearInterval(this.#memoryProbe);
+    if (!isOn)
+      this.#memoryProbe = setInterval(() => this.#measureMemory(), shellLimits.memoryProbeMs);
+  }
+
   async start(): Promise<void> {
     const workFolder = claimWorkFolder(this.#options.localDirectory, "worker");
     this.#link = this.#makeLink();
@@ -149,7 +159,7 @@ class RunningWorker implements WorkerServer {
     if (this.#hooks.signal?.aborted) stop();
     await this.#link.start();
     this.#hooks.signal?.removeEventListener("abort", stop);
-    this.#memoryProbe = setInterval(() => this.#measureMemory(), shellLimits.memoryProbeMs);
+    this.setStandby(false);
     this.#logger.info({ address: this.address, scheduler: this.#link.address }, "registered");
   }
 
@@ -356,7 +366,9 @@ class RunningWorker implements WorkerServer {
       const request = calls.size === 0 ? call : { ...call, calls };
       const reply = await this.#pool.call(this.#link.address, request, options);
       const fields = reply instanceof Map ? reply : new Map<unknown, unknown>();
-      const seconds = fields.get("heartbeat-interval");
+      const seconds = this.#isOnStandby
+        ? shellLimits.standbyHeartbeatS
+        : fields.get("heartbeat-interval");
       const workers = fields.get("workers");
       this.#post({
         type: "heartbeat-answered",

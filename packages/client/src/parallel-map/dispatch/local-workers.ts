@@ -51,6 +51,7 @@ export class LocalWorkers {
     warm = undefined;
     if (found !== undefined && found.#key === key && found.client.isOpen) {
       clearTimeout(found.#timer);
+      found.cluster.setStandby(false);
       await found.cluster.scale(Math.max(found.cluster.nWorkers, wanted));
       return found;
     }
@@ -78,6 +79,7 @@ export class LocalWorkers {
     const isClean = keepsWarm && (spare === undefined || (await this.#renew(spare)));
     if (!isClean || warm !== undefined) return this.close();
     warm = this;
+    this.cluster.setStandby(true);
     this.#timer = setTimeout(() => void this.close(), mapLimits.warmMs);
   }
 
