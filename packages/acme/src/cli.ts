@@ -1,30 +1,12 @@
 // The command `acme`. What it tells people goes to stderr; stdout has only what shells and programs
 // read. The only file of this package that may use signals and process exit.
+// Each action imports its own code, so that a command does not wait for the others to load.
 
 import { createRequire } from "node:module";
-import { isatty } from "node:tty";
-import { cancelRun, listRuns } from "@acme/client";
-import { plaintextWarning } from "@acme/comm";
-import { checkClusterName } from "@acme/credentials";
-import { wayToDashboard } from "@acme/credentials/dashboard-link";
 import { sparkActions } from "@acme/jobqueue/spark-commands";
-import { isAcmeError } from "@acme/protocol";
-import { commandText, isUnderNohup } from "@acme/runtime";
 import { CommanderError } from "commander";
-import { debugCommand, logCommand } from "./call-commands.js";
-import { cleanJobs } from "./clean-jobs.js";
-import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
-import { DashboardReader } from "./dashboard-reader.js";
-import { jobsText, listedJobs } from "./jobs.js";
-import { type MapOutcome, mapCommand, resumeCommand } from "./map-command.js";
+import type { MapOutcome } from "./map-command.js";
 import { type Actions, program } from "./program.js";
-import { exportLines, pythonEnvironment } from "./python-environment.js";
-import { exitCodeAtEnd, resultsCommand } from "./results-report.js";
-import { printRows } from "./results-rows.js";
-import { runsText } from "./run-list.js";
-import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
-import { type StatusNumbers, statusText } from "./status-report.js";
-import { topOnce, topOnScreen } from "./top.js";
 
 const tell = (text: string): void => void process.stderr.write(text);
 
@@ -33,42 +15,52 @@ function give({ lines, exitCode }: MapOutcome): void {
   process.exitCode = exitCode;
 }
 
+/** The signals that end a command, besides Ctrl-C. */
+const endingSignals = new Set<NodeJS.Signals>(["SIGTERM", "SIGHUP"]);
+
 /** Also while inputs are read and results are printed, when no map listens. */
-function heedNohup(): void {
-  if (isUnderNohup()) process.on("SIGHUP", () => {});
+async function heedNohup(): Promise<void> {
+  const { isUnderNohup } = await import("@acme/runtime");
+  if (!isUnderNohup()) return;
+  endingSignals.delete("SIGHUP");
+  process.on("SIGHUP", () => {});
 }
 
 function stoppedBySignals(): AbortController {
-  heedNohup();
   const stop = new AbortController();
-  for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"] as const) {
-    if (signal !== "SIGHUP" || !isUnderNohup()) process.on(signal, () => stop.abort());
+  for (const signal of ["SIGINT", "SIGUSR2", ...endingSignals] as const) {
+    process.on(signal, () => stop.abort());
   }
   return stop;
 }
 
 /** Ctrl-C reaches a process that shares the terminal by itself, and a debugger in it goes on afterwards. */
 function handOverTerminal(): AbortSignal {
+  const { isatty } = process.getBuiltinModule("node:tty");
   const stop = new AbortController();
   process.on("SIGINT", () => isatty(0) || stop.abort());
-  for (const signal of ["SIGTERM", "SIGHUP"] as const) {
-    if (signal !== "SIGHUP" || !isUnderNohup()) process.on(signal, () => stop.abort());
+  for (const signal of endingSignals) {
+    process.on(signal, () => stop.abort());
   }
   return stop.signal;
 }
 
 const actions: Actions = {
   async map(target, flags) {
-    heedNohup();
+    await heedNohup();
+    const { mapCommand } = await import("./map-command.js");
     give(await mapCommand(target, flags));
   },
 
   async resume(folder, flags) {
-    heedNohup();
+    await heedNohup();
+    const { resumeCommand } = await import("./map-command.js");
     give(await resumeCommand(folder, flags));
   },
 
   async results(folder, flags) {
+    const { exitCodeAtEnd, resultsCommand } = await import("./results-report.js");
+    const { printRows } = await import("./results-rows.js");
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, tell);
@@ -77,22 +69,30 @@ const actions: Actions = {
   },
 
   async cancel(folder, { name }) {
+    const { cancelRun } = await import("@acme/client");
     const { detached, done, calls } = await cancelRun(folder, { name });
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
     const ended = `${done} of ${calls} ${calls === 1 ? "call is" : "calls are"} done`;
     tell(`acme: the run ${state} and has no jobs; ${ended}\n`);
   },
 
-  log: logCommand,
+  async log(folder, call, flags) {
+    const { logCommand } = await import("./call-commands.js");
+    await logCommand(folder, call, flags);
+  },
 
   async debug(folder, call, flags) {
-    heedNohup();
+    await heedNohup();
+    const { debugCommand } = await import("./call-commands.js");
     const exitCode = await debugCommand(folder, call, flags, handOverTerminal);
     // The function may have left timers or sockets open.
     process.stdout.write("", () => process.exit(exitCode));
   },
 
   async runs({ json, all }) {
+    const { listRuns } = await import("@acme/client");
+    const { commandText } = await import("@acme/runtime");
+    const { runsText } = await import("./run-list.js");
     const runs = await listRuns({ limit: all ? Number.POSITIVE_INFINITY : undefined });
     if (json) process.stdout.write(`${JSON.stringify(runs, null, 2)}\n`);
     else if (runs.length > 0) tell(runsText(runs));
@@ -100,6 +100,7 @@ const actions: Actions = {
   },
 
   async serve({ fd }) {
+    await heedNohup();
     const { signal } = stoppedBySignals();
     const { serve } = await import("./serve/serve.js");
     await serve({ fd, version, signal });
@@ -108,75 +109,41 @@ const actions: Actions = {
   },
 
   async env(name) {
-    const cluster = openRunningCluster(name);
-    process.stdout.write(exportLines(pythonEnvironment(cluster)));
-    // Dask's clients would try for half a minute, and say nothing of the cluster. It may be starting.
-    const { state } = await lookAtCluster(name);
-    if (state === "stale") tell(`acme: ${nobodyAnswers(cluster).message}\n`);
+    const { envCommand } = await import("./cluster-commands.js");
+    await envCommand(name);
   },
 
-  async list({ json }) {
-    const clusters = await listedClusters();
-    if (json) process.stdout.write(`${JSON.stringify(clusters, null, 2)}\n`);
-    else if (clusters.length > 0) tell(listText(clusters));
-    else tell(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
+  async list(flags) {
+    const { listCommand } = await import("./cluster-commands.js");
+    await listCommand(flags);
   },
 
-  async status(given, { json }) {
-    const name = given ?? (await unnamedCluster("status"));
-    const reader = await DashboardReader.open(openRunningCluster(name));
-    const numbers = await reader.ask<StatusNumbers>("status.json");
-    const { dashboard } = reader;
-    const { link } = dashboard;
-    if (json) process.stdout.write(`${JSON.stringify({ ...numbers, link }, null, 2)}\n`);
-    else {
-      tell(statusText(numbers));
-      process.stdout.write(`${link}\n`);
-      const way = wayToDashboard(dashboard);
-      if (way !== null) tell(`${way}\n`);
-    }
+  async status(name, flags) {
+    const { statusCommand } = await import("./cluster-commands.js");
+    await statusCommand(name, flags);
   },
 
-  async top(given, { once = false }) {
-    const name = given ?? (await unnamedCluster("top"));
-    const isScreen = process.stdout.isTTY === true && process.env.TERM !== "dumb";
-    if (once || !isScreen) process.stdout.write(await topOnce(name));
-    else tell(await topOnScreen(name, stoppedBySignals()));
+  async top(name, flags) {
+    await heedNohup();
+    const { topCommand } = await import("./cluster-commands.js");
+    await topCommand(name, flags, stoppedBySignals);
   },
 
-  async connect(target, name, { as, sshConfig }) {
-    const localName = as ?? name;
-    for (const one of [name, localName]) checkClusterName(one);
-    const stop = stoppedBySignals();
-    const { signal } = stop;
-    // It loads execa, which would slow down the start of every other command.
-    const { openTunnel } = await import("./tunnel.js");
-    const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
-    tell(
-      `The cluster ${name} of ${target} is now available as ${localName}, at ${tunnel.address}.\n` +
-        `JavaScript: Client.connect({ name: "${localName}" })\n` +
-        `Python:     eval "$(${commandText("acme")} env ${localName})"\n` +
-        (tunnel.httpPort === null
-          ? ""
-          : `Browser:    ${commandText("acme")} status ${localName}\n`) +
-        "Press Ctrl-C to close the tunnel.\n",
-    );
-    // The tunnel ends on this machine, for all of its users.
-    const warning = plaintextWarning(tunnel.address);
-    if (warning !== undefined) tell(`WARNING: ${warning}\n`);
-    const code = await tunnel.ended;
-    await tunnel.close();
-    tell(signal.aborted ? "The tunnel is closed.\n" : `ssh ended with code ${code}.\n`);
-    process.exitCode = signal.aborted ? 0 : 1;
+  async connect(target, name, flags) {
+    await heedNohup();
+    const { connectCommand } = await import("./cluster-commands.js");
+    await connectCommand(target, name, flags, stoppedBySignals().signal);
   },
 
   async jobs({ json }) {
+    const { jobsText, listedJobs } = await import("./jobs.js");
     const jobs = await listedJobs();
     if (json) process.stdout.write(`${JSON.stringify(jobs, null, 2)}\n`);
     else tell(jobs.length > 0 ? jobsText(jobs) : "None of your clusters has jobs in the queue.\n");
   },
 
   async cleanJobs(cluster, { yes = false }) {
+    const { cleanJobs } = await import("./clean-jobs.js");
     const wasDone = await cleanJobs({ cluster, isSure: yes, tell });
     if (!wasDone) process.exitCode = 1;
   },
@@ -192,7 +159,13 @@ try {
 } catch (error) {
   // Help that was asked for ends with 0.
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
-  else if (isAcmeError(error)) {
+  else await reportError(error);
+}
+
+/** Rethrows programming errors. */
+async function reportError(error: unknown): Promise<void> {
+  const { isAcmeError } = await import("@acme/protocol");
+  if (isAcmeError(error)) {
     tell(`acme: ${error.message}\n`);
     process.exitCode = ["MAP_USAGE", "BAD_ARGUMENT"].includes(error.code) ? 2 : 1;
   } else if (error instanceof Error && "code" in error && error.code === "disk-full") {

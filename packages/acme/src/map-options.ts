@@ -1,7 +1,7 @@
 // The words of `acme map`, `acme resume` and `acme results`: which there are and what people read
 // about them. What they do is told from outside.
 import type { TableFormat } from "@acme/client";
-import { type ValueType, valueTypes } from "@acme/config";
+import { type ValueType, valueTypes } from "@acme/config/names";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { GivenInput } from "./map-inputs.js";
 

@@ -1,7 +1,7 @@
 // The command line of `acme`: which commands there are and what their words mean. What they do is
 // told from outside, so that parsing can be tested without doing it.
 
-import { defaultClusterName } from "@acme/credentials";
+import { defaultClusterName } from "@acme/config/names";
 import { addSparkCommands, type SparkActions } from "@acme/jobqueue/spark-commands";
 import { Command } from "commander";
 import { addCallCommands, type CallActions } from "./call-options.js";

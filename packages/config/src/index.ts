@@ -12,6 +12,7 @@ export {
 } from "./errors.js";
 export { homeFolder } from "./files.js";
 export { type LoadConfigOptions, loadConfig } from "./load.js";
+export { type ValueType, valueTypes } from "./names.js";
 export {
   decodePython,
   decodeText,
@@ -29,8 +30,6 @@ export {
   parseInputNumber,
   pythonNumber,
   type TextValue,
-  type ValueType,
-  valueTypes,
 } from "./text-values.js";
 export {
   formatBytes,

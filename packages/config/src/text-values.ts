@@ -1,12 +1,8 @@
 // Decides when text that a person typed, or saved in a table, may become a number or a boolean.
 // Shared by lists, tables and JSON, so that one value is read in the same way everywhere.
 import { asFloat, type WholeFloat } from "@acme/runtime/values";
+import type { ValueType } from "./names.js";
 import { parseExactNumber } from "./units.js";
-
-/** The types that a user can state for an input or a column. */
-export const valueTypes = ["text", "number", "float", "int", "boolean"] as const;
-
-export type ValueType = (typeof valueTypes)[number];
 
 /** A number that keeps all digits of an id, or infinity as Python, R and JavaScript write it. */
 export function parseInputNumber(text: string): number | undefined {

@@ -1,5 +1,6 @@
 // Public API of this package; nothing else is reachable from outside.
 
+export { defaultClusterName } from "@acme/config/names";
 export {
   type Access,
   accessByAddress,
@@ -44,7 +45,6 @@ export {
   type PassingCluster,
   removePassingCluster,
 } from "./passing-cluster.js";
-
-export { checkClusterName, clustersFolder, defaultClusterName, listClusters } from "./places.js";
+export { checkClusterName, clustersFolder, listClusters } from "./places.js";
 
 export { makePrivateFolder, writePrivateFile } from "./private-files.js";

@@ -17,9 +17,6 @@ export const fileNames = Object.freeze({
   contact: "scheduler.json",
 });
 
-/** What a scheduler is called that nobody named. */
-export const defaultClusterName = "default";
-
 /**
  * The folder that holds one directory per cluster: `clusters` in `ACME_HOME`, which is `~/.acme`
  * unless it is set.

@@ -1,20 +1,26 @@
 // The commands `acme spark` and `acme emr`: their flags, and what they do. The package `acme` only adds
 // them to its command line.
 import { type Command, InvalidArgumentError } from "commander";
-import { type EmrFlags, newestRelease } from "./emr/flags.js";
-import { emrRender } from "./emr/render.js";
-import { sparkLauncherPath } from "./launch-spark.js";
+import type { EmrFlags } from "./emr/flags.js";
 import type { SparkPackFlags } from "./pack/archive.js";
+
+/** The newest EMR release whose contents AWS's release guide lists, with Spark 3.5.6. */
+const newestRelease = "emr-7.13.0";
 
 const print = (text: string): void => void process.stdout.write(text);
 const tell = (text: string): void => void process.stderr.write(text);
 
-/** What each command does. */
+/** What each command does. Each imports its own code, which would slow down every other command. */
 export const sparkActions = {
-  sparkLauncher: async () => print(`${sparkLauncherPath()}\n`),
-  emrRender: async (flags: EmrFlags) => emrRender(flags, print, tell),
+  async sparkLauncher() {
+    const { sparkLauncherPath } = await import("./launch-spark.js");
+    print(`${sparkLauncherPath()}\n`);
+  },
+  async emrRender(flags: EmrFlags) {
+    const { emrRender } = await import("./emr/render.js");
+    return emrRender(flags, print, tell);
+  },
   async sparkPack(archive: string, flags: SparkPackFlags) {
-    // Its libraries would slow down the start of every other command.
     const { sparkPack } = await import("./pack/archive.js");
     await sparkPack(archive, flags, tell);
   },

@@ -2,9 +2,6 @@
 // that does not start. Must not know what is made of it.
 import { ArgumentError } from "@acme/protocol";
 
-/** The newest whose contents AWS's release guide lists, with Spark 3.5.6. */
-export const newestRelease = "emr-7.13.0";
-
 export interface EmrFlags {
   bucket: string;
   prefix: string;

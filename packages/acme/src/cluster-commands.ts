@@ -1,0 +1,87 @@
+// The commands for running clusters: `acme env`, `list`, `status`, `top` and `connect`.
+// Signal handlers are installed by cli.ts.
+
+import { plaintextWarning } from "@acme/comm";
+import { checkClusterName } from "@acme/credentials";
+import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { commandText } from "@acme/runtime";
+import { listedClusters, listText, lookAtCluster, unnamedCluster } from "./cluster-list.js";
+import { DashboardReader } from "./dashboard-reader.js";
+import type { ConnectFlags } from "./program.js";
+import { exportLines, pythonEnvironment } from "./python-environment.js";
+import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
+import { type StatusNumbers, statusText } from "./status-report.js";
+import { topOnce, topOnScreen } from "./top.js";
+
+const tell = (text: string): void => void process.stderr.write(text);
+
+export async function envCommand(name: string): Promise<void> {
+  const cluster = openRunningCluster(name);
+  process.stdout.write(exportLines(pythonEnvironment(cluster)));
+  // Dask's clients would try for half a minute, and say nothing of the cluster. It may be starting.
+  const { state } = await lookAtCluster(name);
+  if (state === "stale") tell(`acme: ${nobodyAnswers(cluster).message}\n`);
+}
+
+export async function listCommand({ json }: { json?: boolean }): Promise<void> {
+  const clusters = await listedClusters();
+  if (json) process.stdout.write(`${JSON.stringify(clusters, null, 2)}\n`);
+  else if (clusters.length > 0) tell(listText(clusters));
+  else tell(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
+}
+
+export async function statusCommand(
+  given: string | undefined,
+  { json }: { json?: boolean },
+): Promise<void> {
+  const name = given ?? (await unnamedCluster("status"));
+  const reader = await DashboardReader.open(openRunningCluster(name));
+  const numbers = await reader.ask<StatusNumbers>("status.json");
+  const { dashboard } = reader;
+  const { link } = dashboard;
+  if (json) process.stdout.write(`${JSON.stringify({ ...numbers, link }, null, 2)}\n`);
+  else {
+    tell(statusText(numbers));
+    process.stdout.write(`${link}\n`);
+    const way = wayToDashboard(dashboard);
+    if (way !== null) tell(`${way}\n`);
+  }
+}
+
+export async function topCommand(
+  given: string | undefined,
+  { once }: { once?: boolean },
+  stoppedBySignals: () => AbortController,
+): Promise<void> {
+  const name = given ?? (await unnamedCluster("top"));
+  const isScreen = process.stdout.isTTY === true && process.env.TERM !== "dumb";
+  if (once || !isScreen) process.stdout.write(await topOnce(name));
+  else tell(await topOnScreen(name, stoppedBySignals()));
+}
+
+export async function connectCommand(
+  target: string,
+  name: string,
+  { as, sshConfig }: ConnectFlags,
+  signal: AbortSignal,
+): Promise<void> {
+  const localName = as ?? name;
+  for (const one of [name, localName]) checkClusterName(one);
+  // It loads execa, which would slow down the start of the other commands here.
+  const { openTunnel } = await import("./tunnel.js");
+  const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });
+  tell(
+    `The cluster ${name} of ${target} is now available as ${localName}, at ${tunnel.address}.\n` +
+      `JavaScript: Client.connect({ name: "${localName}" })\n` +
+      `Python:     eval "$(${commandText("acme")} env ${localName})"\n` +
+      (tunnel.httpPort === null ? "" : `Browser:    ${commandText("acme")} status ${localName}\n`) +
+      "Press Ctrl-C to close the tunnel.\n",
+  );
+  // The tunnel ends on this machine, for all of its users.
+  const warning = plaintextWarning(tunnel.address);
+  if (warning !== undefined) tell(`WARNING: ${warning}\n`);
+  const code = await tunnel.ended;
+  await tunnel.close();
+  tell(signal.aborted ? "The tunnel is closed.\n" : `ssh ended with code ${code}.\n`);
+  process.exitCode = signal.aborted ? 0 : 1;
+}
