@@ -52,6 +52,41 @@ const whole = {
  */
 const carried = { worker: ["commander", "pino"] };
 
+/** The programs that start with Node's compile cache, by the name of their bundle. */
+const cached = ["cli", "process-main", "scheduler-thread", "thread-main", "worker-process"];
+
+/**
+ * Node has this cache from 22.8 on. Each thread enables it by itself, because the variable
+ * NODE_COMPILE_CACHE would also reach the programs of users. Node's default folder has a parent that
+ * belongs to whichever user came first, who could replace the code in it.
+ */
+const enableCompileCache = `const { enableCompileCache } = process.getBuiltinModule?.("node:module") ?? {};
+if (enableCompileCache && !process.env.NODE_DISABLE_COMPILE_CACHE) {
+  try {
+    const { existsSync, lstatSync, mkdirSync } = process.getBuiltinModule("node:fs");
+    const user = process.getuid();
+    const folder = process.getBuiltinModule("node:os").tmpdir() + "/acme-compile-cache-" + user;
+    if (!existsSync(folder)) mkdirSync(folder, 0o700);
+    const stats = lstatSync(folder);
+    if (stats.isDirectory() && stats.uid === user && (stats.mode & 0o077) === 0) enableCompileCache(folder);
+  } catch {
+    // The program also runs without a cache.
+  }
+}
+`;
+
+/** The cache applies only to files that load after it is enabled, so a launcher takes the program's name. */
+function addLaunchers(files) {
+  for (const [file, contents] of [...files]) {
+    const [, name, suffix] = /^(.*)\.(c?js)$/.exec(file) ?? [];
+    if (!cached.includes(name)) continue;
+    const program = `${name}.program.${suffix}`;
+    const load = suffix === "cjs" ? "require" : "await import";
+    files.set(program, contents);
+    files.set(file, `${enableCompileCache}${load}("./${program}");\n`);
+  }
+}
+
 /** Whose functions ship by reference: executors import these files and nothing else of theirs. */
 const shipped = {
   backend: ["src/call-model.ts"],
@@ -159,6 +194,7 @@ async function bundlePackage(name) {
     const program = { root, target, entries: [[entry, source]], inside, external, isWhole: true };
     for (const [file, contents] of await bundle(program)) files.set(file, contents);
   }
+  addLaunchers(files);
   mkdirSync(target, { recursive: true });
   for (const [file, contents] of files) replace(join(target, file), contents);
   for (const file of readdirSync(target)) {
