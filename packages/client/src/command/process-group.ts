@@ -45,7 +45,9 @@ export class GroupGuard {
   }
 
   private constructor() {
-    this.#shell = spawn("/bin/sh", ["-c", guardProgram], {
+    // As an argument, the whole script would appear in `ps`.
+    this.#shell = spawn("/bin/sh", ["-c", 'eval "$ACME_SCRIPT"', "acme-guard"], {
+      env: { ...process.env, ACME_SCRIPT: guardProgram },
       detached: true,
       cwd: "/",
       stdio: ["pipe", "ignore", "ignore"],
