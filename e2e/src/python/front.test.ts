@@ -20,6 +20,10 @@ it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (cont
   expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches"),
 );
 
+it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>
+  expectFrontTests(pythonFor(context), "test_import_search"),
+);
+
 it("continues a run of 0.3.0", { timeout: 300_000 }, (context) => {
   let python = pythonFor(context);
   try {

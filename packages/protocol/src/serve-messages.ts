@@ -22,6 +22,8 @@ export interface PickledFunction {
   readonly modules?: Readonly<Record<string, string>> | undefined;
   /** The names of those modules that an import would not find. */
   readonly pinned?: readonly string[] | undefined;
+  /** The installed modules that a spare process may import before it gets the function. */
+  readonly packages?: readonly string[] | undefined;
   /** The texts in its code that look like names of environment variables. */
   readonly variableNames?: readonly string[] | undefined;
 }
@@ -41,6 +43,12 @@ export interface PickledMap {
   readonly name: string;
   /** The modules that the pickles need, among which the user's own are watched for edits. */
   readonly imports: readonly string[];
+  /** The user's files that those imports reach. A map with this interpreter and folder needs no check process. */
+  readonly searched?: {
+    readonly python: string;
+    readonly cwd: string;
+    readonly modules: readonly (readonly [path: string, isNeighbour: boolean])[];
+  };
   readonly pickled: PickledFunction;
   readonly count: number;
   readonly arguments: readonly MappedArgument[];

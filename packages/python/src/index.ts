@@ -61,8 +61,8 @@ export {
   type PythonImport,
   type PythonSource,
   type PythonTextName,
+  pythonArguments,
   pythonText,
-  pythonTextPath,
   type RunFields,
   sourceCall,
 } from "./python-programs.js";

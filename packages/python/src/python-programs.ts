@@ -14,16 +14,11 @@ export type PythonTextName =
   | "acme-python"
   | "aside"
   | "calls"
-  | "check"
-  | "check_call"
   | "fields"
   | "guard"
   | "hollow"
-  | "imports"
   | "keywords"
   | "materialize"
-  | "modules"
-  | "places"
   | "results"
   | "shuffle"
   | "source"
@@ -44,22 +39,12 @@ export function pythonText(name: PythonTextName): string {
   return getOrInsert(known, name, () => readFileSync(textFile(name), "utf8"));
 }
 
-/**
- * Where one of those programs lies, for a process that is to read it.
- *
- * @example
- * ```ts
- * const path = pythonTextPath("modules");
- * ```
- */
-export const pythonTextPath = (name: PythonTextName): string => fileURLToPath(textFile(name));
-
 /** What a Python process of acme is for; `acme-python.py` has the program of each role. */
-export type PythonRole = "calls" | "dask-graphs" | "scheduler-functions";
+export type PythonRole = "calls" | "check" | "dask-graphs" | "scheduler-functions";
 
 /** The arguments with which an interpreter starts such a process. */
 export const pythonArguments = (role: PythonRole): string[] => [
-  pythonTextPath("acme-python"),
+  fileURLToPath(textFile("acme-python")),
   role,
 ];
 

@@ -8,6 +8,7 @@ import sys
 #: By role: the program that answers the requests, and the further programs that it gets.
 ROLES = {
     "calls": ["serve"],
+    "check": ["check"],
     "dask-graphs": ["helper", "materialize", "hollow"],
     "scheduler-functions": ["functions"],
 }

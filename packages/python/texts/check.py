@@ -1,23 +1,19 @@
 """Says which interpreter this is, what is wrong with a function's file, and what that imports.
 
-It is started before a map, so that a typing error costs no wait in a queue, and runs nothing of the
-user's. The request comes on standard input; ``interpreter.ts`` is the other side. Any Python 3 can
-run it.
+It is started before a map, so that a typing error costs no wait in a queue. ``interpreter.ts`` is
+the other side. Python 3.6 can run this file and report its version, so the programs that need a
+newer one are imported late.
 """
 
+import ast
+import contextlib
+import difflib
+import json
+import os
 import sys
-
-# A json.py in the working folder is not to be imported.
-sys.path[:] = [folder for folder in sys.path if folder != ""]
-
-import ast  # noqa: E402
-import contextlib  # noqa: E402
-import difflib  # noqa: E402
-import json  # noqa: E402
-import tokenize  # noqa: E402
-import traceback  # noqa: E402
-import types  # noqa: E402
-from typing import Any  # noqa: E402
+import tokenize
+import traceback
+from typing import Any
 
 
 def problem_of(text: str, place: str, name: str) -> str:
@@ -36,19 +32,9 @@ def problem_of(text: str, place: str, name: str) -> str:
     return f"{place} has no {name}; its functions are: {', '.join(names) or 'none'}"
 
 
-def load(path: str) -> types.ModuleType:
-    module = types.ModuleType("_acme_check")
-    with open(path, encoding="utf-8") as file:
-        exec(compile(file.read(), path, "exec"), vars(module))
-    return module
-
-
-def examine(request: "dict[str, Any]") -> "dict[str, object]":
-    modules, places, imports = map(load, request["programs"])
+def examine(request: "dict[str, Any]", name: str, search: Any) -> "dict[str, object]":
+    """Checks the module ``name`` without running any of the user's code."""
     facts = request["function"]
-    name, stored = modules.prepare(facts)
-    root = facts.get("package", {}).get("root")
-    search = imports.Search(stored, places.Places(modules.project_of(facts)), root)
     # An installed package may make submodules when it runs, as os does with os.path.
     spec = list(search.specs(name))[-1]
     path = search.file_of(spec)
@@ -64,12 +50,38 @@ def examine(request: "dict[str, Any]") -> "dict[str, object]":
     # A finder that a package has installed may fail; calls still record what they import.
     with contextlib.suppress(Exception):
         search.follow(name)
-    found = [one for one in search.found.items() if not stored.has(one[0])]
-    return {"problem": problem, "exists": spec is not None, "modules": found}
+    return {"problem": problem, "exists": spec is not None, "modules": search.modules()}
 
 
-if __name__ == "__main__":
-    answer = {"executable": sys.executable, "version": sys.version_info[:2]}
-    asked = json.loads(sys.stdin.buffer.read().decode())
-    examined = examine(asked) if sys.version_info >= tuple(asked["oldest"]) else {}
-    print("\n" + json.dumps({**answer, **examined}))
+def serve(wire: Any) -> None:
+    """Answers with a line of JSON, and with a second one if the request asks about the calls."""
+
+    def answer(fields: "dict[str, Any]") -> None:
+        wire.answers.write(f"\n{json.dumps(fields)}\n".encode())
+        wire.answers.flush()
+
+    request = json.loads(wire.requests.read().decode())
+    interpreter = {"executable": sys.executable, "version": sys.version_info[:2]}
+    if sys.version_info < tuple(request["oldest"]):
+        answer(interpreter)
+        return
+    # Before the user's folders are on sys.path, where they could hide standard modules.
+    from . import check_call, imports, modules, places
+
+    facts = request["function"]
+    name, stored = modules.prepare(facts)
+    project = places.Places(modules.project_of(facts))
+    search = imports.Search(stored, project, sys.path, facts.get("package", {}).get("root"))
+    examined = examine(request, name, search)
+    # Sent first, because importing the user's module may fail, hang or end the process.
+    answer({**interpreter, **examined})
+    if "calls" not in request or examined["problem"]:
+        return
+    for stream in (1, 2):
+        os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
+    try:
+        stored.install(project, lambda *_: None)
+        answer({"calls": check_call.answer({**facts, **request["calls"], "module": name})})
+    finally:
+        # Threads that the import has started are not waited for.
+        os._exit(0)

@@ -1,29 +1,23 @@
 """Says whether a function takes the inputs of a map, before the map waits in a queue.
 
-The request comes on standard input; ``shell-inputs.ts`` is the other side. A plain ``def`` is
-judged by its text. Only where that leaves doubt is the module imported, which may take long. A
-call is refused only if it is certain to fail. A request without the shapes of calls asks for the
-names of the parameters.
+``check.py`` passes on the request, which ``shell-inputs.ts`` has made. A plain ``def`` is judged
+by its text. Only where that leaves doubt is the module imported, which may take long. A call is
+refused only if it is certain to fail. A request without the shapes of calls asks for the names of
+the parameters.
 """
 
 from __future__ import annotations
 
-import sys
+import ast
+import difflib
+import functools
+import importlib
+import inspect
+import textwrap
+from collections.abc import Callable, Mapping
+from typing import Any
 
-# A json.py in the working folder is not to be imported.
-sys.path[:] = [folder for folder in sys.path if folder != ""]
-
-import ast  # noqa: E402
-import difflib  # noqa: E402
-import functools  # noqa: E402
-import importlib  # noqa: E402
-import inspect  # noqa: E402
-import json  # noqa: E402
-import os  # noqa: E402
-import runpy  # noqa: E402
-import textwrap  # noqa: E402
-from collections.abc import Callable, Mapping  # noqa: E402
-from typing import Any  # noqa: E402
+from . import keywords as rules
 
 Function = Callable[..., Any]
 Request = Mapping[str, Any]
@@ -34,31 +28,31 @@ Definition = (ast.FunctionDef, ast.AsyncFunctionDef)
 NEAR_MISS = 0.75
 
 
+def answer(request: Request) -> Mapping[str, object]:
+    return verdict_of(request) if "shapes" in request else parameters_of(request)
+
+
 def verdict_of(request: Request) -> dict[str, str]:
     """A ``problem`` if the calls are certain to fail, a ``warning`` if a name looks misspelt."""
-    rules: dict[str, Any] = {}
-    exec(request["rules"], rules)
     outline, is_plain = _outline(request)
     if outline is not None:
-        verdict = _verdict(outline, request, rules)
+        verdict = _verdict(outline, request)
         if is_plain or not any(verdict.values()):
             return verdict
-    return _verdict(_imported(request), request, rules)
+    return _verdict(_imported(request), request)
 
 
 def parameters_of(request: Request) -> dict[str, list[str]]:
     """The ``names`` by which the function and its decorators take arguments."""
-    rules: dict[str, Any] = {}
-    exec(request["rules"], rules)
     outline, is_plain = _outline(request)
     function = outline if outline is not None and is_plain else _imported(request)
-    layers = rules["with_wrapped"](rules["layers_of"](function))
-    return {"names": [one.name for layer in layers for one in rules["named_parameters"](layer)]}
+    layers = rules.with_wrapped(rules.layers_of(function))
+    return {"names": [one.name for layer in layers for one in rules.named_parameters(layer)]}
 
 
-def _verdict(function: Function, request: Request, rules: Mapping[str, Any]) -> dict[str, str]:
-    problem = _mismatch(function, request, rules)
-    return {"problem": problem, "warning": "" if problem else _near_miss(function, request, rules)}
+def _verdict(function: Function, request: Request) -> dict[str, str]:
+    problem = _mismatch(function, request)
+    return {"problem": problem, "warning": "" if problem else _near_miss(function, request)}
 
 
 def _outline(request: Request) -> tuple[Function | None, bool]:
@@ -87,30 +81,27 @@ def _rebinds(node: ast.AST, name: str) -> bool:
 
 
 def _imported(request: Request) -> Function:
-    modules, places = map(runpy.run_path, request["programs"])
-    name, stored = modules["prepare"](request)
-    stored.install(places["Places"](modules["project_of"](request)), lambda *_: None)
-    module = importlib.import_module(name)
+    module = importlib.import_module(request["module"])
     function: Any = functools.reduce(getattr, request["name"].split("."), module)
     return function
 
 
-def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) -> str:
-    layers = rules["with_wrapped"](rules["layers_of"](function))
+def _mismatch(function: Function, request: Request) -> str:
+    layers = rules.with_wrapped(rules.layers_of(function))
     wrappers = layers[:-1]
     if not all(map(_forwards_keywords, wrappers)):
         return ""
     signature = inspect.signature(layers[-1])
-    own = [one.name for wrapper in wrappers for one in rules["named_parameters"](wrapper)]
+    own = [one.name for wrapper in wrappers for one in rules.named_parameters(wrapper)]
     title = f"{request['name']}()"
     for shape in request["shapes"]:
         try:
-            args, keywords = rules["by_name"](function, shape, request["keywords"])
+            args, keywords = rules.by_name(function, shape, request["keywords"])
         except TypeError as error:
             return str(error)
         unknown = [name for name in keywords if name not in own and not _takes(signature, name)]
         if unknown:
-            names = [one.name for one in rules["named_parameters"](layers[-1])]
+            names = [one.name for one in rules.named_parameters(layers[-1])]
             return _unknown_name(title, unknown[0], [*names, *own])
         try:
             # A wrapper may add arguments of its own.
@@ -121,15 +112,15 @@ def _mismatch(function: Function, request: Request, rules: Mapping[str, Any]) ->
     return ""
 
 
-def _near_miss(function: Function, request: Request, rules: Mapping[str, Any]) -> str:
+def _near_miss(function: Function, request: Request) -> str:
     """Of a dict that is passed whole, as documented, though a key of it resembles a parameter."""
-    layers = rules["layers_of"](function)
+    layers = rules.layers_of(function)
     signature = inspect.signature(layers[-1])
     for shape in request["shapes"]:
-        args, keywords = rules["by_name"](function, shape, request["keywords"])
-        options = sorted(rules["wrapper_options"](layers) - keywords.keys())
-        first_named = len(shape) - request["keywords"][rules["NAMED_ARGUMENTS"]]
-        for receiver, named, unset in rules["whole_dicts"](signature, args, keywords, first_named):
+        args, keywords = rules.by_name(function, shape, request["keywords"])
+        options = sorted(rules.wrapper_options(layers) - keywords.keys())
+        first_named = len(shape) - request["keywords"][rules.NAMED_ARGUMENTS]
+        for receiver, named, unset in rules.whole_dicts(signature, args, keywords, first_named):
             keys = {key.lower(): key for key in named if key not in signature.parameters}
             for name in [one for one in [receiver, *unset, *options] if one not in named]:
                 for near in difflib.get_close_matches(name.lower(), keys, 1, NEAR_MISS):
@@ -176,14 +167,3 @@ def _unknown_name(title: str, name: str, names: list[str]) -> str:
         "Named inputs and columns are keyword arguments: add **_ to ignore those that are not "
         "needed, or a parameter without a default to get them as one dict"
     )
-
-
-if __name__ == "__main__":
-    answer = os.fdopen(os.dup(1), "w")
-    # What the module prints while it is imported is not part of the answer.
-    os.dup2(os.open(os.devnull, os.O_WRONLY), 1)
-    asked = json.load(sys.stdin.buffer)
-    answer.write(json.dumps(verdict_of(asked) if "shapes" in asked else parameters_of(asked)))
-    answer.flush()
-    # Threads that the import has started are not waited for.
-    os._exit(0)

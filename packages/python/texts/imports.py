@@ -2,6 +2,7 @@
 
 Importing can take minutes, need a GPU or write files, so it is left to the workers. The search is
 the interpreter's own, and follows simple changes of ``sys.path``. What it misses, calls record.
+It also runs in the user's kernel, so it changes neither ``sys.path`` nor ``sys.modules``.
 """
 
 from __future__ import annotations
@@ -9,15 +10,19 @@ from __future__ import annotations
 import ast
 import contextlib
 import importlib.util
+import itertools
 import os
 import pathlib
 import sys
+import threading
 import types
+import warnings
 from collections.abc import Iterator
-from importlib.machinery import ModuleSpec
+from importlib.machinery import ModuleSpec, PathFinder
 from typing import Any
 
-FOLLOWED_NODES = (ast.Import, ast.ImportFrom, ast.Assign, ast.AugAssign, ast.Call)
+IMPORT_FUNCTIONS = ("import_module", "__import__")
+LIST_METHODS = ("insert", "append", "extend")
 #: All that an expression for a folder may use; none of it changes anything.
 PATH_NODES = (
     *(ast.Constant, ast.Name, ast.Attribute, ast.Call, ast.BinOp, ast.Add, ast.Div, ast.Load),
@@ -28,13 +33,24 @@ PATH_ATTRIBUTES = {
     *("getcwd", "pardir", "curdir", "fspath", "environ", "getenv", "get", "as_posix", "joinpath"),
     *("Path", "parent", "parents", "resolve", "absolute", "cwd", "home", "with_name"),
 }
-PATH_MODULES = {"os": os, "os.path": os.path, "pathlib": pathlib, "sys": sys}
+PATH_MODULES = {"os": os, "os.path": os.path, "pathlib": pathlib}
+
+#: By file: its last text and the nodes to follow, since a kernel searches before every map.
+_parsed: dict[str, tuple[str | bytes, list[ast.AST]]] = {}
+#: ``catch_warnings`` restores the wrong filters if two threads overlap in it.
+_parsing = threading.Lock()
 
 
 class Search:
-    """``stored`` is the finder that ``modules.prepare`` has made for the function."""
+    """``stored`` is the finder that ``modules.prepare`` has made for the function.
 
-    def __init__(self, stored: Any, places: Any, root: str | None) -> None:
+    ``path`` is the ``sys.path`` with which calls begin.
+    """
+
+    def __init__(self, stored: Any, places: Any, path: list[str], root: str | None = None) -> None:
+        self._path = list(path)
+        self._finders = _startup_finders()
+        self._folder_finders: dict[str, Any] = {}
         self._stored = stored
         self._places = places
         self._specs: dict[str, ModuleSpec | None] = {}
@@ -56,12 +72,35 @@ class Search:
             if spec is None or (spec.origin is not None and self.file_of(spec) is None):
                 return
             folders = list(spec.submodule_search_locations or ())
-            # The search in a namespace package asks its parent for the folders.
-            sys.modules.setdefault(prefix, types.ModuleType(prefix)).__dict__["__path__"] = folders
 
     def _find(self, name: str, folders: list[str] | None) -> ModuleSpec | None:
-        finders = [one for one in [self._stored, *sys.meta_path] if hasattr(one, "find_spec")]
-        return next(filter(None, (finder.find_spec(name, folders) for finder in finders)), None)
+        for finder in [self._stored] if name in self._stored.paths else self._finders:
+            if finder is PathFinder:
+                spec = self._find_in(name, self._path if folders is None else folders)
+            else:
+                spec = finder.find_spec(name, folders)
+            if spec is not None:
+                return spec
+        return None
+
+    def _find_in(self, name: str, folders: list[str]) -> ModuleSpec | None:
+        """Like ``PathFinder``, which needs the parent of a namespace package in ``sys.modules``."""
+        namespace = ModuleSpec(name, None)
+        namespace.submodule_search_locations = portions = list[str]()
+        for folder in (one or os.getcwd() for one in folders if isinstance(one, str)):
+            if folder not in self._folder_finders:
+                self._folder_finders[folder] = _folder_finder(folder)
+            finder = self._folder_finders[folder]
+            spec: ModuleSpec | None = finder and finder.find_spec(name)
+            if spec is not None:
+                if spec.loader is not None:
+                    return spec
+                portions.extend(spec.submodule_search_locations or ())
+        return namespace if portions else None
+
+    def modules(self) -> list[tuple[str, bool]]:
+        """The entries of ``found``, without the function's own file."""
+        return [one for one in self.found.items() if not self._stored.has(one[0])]
 
     def file_of(self, spec: ModuleSpec | None) -> str | None:
         """None unless it is a source file of the user's."""
@@ -75,7 +114,7 @@ class Search:
     def follow(self, first: str) -> None:
         """Enters a module and all that it imports in ``found``, depth first as Python does."""
         # Scripts often add the working folder in ways that cannot be followed here.
-        sys.path.append(os.getcwd())
+        self._path.append(os.getcwd())
         pending = [(iter([first]), True)]
         while pending:
             names, is_neighbour = pending[-1]
@@ -98,18 +137,58 @@ class Search:
     def _imported_by(self, path: str, package: str | None) -> Iterator[str]:
         try:
             text = self._stored.texts.get(path) or pathlib.Path(path).read_bytes()
-            tree = ast.parse(text, path)
+            nodes = _followed_nodes(text, path)
         except (OSError, SyntaxError, ValueError, RecursionError):
             # Python says what is wrong with the file if a call ever imports it.
             return
         scope: dict[str, Any] = {"__builtins__": {}, "__file__": path, "str": str}
-        nodes = [node for node in ast.walk(tree) if isinstance(node, FOLLOWED_NODES)]
-        for node in sorted(nodes, key=lambda one: (one.lineno, one.col_offset)):
+        for node in nodes:
             # Most expressions use names that are not in this scope.
             with contextlib.suppress(Exception):
-                _follow_paths(node, scope)
+                _follow_paths(node, scope, self._path)
             with contextlib.suppress(ImportError, ValueError):
                 yield from _names_in(node, package)
+
+
+def _startup_finders() -> list[Any]:
+    """The finders that a new process has too, such as those of editable installs."""
+    # A module moves to the end once it has run, so all that .pth files import precedes `site`.
+    early = set(itertools.takewhile(lambda name: name != "site", list(sys.modules)))
+    # This one imports setuptools when it is asked, and never finds a file of the user's.
+    early.discard("_distutils_hack")
+    finders = [one for one in sys.meta_path if hasattr(one, "find_spec")]
+    return [one for one in finders if getattr(one, "__module__", None) in early]
+
+
+def _folder_finder(folder: str) -> Any:
+    """A new finder: those that Python has cached may not know of the latest files."""
+    for hook in sys.path_hooks:
+        with contextlib.suppress(ImportError):
+            finder = hook(folder)
+            if hasattr(finder, "find_spec"):
+                return finder
+            # The finder of a zip file in Python 3.9.
+            return types.SimpleNamespace(find_spec=lambda one: PathFinder.find_spec(one, [folder]))
+    return None
+
+
+def _followed_nodes(text: str | bytes, path: str) -> list[ast.AST]:
+    with _parsing:
+        if path not in _parsed or _parsed[path][0] != text:
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore")
+                nodes: list[Any] = list(filter(_is_followed, ast.walk(ast.parse(text, path))))
+            nodes.sort(key=lambda one: (one.lineno, one.col_offset))
+            _parsed[path] = text, nodes
+        return _parsed[path][1]
+
+
+def _is_followed(node: ast.AST) -> bool:
+    if isinstance(node, ast.Call):
+        return _called(node) in (*IMPORT_FUNCTIONS, *LIST_METHODS)
+    if isinstance(node, (ast.Assign, ast.AugAssign)):
+        return _is_plain(node.value)
+    return isinstance(node, (ast.Import, ast.ImportFrom))
 
 
 def _root_of(path: str, spec: ModuleSpec) -> str:
@@ -125,7 +204,7 @@ def _names_in(node: ast.AST, package: str | None) -> list[str]:
         base = importlib.util.resolve_name("." * node.level + (node.module or ""), package)
         # What is imported from a package may be a module of it.
         return [base, *(f"{base}.{alias.name}" for alias in node.names)]
-    if isinstance(node, ast.Call) and _called(node) in ("import_module", "__import__"):
+    if isinstance(node, ast.Call) and _called(node) in IMPORT_FUNCTIONS:
         name = node.args[0] if node.args else None
         if isinstance(name, ast.Constant) and isinstance(name.value, str) and name.value:
             return [importlib.util.resolve_name(name.value, package)]
@@ -136,29 +215,35 @@ def _called(node: ast.Call) -> str:
     return str(getattr(node.func, "attr", None) or getattr(node.func, "id", ""))
 
 
-def _follow_paths(node: ast.AST, scope: dict[str, Any]) -> None:
+def _follow_paths(node: ast.AST, scope: dict[str, Any], path: list[str]) -> None:
     """Repeats what a statement does to ``sys.path``, or to a variable that may hold a folder."""
+    modules = {**PATH_MODULES, "sys": types.SimpleNamespace(path=path)}
     if isinstance(node, ast.Import):
         for alias in node.names:
             name = alias.name if alias.asname else alias.name.partition(".")[0]
-            if name in PATH_MODULES:
-                scope[alias.asname or name] = PATH_MODULES[name]
-    elif isinstance(node, ast.ImportFrom) and node.module in PATH_MODULES:
+            if name in modules:
+                scope[alias.asname or name] = modules[name]
+    elif isinstance(node, ast.ImportFrom) and node.module in modules:
         for alias in node.names:
             if alias.name in PATH_ATTRIBUTES:
-                scope[alias.asname or alias.name] = getattr(PATH_MODULES[node.module], alias.name)
+                scope[alias.asname or alias.name] = getattr(modules[node.module], alias.name)
     elif isinstance(node, ast.Assign) and isinstance(node.targets[0], ast.Name):
         scope[node.targets[0].id] = _value(node.value, scope)
-    elif isinstance(node, ast.AugAssign) and _value(node.target, scope) is sys.path:
-        sys.path.extend(map(os.fspath, _value(node.value, scope)))
-    elif isinstance(node, ast.Call) and _called(node) in ("insert", "append", "extend"):
-        if isinstance(node.func, ast.Attribute) and _value(node.func.value, scope) is sys.path:
-            getattr(sys.path, node.func.attr)(*(_value(one, scope) for one in node.args))
+    elif isinstance(node, ast.AugAssign) and _value(node.target, scope) is path:
+        path.extend(map(os.fspath, _value(node.value, scope)))
+    elif isinstance(node, ast.Call) and _called(node) in LIST_METHODS:
+        if isinstance(node.func, ast.Attribute) and _value(node.func.value, scope) is path:
+            getattr(path, node.func.attr)(*(_value(one, scope) for one in node.args))
+
+
+def _is_plain(expression: ast.expr) -> bool:
+    return all(
+        one.attr in PATH_ATTRIBUTES if isinstance(one, ast.Attribute) else type(one) in PATH_NODES
+        for one in ast.walk(expression)
+    )
 
 
 def _value(expression: ast.expr, scope: dict[str, Any]) -> Any:
-    for node in ast.walk(expression):
-        is_known = not isinstance(node, ast.Attribute) or node.attr in PATH_ATTRIBUTES
-        if not is_known or not isinstance(node, PATH_NODES):
-            raise ValueError("it is no plain expression for a folder")
+    if not _is_plain(expression):
+        raise ValueError("it is no plain expression for a folder")
     return eval(ast.unparse(expression), scope)

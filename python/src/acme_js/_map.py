@@ -189,7 +189,6 @@ class ParallelMap:
         from acme_js._objects import PickledMap
 
         pickled = PickledMap(self.func, self._name, calls, _initializer(given))
-        pickled.request["pickled"]["packages"] = pickled.found.packages(given.get("initializer"))
         pickled.continue_from(connection.ask({"op": "stored", **self._place(given)}, Display()))
         return pickled
 

@@ -21,6 +21,7 @@ class UsersModules:
         #: Those on ``sys.path`` that the interpreter of a worker would not have by itself.
         self.folders = _users_folders()
         places = program("places").Places([os.getcwd(), *map(os.path.abspath, self.folders)])
+        self._places = places
         #: The source files, by module name.
         self.files: dict[str, str] = {}
         for name, module in sys.modules.copy().items():
@@ -35,6 +36,27 @@ class UsersModules:
         #: Those that an import would not find now, because they were loaded by their path, or
         #: because the working directory or ``sys.path`` has changed since.
         self.pinned = {k: path for k, path in self.files.items() if not _is_found(k, path)}
+
+    def search_imports(self, names: list[str]) -> dict[str, Any] | None:
+        """What ``check.py`` would find in a new process for a function that imports these modules.
+
+        Returns None if a finder fails here, which leaves the search to such a process.
+        """
+        name, file = "pickled function", "<pickled function>"
+        text = "".join(f"import {one}\n" for one in names)
+        pinned = {module: os.path.abspath(path) for module, path in self.pinned.items()}
+        stored = program("modules").StoredModules({file: text}, {**pinned, name: file})
+        variable = os.environ.get("PYTHONPATH")
+        inherited = variable.split(os.pathsep) if variable else []
+        first = map(os.path.abspath, self.folders + inherited)
+        # Workers do not get the zip files that this process has added.
+        others = [one for one in sys.path if isinstance(one, str) and not one.endswith(".zip")]
+        search = program("imports").Search(stored, self._places, [*first, *others])
+        try:
+            search.follow(name)
+        except Exception:
+            return None
+        return {"python": sys.executable, "cwd": os.getcwd(), "modules": search.modules()}
 
     def home_of(self, value: Any) -> tuple[Any, str] | None:
         """The module and name of a marker or settings object that a module of the user's makes.

@@ -57,6 +57,7 @@ class PickledMap:
             "path": found.users_modules.folders,
             "modules": found.users_modules.files,
             "pinned": list(found.users_modules.pinned),
+            "packages": found.packages(initializer[0]),
             "variableNames": sorted(found.variable_names),
             "folder": "",
             "files": [],
@@ -68,6 +69,8 @@ class PickledMap:
             "arguments": describe_arguments(calls, self._references),
             "pickled": self._pickled,
         }
+        if searched := found.users_modules.search_imports(self.request["imports"]):
+            self.request["searched"] = searched
 
     def _initializer_roots(self) -> dict[str, Any]:
         initializer, args = self._initializer

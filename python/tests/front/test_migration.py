@@ -1,7 +1,8 @@
 """A run of version 0.3.0 keeps its results, and its stored function still runs.
 
 That version wrote the project in the archive, with Python 3.11. It computed ``study(1, 2, 3)``, and
-then ``study(1, 2, 4, update=True)``, whose last call failed.
+then ``study(1, 2, 4, update=True)``, whose last call failed. It has no dataclass or enum, whose
+fingerprints in that version differ between patch releases of Python.
 """
 
 import pathlib
@@ -13,7 +14,7 @@ import unittest
 ARCHIVE = pathlib.Path(__file__).with_name("project-0.3.0.tar.xz")
 SHOW = """
 results = list(open_run("out").results)
-assert all(isinstance(one, Fit) and one.kind is Kind.SLOW for one in results)
+assert all(isinstance(one, Fit) for one in results)
 print(*(one.loss for one in results))
 """
 

@@ -3,7 +3,8 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
-import { PythonError, pythonText, pythonTextPath } from "@acme/python";
+import type { PickledFunction, PickledMap } from "@acme/protocol";
+import { PythonError, pythonArguments } from "@acme/python";
 import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
@@ -11,9 +12,29 @@ import { placedFunction } from "./package-place.js";
 import type { PythonFacts } from "./python-facts.js";
 import { modulesOf, placeOf } from "./python-function.js";
 
-/** What check.py prints; of a Python that is too old, only the first two. */
-interface Checked {
+/** Asks whether a function takes calls of these shapes; without shapes, for the names of its parameters. */
+export interface CallsQuestion {
+  readonly shapes?: readonly (readonly unknown[])[];
+}
+
+/** The answer of `check_call.py`. Its texts are empty if all is well. */
+export interface CallsAnswer {
+  readonly problem?: string;
+  readonly warning?: string;
+  readonly names?: readonly string[];
+}
+
+interface Interpreter {
   readonly executable: string;
+  /** Undefined if there was no question, or if Python cannot answer it on this machine. */
+  readonly calls?: CallsAnswer | undefined;
+}
+
+/** The imports of pickled functions, as the process that pickled them has found them. */
+export const searchedByKernel = new WeakMap<PickledFunction, PickledMap["searched"]>();
+
+/** What check.py prints; of a Python that is too old, only its path and version. */
+interface Checked extends Interpreter {
   readonly version: readonly [number, number];
   readonly problem: string;
   /** False if there is certainly no module of that name. */
@@ -30,6 +51,7 @@ interface Search {
   readonly isStored: boolean;
   /** The working directory of the calls. */
   readonly cwd: string;
+  readonly question?: CallsQuestion | undefined;
 }
 
 /**
@@ -42,11 +64,18 @@ interface Search {
 export async function findInterpreter(
   given: string | true,
   facts: PythonFacts,
-  { mayBeElsewhere, needsModule, isStored, cwd }: Search,
-): Promise<string> {
+  { mayBeElsewhere, needsModule, isStored, cwd, question }: Search,
+): Promise<Interpreter> {
   const { target } = facts;
+  const pickled = target.type === "source" ? target.source.pickled : undefined;
+  const searched = pickled && searchedByKernel.get(pickled);
+  if (searched?.python === given && searched.cwd === cwd) {
+    enterModules(facts, searched);
+    return { executable: searched.python };
+  }
   const path = pathOf(given);
-  if (path === undefined && mayBeElsewhere) return given === true ? "python3" : given;
+  if (path === undefined && mayBeElsewhere)
+    return { executable: given === true ? "python3" : given };
   const refuse = (why: string, cause?: unknown) =>
     new ArgumentError(
       (spell) =>
@@ -55,7 +84,7 @@ export async function findInterpreter(
       { cause },
     );
   if (path === undefined) throw refuse(`there is no ${given === true ? "python3" : given}`);
-  const checked = await check(path, facts, cwd).catch((error: Error) => {
+  const checked = await check(path, facts, cwd, question).catch((error: Error) => {
     throw refuse(`${path} does not run as Python 3 (${error.message})`, error);
   });
   const { executable, version, problem, exists } = checked;
@@ -68,7 +97,7 @@ export async function findInterpreter(
     );
   }
   // A shim of pyenv is slow and depends on the folder; a script that was named may start a container.
-  return given === true ? executable : path;
+  return { executable: given === true ? executable : path, calls: checked.calls };
 }
 
 /** Enters a function in `modulesOf` whose own interpreter is not here, if any other is. */
@@ -98,33 +127,43 @@ function placesOf(command: string): string[] {
   return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder, command));
 }
 
-async function check(executable: string, facts: PythonFacts, cwd: string): Promise<Checked> {
+async function check(
+  executable: string,
+  facts: PythonFacts,
+  cwd: string,
+  question?: CallsQuestion,
+): Promise<Checked> {
   const { target } = facts;
   const request = {
     oldest: [3, oldestMinor],
-    programs: (["modules", "places", "imports"] as const).map(pythonTextPath),
+    calls: question && { ...question, keywords: facts.keywords },
     function: placedFunction(facts, cwd),
     place: target.type === "source" ? (placeOf(target) ?? target.source.filename) : undefined,
   };
   const checked = await ask(executable, JSON.stringify(request), cwd);
-  const modules = checked.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
-  if (modules !== undefined) modulesOf.set(target, modules);
+  enterModules(facts, checked);
   return checked;
 }
 
-/** check.py prints one line of JSON, perhaps among the output of a wrapper script. */
+function enterModules({ target }: PythonFacts, found: Pick<Checked, "modules">): void {
+  const modules = found.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
+  if (modules !== undefined) modulesOf.set(target, modules);
+}
+
+/** check.py prints one or two lines of JSON, perhaps among the output of a wrapper script. */
 function ask(executable: string, request: string, cwd: string): Promise<Checked> {
   return new Promise((done, fail) => {
-    const args = ["-c", pythonText("check")];
+    const args = pythonArguments("check");
     const options = {
       timeout: pythonProcessLimits.checkMs,
       cwd: existsSync(cwd) ? cwd : undefined,
     };
     const child = execFile(executable, args, options, (error, stdout, stderr) => {
       const line = /^\{"executable".*/m.exec(stdout)?.[0];
+      const calls = /^\{"calls".*\}$/m.exec(stdout)?.[0] ?? "{}";
       const said = stderr.trim().split("\n").at(-1) || `${error?.code ?? "it did not answer"}`;
       if (line === undefined) fail(new PythonError("PYTHON_UNAVAILABLE", said, { cause: error }));
-      else done(JSON.parse(line));
+      else done({ ...JSON.parse(line), ...JSON.parse(calls) });
     });
     child.stdin?.on("error", () => {}).end(request);
   });

@@ -6,8 +6,6 @@ import { setCallVariables } from "../parallel-map/calls/call-variables.js";
 import type { PythonReport, PythonResult } from "../parallel-map/calls/python-result.js";
 import { type PythonSpec, type SpareSpec, startSpare, withProcess } from "./slot-process.js";
 
-export { callEnvironment, type PythonSpec } from "./slot-process.js";
-
 /** Imports the function, unless that was done. @throws PythonException, PythonCrashError */
 export function startPython(spec: PythonSpec): Promise<void> {
   return withProcess(spec, async () => {});

@@ -1,14 +1,11 @@
 // How the inputs of `acme map` reach a Python function: the markers that `keywords.py` reads, and the
 // check, before any worker starts, that the function takes those names. Calls are not made here.
-import { execFile } from "node:child_process";
-import { pythonText, pythonTextPath } from "@acme/python";
 import { standardError } from "@acme/runtime";
 import { isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 import { pythonProcessLimits } from "../limits.js";
-import { findInterpreter } from "./interpreter.js";
-import { placedFunction } from "./package-place.js";
+import { type CallsAnswer, type CallsQuestion, findInterpreter } from "./interpreter.js";
 import type { PythonFacts } from "./python-facts.js";
 import type { PythonFunction } from "./python-function.js";
 
@@ -43,33 +40,28 @@ export function calledFromShell(
 interface MapCalls {
   readonly count: number;
   readonly argumentsOf: (position: number) => Call;
-  readonly cwd: string;
 }
 
-/** What `check_call.py` says; empty texts if all is well. */
-interface Verdict {
-  readonly problem?: string;
-  readonly warning?: string;
+/** What to ask Python about the inputs of `acme map`; undefined if none of them is named. */
+export function shellInputsQuestion(
+  facts: PythonFacts,
+  calls: MapCalls,
+): CallsQuestion | undefined {
+  if (!(namedArgumentsMarker in facts.keywords)) return undefined;
+  const shapes = shapesOf(calls);
+  return shapes.some((shape) => shape.some(isPlainObject)) ? { shapes } : undefined;
 }
 
 /** A map that first tries some calls is checked twice, and is to warn once. */
 const warned = new WeakSet<PythonFacts>();
 
 /**
- * Asks Python whether a function of `acme map` takes its inputs. If Python cannot tell, as when the
+ * Acts on Python's answer to that question. If Python cannot tell, as when the
  * module can be imported only on compute nodes, the calls will. Warns of a name that looks misspelt.
  *
  * @throws ArgumentError if they are certain to fail
  */
-export async function checkShellInputs(
-  executable: string,
-  facts: PythonFacts,
-  calls: MapCalls,
-): Promise<void> {
-  if (!(namedArgumentsMarker in facts.keywords)) return;
-  const shapes = shapesOf(calls);
-  if (!shapes.some((shape) => shape.some(isPlainObject))) return;
-  const { problem, warning } = await ask<Verdict>(executable, facts, calls.cwd, { shapes });
+export function checkShellInputs(facts: PythonFacts, { problem, warning }: CallsAnswer = {}): void {
   if (problem) throw new ArgumentError(problem);
   if (!warning || warned.has(facts)) return;
   warned.add(facts);
@@ -83,27 +75,7 @@ export async function pythonParameters(
 ): Promise<readonly string[] | undefined> {
   const cwd = process.cwd();
   const search = { mayBeElsewhere: true, needsModule: false, isStored: false, cwd };
-  const executable = await findInterpreter(python, facts, search);
-  return (await ask<{ readonly names?: string[] }>(executable, facts, cwd, {})).names;
-}
-
-/** The answer of `check_call.py`; empty if it has none. */
-function ask<T>(executable: string, facts: PythonFacts, cwd: string, question: object) {
-  const request = {
-    ...placedFunction(facts, cwd),
-    programs: [pythonTextPath("modules"), pythonTextPath("places")],
-    keywords: facts.keywords,
-    rules: pythonText("keywords"),
-    ...question,
-  };
-  return new Promise<Partial<T>>((resolve) => {
-    const options = { cwd, timeout: pythonProcessLimits.checkMs };
-    const child = execFile(executable, ["-c", pythonText("check_call")], options, (_, stdout) => {
-      const answer = /\{"(?:problem|names)".*/.exec(stdout)?.[0];
-      resolve(answer === undefined ? {} : JSON.parse(answer));
-    });
-    child.stdin?.on("error", () => {}).end(JSON.stringify(request));
-  });
+  return (await findInterpreter(python, facts, { ...search, question: {} })).calls?.names;
 }
 
 /** The different forms of the first calls' arguments: names without values. */

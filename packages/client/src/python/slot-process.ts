@@ -85,7 +85,7 @@ export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
 
 /** The installed modules that a function imports before any of its own code runs. */
 const packagesOf = ({ served }: PythonSpec): readonly string[] =>
-  ("pickled" in served && (served.pickled as { packages?: string[] }).packages) || [];
+  ("pickled" in served && served.pickled?.packages) || [];
 
 export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
   const context = programContext();

@@ -16,10 +16,12 @@ import { findInterpreter, findModules } from "../../python/interpreter.js";
 import { placedFunction } from "../../python/package-place.js";
 import type { PythonFacts } from "../../python/python-facts.js";
 import { calledByMap, modulesOf, pickledOf, pythonFacts } from "../../python/python-function.js";
-import { callPython, type PythonSpec, startPython } from "../../python/run-python.js";
-import { checkShellInputs } from "../../python/shell-inputs.js";
+import { callPython, startPython } from "../../python/run-python.js";
+import { checkShellInputs, shellInputsQuestion } from "../../python/shell-inputs.js";
+import type { PythonSpec } from "../../python/slot-process.js";
 import type { ContextRules } from "../calls/current-call.js";
-import type { CallJob, PythonResult } from "../calls/make-calls.js";
+import type { CallJob } from "../calls/make-calls.js";
+import type { PythonResult } from "../calls/python-result.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskNeeds } from "../options/cluster-options.js";
 import { type ComputeMapOptions, type MapPlan, storageRules } from "../options/compute-options.js";
@@ -61,12 +63,12 @@ async function checkedInterpreter(plan: PythonMap, facts: PythonFacts) {
   const isTyped = options.advice === "shell" && plan.cwd === undefined;
   const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
   const isStored = runsStoredModules(plan);
-  const search = { mayBeElsewhere, needsModule, isStored, cwd };
-  const executable = await findInterpreter(options.python ?? true, facts, search);
-  if (isStored) return executable;
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
-  await checkShellInputs(executable, facts, { count, argumentsOf, cwd });
+  const question = isStored ? undefined : shellInputsQuestion(facts, { count, argumentsOf });
+  const search = { mayBeElsewhere, needsModule, isStored, cwd, question };
+  const { executable, calls } = await findInterpreter(options.python ?? true, facts, search);
+  checkShellInputs(facts, calls);
   return executable;
 }
 

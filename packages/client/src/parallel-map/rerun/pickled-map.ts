@@ -2,6 +2,7 @@
 // have described it, by which the runs of that version are recognized.
 import type { PickledMap } from "@acme/protocol";
 import type { AnyFunction } from "../../graph/task-batch.js";
+import { searchedByKernel } from "../../python/interpreter.js";
 import { pythonFromText } from "../../python/python-function.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
@@ -18,6 +19,7 @@ export function pickledFunction(map: PickledMap): AnyFunction {
   const { name, imports, pickled, count, former } = map;
   const text = imports.map((module) => `import ${module}\n`).join("");
   const fn = pythonFromText({ text, filename: "<pickled function>", name, pickled });
+  if (map.searched !== undefined) searchedByKernel.set(pickled, map.searched);
   if (former !== undefined) {
     const all = map.arguments.map((one) => ({
       ...one,

@@ -160,7 +160,8 @@ async function attached(run: RestoredRun, options: DebugOptions): Promise<AnyFun
     const search = { mayBeElsewhere: false, needsModule: false, isStored: false, cwd: run.cwd };
     const given = options.python ?? (run.options.python || true);
     // Without stored texts, modules are imported from their files.
-    const spec = pythonSpecOf(run, await findInterpreter(given, facts, search), []);
+    const { executable } = await findInterpreter(given, facts, search);
+    const spec = pythonSpecOf(run, executable, []);
     return (...inputs: unknown[]) => callAttachedPython(spec, inputs, handOverTerminal());
   }
   if (program !== undefined) {

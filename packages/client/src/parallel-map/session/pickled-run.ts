@@ -10,7 +10,7 @@ import {
   recordedName,
   taskIdAt,
 } from "@acme/runs";
-import { callEnvironment } from "../../python/run-python.js";
+import { callEnvironment } from "../../python/slot-process.js";
 import { seed31Of, seedOf } from "../../seeds.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 import { compareInputs } from "../rerun/compare-inputs.js";
