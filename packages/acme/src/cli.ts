@@ -101,8 +101,8 @@ const actions: Actions = {
 
   async serve({ fd }) {
     await heedNohup();
-    const { signal } = stoppedBySignals();
     const { serve } = await import("./serve/serve.js");
+    const { signal } = stoppedBySignals();
     await serve({ fd, version, signal });
     // Waiting for a run, or for the first workers, cannot be cancelled in any other way.
     process.exit();

@@ -69,6 +69,7 @@ export class SshSession {
     // What the shell is to do comes through its standard input.
     const words = [...this.#shared(), ...master, "--", options.target, "sh", "-s"];
     this.#process = startSsh(words);
+    if (options.signal?.aborted) this.#process.kill();
     options.signal?.addEventListener("abort", () => this.#process.kill());
     this.ended = this.#process.then(({ exitCode = null }) => {
       rmSync(this.#folder, { recursive: true, force: true });
