@@ -46,8 +46,8 @@ export class GroupGuard {
 
   private constructor() {
     // As an argument, the whole script would appear in `ps`.
-    this.#shell = spawn("/bin/sh", ["-c", 'eval "$ACME_SCRIPT"', "acme-guard"], {
-      env: { ...process.env, ACME_SCRIPT: guardProgram },
+    this.#shell = spawn("/bin/sh", ["-c", 'eval "$script"', "acme-guard"], {
+      env: { ...process.env, script: guardProgram },
       detached: true,
       cwd: "/",
       stdio: ["pipe", "ignore", "ignore"],
