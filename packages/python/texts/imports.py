@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import ast
 import contextlib
+import functools
 import importlib.util
 import itertools
 import os
@@ -53,6 +54,7 @@ class Search:
         self._folder_finders: dict[str, Any] = {}
         self._stored = stored
         self._places = places
+        self._is_users_module = functools.cache(places.is_users_module)
         self._specs: dict[str, ModuleSpec | None] = {}
         #: By file: whether it is a neighbour of the function. Those are reached only through its
         #: own folder or package, the working folder and PYTHONPATH.
@@ -109,7 +111,7 @@ class Search:
         if self._stored.has(spec.origin):
             return spec.origin
         path: str = self._places.absolute(spec.origin)
-        return path if path.endswith(".py") and self._places.is_users_module(path) else None
+        return path if path.endswith(".py") and self._is_users_module(path) else None
 
     def follow(self, first: str) -> None:
         """Enters a module and all that it imports in ``found``, depth first as Python does."""
