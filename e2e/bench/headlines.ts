@@ -1,6 +1,6 @@
 // The figures that people read first: the tables and the chart of docs/benchmarks.md, and the table of
-// the README, all taken from one run in e2e/results/bench.md. The page's other sections have
-// runs of their own. Measures nothing.
+// the README, taken from one run in e2e/results/bench.md. The page's other sections, and the README's
+// rows on everyday maps, have runs of their own. Measures nothing.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { repository } from "#e2e/harness/circumstances.js";
@@ -9,7 +9,7 @@ import { type Bar, ratioChart } from "./chart.js";
 import { notebookSuite } from "./notebook-section.js";
 import { originOf } from "./origin.js";
 import { sectionOf } from "./own-suite.js";
-import { storageSuite } from "./storage-section.js";
+import { everydayHeadlines, everydaySuite, storageSuite } from "./storage-section.js";
 import { format, medianIn, timesBetter, unitOf } from "./table.js";
 
 type Peer = readonly [system: string, label: string];
@@ -25,7 +25,7 @@ const acme: Peer = ["dask", "ACME"];
 const dask: Peer = ["dask", "Dask"];
 const array: Peer = ["sbatch", "sbatch --array"];
 const jobqueue: Peer = ["dask-jobqueue", "dask-jobqueue"];
-const [time, completion, fromShell] = ["time (s)", "time to completion (s)", "with start-up (s)"];
+const [time, completion] = ["time (s)", "time to completion (s)"];
 const allocated = "allocated over useful (core-seconds per core-second)";
 
 const jobs: readonly Headline[] = [
@@ -33,9 +33,6 @@ const jobs: readonly Headline[] = [
   ["SLURM: 200 calls of 2 s", "allocation-short", completion, jobqueue],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, array],
   ["SLURM: 30 calls of 5 to 60 s", "allocation-tail", completion, jobqueue],
-  ["Python function, 500 small results", "function-tiny", fromShell, acme, true],
-  ["Python function, 400 results of 557 kB", "function-557kb", fromShell, acme, true],
-  ["JavaScript function, 400 results of 557 kB", "results-557kb", time, acme],
   ["JavaScript function, 30 results of 50 MB", "results-50mb", time, acme, true],
   ["the same, linked and not synced", "results-50mb", "linked, unsynced (s)", acme],
   ["2,000 short programs", "programs", "time (ms/program)", ["hyperqueue", "HyperQueue"], true],
@@ -68,7 +65,7 @@ export const headlineWorkloads: readonly string[] = [
   ...new Set([...jobs, ...costs, ...overheads].map(([, workload]) => workload)),
 ];
 
-const ownSuites = [storageSuite, notebookSuite];
+const ownSuites = [everydaySuite, storageSuite, notebookSuite];
 
 const recordedSuites = [
   { record: "bench", workloads: headlineWorkloads } as const,
@@ -96,7 +93,7 @@ function rowsOf(sections: ReadonlyMap<string, string>, headlines: readonly Headl
   });
 }
 
-const tableOf = (rows: readonly Row[]): string =>
+const tableOf = (rows: readonly Pick<Row, "cells">[]): string =>
   alignedTable([
     ["job", "acme", "beside", "its figure", "ratio"],
     ...rows.map(({ cells }) => cells),
@@ -118,7 +115,15 @@ export function headlineFiles(): Map<string, string> {
     "## Scheduler overhead",
     tableOf(rowsOf(sections, overheads)),
   ];
-  const readme = [tableOf(ofJobs.filter((_, at) => jobs[at]?.[4])), `Measured on ${machine}.`];
+  const everyday = readSections(summaryPath("bench-everyday"));
+  const other = originOf(everyday, "everyday", everydaySuite.workloads).machine || machine;
+  const readme = [
+    tableOf([
+      ...everydayHeadlines(everyday).map((cells) => ({ cells })),
+      ...ofJobs.filter((_, at) => jobs[at]?.[4]),
+    ]),
+    `Measured on ${other === machine ? machine : `${other} (Python rows) and ${machine}`}.`,
+  ];
   const parts: Record<string, string[]> = { headlines: page };
   for (const suite of ownSuites) {
     parts[suite.name] = sectionOf(suite, readSections(summaryPath(`bench-${suite.name}`)));

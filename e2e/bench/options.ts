@@ -12,9 +12,9 @@ const newestNode = 26;
 export const usage = `Usage: pnpm bench [suite or workload …] [options]
 
 Runs the workloads on each system in turn, prints their tables, and renews them in e2e/results.
-Without a name it runs the suites "headlines", "storage" and "notebook". Each renews its part of
-docs/benchmarks.md, and the first also the README's figures. The figures of such a suite are from
-one run, so a part of it only prints.
+Without a name it runs the suites "headlines", "everyday", "storage" and "notebook". Each renews its
+part of docs/benchmarks.md, and the first two also their rows in the README. The figures of such a
+suite are from one run, so a part of it only prints.
 
   --reps N           repetitions on each system; default ${fullRepetitions}
   --other-reps N     repetitions on systems other than acme; default as --reps
@@ -59,7 +59,8 @@ export function parseOptions(args: readonly string[]) {
   if (newest !== undefined && Number.parseInt(process.versions.node, 10) < newestNode) {
     throw new Error(`--newest needs Node ${newestNode} or later, not ${process.version}`);
   }
-  const names = positionals.length > 0 ? positionals : ["headlines", "storage", "notebook"];
+  const names =
+    positionals.length > 0 ? positionals : ["headlines", "everyday", "storage", "notebook"];
   const workloads = [...new Set(names.flatMap((name) => workloadsNamed(name, quick)))];
   const reps = countOf("--reps", values.reps) ?? (quick ? 1 : fullRepetitions);
   const otherReps = countOf("--other-reps", values["other-reps"]) ?? reps;

@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { sectionOf } from "./own-suite.js";
 import type { Result } from "./run-workload.js";
-import { storageSuite } from "./storage-section.js";
+import { everydayHeadlines, everydaySuite, storageSuite } from "./storage-section.js";
 import { tableOf } from "./table.js";
 
 const spread = (median: number) => ({ median, min: median, max: median, count: 1 });
@@ -16,23 +16,34 @@ const figures: Result["figures"] = {
   "Python, a worker's peak above idle (results per slot)": { acme: spread(1.1) },
   "returned (s)": { dask: spread(2), floor: spread(7) },
   "on disk (s)": { dask: spread(5), floor: spread(7) },
-  "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3) },
+  "from the shell (s)": { acme: spread(2), dask: spread(6), joblib: spread(3), node: spread(1) },
+  "first map (s)": { acme: spread(2), joblib: spread(1) },
+  "later map (s)": { acme: spread(0.2), dask: spread(0.3), joblib: spread(0.01) },
 };
 
-const table = tableOf({ systems: ["acme", "dask", "floor", "joblib"], figures });
+const table = tableOf({ systems: ["acme", "dask", "floor", "joblib", "node"], figures });
 const recordOf = (commit: string) => `- commit: ${commit}\n- machine: any\n\n${table}`;
-const record = new Map(storageSuite.workloads.map((name) => [name, recordOf("a")]));
+const workloads = [...storageSuite.workloads, ...everydaySuite.workloads];
+const record = new Map(workloads.map((name) => [name, recordOf("a")]));
 
 it("gives each ratio on its own terms", () => {
   const text = sectionOf(storageSuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× | |");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× | 0.87× |");
   expect(text).toContain("| 30 × 50 MB, JavaScript | 1 s | ACME | 2 s | 2.00× | 1.50× |");
-  expect(text).toContain("| 500 results | 2 s | ACME | 6 s | 3.00× | 2.50× |");
   expect(text).toMatch(/1\.20 results per slot .* JavaScript, and at 1\.10 for Python/);
+});
+
+it("gives the page and the README the same figures of everyday maps", () => {
+  const text = sectionOf(everydaySuite, record).join("\n").replace(/ +/g, " ");
+  expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× | 1.00× |");
+  expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× | 2.50× |");
+  const rows = everydayHeadlines(record);
+  expect(rows).toHaveLength(4);
+  for (const cells of rows) expect(text).toContain(cells.join(" | "));
 });
 
 it("refuses figures of different runs", () => {
   const mixed = new Map(record).set("storage-tiny", recordOf("b"));
-  expect(() => sectionOf(storageSuite, mixed)).toThrow("pnpm bench storage renews them");
+  expect(() => sectionOf(everydaySuite, mixed)).toThrow("pnpm bench everyday renews them");
 });

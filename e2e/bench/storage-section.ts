@@ -1,4 +1,5 @@
-// The section of docs/benchmarks.md on storing results, made from the record of the suite `storage`.
+// The sections of docs/benchmarks.md on maps that store their results, made from the records of the
+// suites `everyday` and `storage`.
 // Measures nothing, and reads no file.
 import { alignedTable } from "#e2e/harness/summary.js";
 import { measuredMedian, type OwnSuite, type Sections } from "./own-suite.js";
@@ -32,8 +33,6 @@ const inBothLanguages = (
   languages.map((name) => [`${size}, ${name}`, workload, `${name}${terms} (s)`, peer, aim]);
 
 const byDefault: readonly Comparison[] = [
-  ...inBothLanguages(small, "", acme, 1.3),
-  ...inBothLanguages(small, "", acmeOnDisk),
   ...inBothLanguages(large, "", acme),
   ...inBothLanguages(large, "", acmeOnDisk),
   // At most 1.15 times its time.
@@ -42,19 +41,45 @@ const byDefault: readonly Comparison[] = [
 
 const onAcmesTerms = inBothLanguages(large, ", linked and not synced", acme, 1.5);
 
-const tiny: readonly Comparison[] = [
-  ["500 results", "storage-tiny", fromShell, ["ACME", "dask", fromShell], 2.5],
-  ["10,000 results, `--pack`", "storage-packed", fromShell, joblib, 1],
+const [first, later] = ["first map (s)", "later map (s)"];
+const laterMap = "Python, a later map of 8 calls";
+
+const inReadme: readonly Comparison[] = [
+  [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
+  [laterMap, "small-maps", later, [joblib[0], "joblib", later]],
+  [
+    "Python, 500 tiny results from the shell",
+    "storage-tiny",
+    fromShell,
+    ["ACME", "dask", fromShell],
+    2.5,
+  ],
+  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1.3],
 ];
 
-function tableOf(sections: Sections, comparisons: readonly Comparison[]): string {
+const everyday: readonly Comparison[] = [
+  ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell], 1 / 1.5],
+  ["Python, one call from the shell", "one-call", fromShell, joblib, 1 / 1.5],
+  ["Python, 10,000 tiny results, `--pack`", "storage-packed", fromShell, joblib, 1],
+  ["Python, the first map of 8 calls", "small-maps", first, [joblib[0], "joblib", first], 1 / 1.5],
+  ...inReadme,
+  ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.3],
+  ...inBothLanguages(small, "", acmeOnDisk),
+  ...inBothLanguages(small, "", floor),
+];
+
+function rowsOf(sections: Sections, comparisons: readonly Comparison[]): string[][] {
   const times = (ratio: number) => `${ratio.toFixed(2)}×`;
-  const rows = comparisons.map(([what, workload, figure, [label, system, itsFigure], aim]) => {
+  return comparisons.map(([what, workload, figure, [label, system, itsFigure], aim]) => {
     const ours = measuredMedian(sections, workload, figure);
     const theirs = measuredMedian(sections, workload, itsFigure, system);
     const ratios = [times(theirs / ours), aim === undefined ? "" : times(aim)];
     return [what, `${format(ours)} s`, label, `${format(theirs)} s`, ...ratios];
   });
+}
+
+function tableOf(sections: Sections, comparisons: readonly Comparison[]): string {
+  const rows = rowsOf(sections, comparisons);
   return alignedTable([["job", "acme", "beside", "its figure", "ratio", "aim"], ...rows]);
 }
 
@@ -69,8 +94,6 @@ function paragraphs(sections: Sections): string[] {
     'On ACME\'s terms, with `container: "linked"` and `fsync: false`, ' +
       "both write one copy and do not wait for the disk:",
     tableOf(sections, onAcmesTerms),
-    "Tiny results of a Python function, from the shell command to its exit. Only acme syncs them:",
-    tableOf(sections, tiny),
     `With results of 50 MB, a worker's memory peaks at ${inJavaScript} results per slot above idle ` +
       `for JavaScript, and at ${inPython} for Python, its Python process included. The aim is less than 1.5.`,
   ];
@@ -78,6 +101,18 @@ function paragraphs(sections: Sections): string[] {
 
 export const storageSuite: OwnSuite = {
   name: "storage",
-  workloads: [...new Set([...byDefault, ...onAcmesTerms, ...tiny].map(([, workload]) => workload))],
+  workloads: [large.workload],
   paragraphs,
 };
+
+export const everydaySuite: OwnSuite = {
+  name: "everyday",
+  workloads: [...new Set(everyday.map(([, workload]) => workload))],
+  paragraphs: (sections) => [tableOf(sections, everyday)],
+};
+
+/** The README's rows from the record of `everyday`, without their aims. */
+export function everydayHeadlines(sections: Sections): string[][] {
+  const recorded = inReadme.filter(([, workload]) => sections.has(workload));
+  return rowsOf(sections, recorded).map((cells) => cells.slice(0, -1));
+}

@@ -18,8 +18,9 @@ import { queue } from "./queue.js";
 import { rerun } from "./rerun.js";
 import { pythonResults, results } from "./results.js";
 import { requests, userCode } from "./single-process.js";
+import { smallMaps } from "./small-maps.js";
 import { start } from "./start.js";
-import { storage } from "./storage.js";
+import { largeResults, smallResults } from "./storage.js";
 import { zero } from "./zero.js";
 
 const byTopic: Readonly<Record<string, readonly Workload[]>> = {
@@ -28,7 +29,8 @@ const byTopic: Readonly<Record<string, readonly Workload[]>> = {
   "python-programs": pythonPrograms,
   "user-code": [userCode],
   requests: [requests],
-  storage,
+  everyday: [...smallMaps, ...smallResults],
+  storage: [largeResults],
   notebook,
   results,
   "python-functions": pythonResults,

@@ -51,8 +51,8 @@ function arrays(name: string, fullSize: Size, { isLarge = false } = {}): Workloa
     name,
     measures:
       `${calls} calls that each return ${side} × ${side} float64, with a result shape, on a local ` +
-      `cluster of 2 workers that is up. "dask" is ACME${isLarge ? floor : ""}`,
-    others: isLarge ? ["dask", "floor"] : ["dask"],
+      `cluster of 2 workers that is up. "dask" is ACME${floor}`,
+    others: ["dask", "floor"],
     environment: "esi-acme",
     insecure: true,
     run(repetition) {
@@ -70,9 +70,10 @@ async function fromShell(repetition: Repetition, calls: number, flags?: readonly
 
 const tinyCalls = "calls of a Python function that returns 2 × 2 float64, on 2 workers";
 
-export const storage: readonly Workload[] = [
+export const largeResults = arrays("storage-50mb", { calls: 30, side: 2_500 }, { isLarge: true });
+
+export const smallResults: readonly Workload[] = [
   arrays("storage-557kb", { calls: 400, side: 264 }),
-  arrays("storage-50mb", { calls: 30, side: 2_500 }, { isLarge: true }),
   {
     name: "storage-tiny",
     measures: `500 ${tinyCalls}, from the shell command to its exit. "dask" is ACME`,

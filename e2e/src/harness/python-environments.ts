@@ -86,7 +86,7 @@ const shared = {
   spark: ["pyspark"],
   dask: ["dask", "distributed", "cryptography"],
   "dask-jobqueue": ["dask-jobqueue", "dask", "distributed"],
-  "esi-acme": ["esi-acme", "dask"],
+  "esi-acme": ["esi-acme", "dask", "joblib"],
   ray: ["ray"],
   hyperqueue: ["hyperqueue"],
   snakemake: ["snakemake"],
