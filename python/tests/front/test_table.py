@@ -144,6 +144,14 @@ class Tables(unittest.TestCase):
         self.assert_columns(table, **{name: [cell] for name, (_, cell) in cases.items()})
         self.assert_columns(table, path=["a"], result_path=["a/b"], **{"f1.0": [0.5], "n.a": [3]})
 
+    def test_an_object_among_numbers_leaves_its_cell_empty(self):
+        pmap = ParallelMap(lambda x: {"cut": slice(x) if x else 3}, [0, 1])
+        pmap.compute()
+        with self.assertWarnsRegex(UserWarning, "leaves out cut for some calls:"):
+            table = pmap.table()
+        self.assertEqual(table["cut"][0], 3)
+        self.assertTrue(pd.isna(table["cut"][1]))
+
     def test_an_index_is_no_part_of_a_call(self):
         def score(age):
             return age / 2, age > 20, 2**60 + 1, 1j if age > 20 else 0

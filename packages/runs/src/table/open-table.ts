@@ -22,14 +22,16 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
     ...(inputs ? [] : [withoutInputs]),
     ...(table.hasTooMany ? [tooManyFields] : []),
     ...(table.unshown.length > 0 ? [unshownText(table.unshown)] : []),
+    ...(table.partlyShown.length > 0 ? [unshownText(table.partlyShown, " for some calls")] : []),
   ];
   return { state, table, warnings };
 }
 
-function unshownText(names: readonly string[]): string {
+function unshownText(names: readonly string[], where = ""): string {
   const more = names.length > resultLimits.columnsTold ? ", …" : "";
   const listed = names.slice(0, resultLimits.columnsTold).join(", ") + more;
-  return `the table leaves out ${listed}: it shows only single numbers, texts and times; the results are complete`;
+  const why = "it shows only single numbers, texts and times; the results are complete";
+  return `the table leaves out ${listed}${where}: ${why}`;
 }
 
 const withoutInputs =

@@ -1,5 +1,6 @@
 // The fields of a result that is an object, as the table shows them. Beyond the fields of the container,
 // these include the single values that Python has converted for the table, such as a `Decimal`.
+import { PythonObject } from "@acme/python";
 import { asFloat } from "@acme/runtime/values";
 import { type Field, keyOf, scalarOf } from "../container/fields.js";
 import type { StoredFields } from "../container/object-files.js";
@@ -32,6 +33,10 @@ export function resultFields({ fields, notes }: StoredFields): readonly TableFie
   }
   return [...byKey.values()];
 }
+
+/** Whether the cell stays empty, even in a column in which other calls have single values. */
+export const hasNoCell = ({ value, isUnshown }: TableField): boolean =>
+  isUnshown === true || value instanceof PythonObject;
 
 const isScalar = (value: unknown): boolean => scalarOf(value) !== undefined;
 

@@ -14,7 +14,13 @@ import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { namesWithExtras } from "./column-names.js";
 import { cellOf, type InputFields } from "./input-columns.js";
-import { exactValue, memberField, resultFields, type TableField } from "./result-fields.js";
+import {
+  exactValue,
+  hasNoCell,
+  memberField,
+  resultFields,
+  type TableField,
+} from "./result-fields.js";
 import { callColumn, statusColumns } from "./results-table.js";
 import { arrayShapes, arraysOf } from "./stored-calls.js";
 
@@ -31,6 +37,8 @@ interface Seen {
   regular: boolean;
   /** A value that is no array, but that a cell cannot hold. */
   unshown: boolean;
+  /** A value whose cell stays empty if the field becomes a column. */
+  blank: boolean;
 }
 
 /** The fields that calls have, by their keys. */
@@ -52,6 +60,7 @@ class Survey {
       extra: false,
       regular: false,
       unshown: false,
+      blank: false,
     });
     const seen = getOrInsert(this.seen, key, unseen);
     for (const fact of facts) seen[fact] = true;
@@ -76,6 +85,8 @@ export class TableRows {
   hasTooMany = false;
   /** The names of results that are not arrays, but that the table cannot show. */
   unshown: readonly string[] = [];
+  /** The names of results that have a column, but whose values it cannot show for some calls. */
+  partlyShown: readonly string[] = [];
   /** The input columns that are not arguments of the function. */
   extraInputs: readonly string[] = [];
   readonly #state: RunState;
@@ -119,7 +130,9 @@ export class TableRows {
     const made = named.filter(({ scalar, other, array }) => !array && (scalar || !other));
     table.unshown = named
       .filter(({ unshown, scalar, array }) => unshown || (table.isFromPython && scalar && array))
+      .filter((field) => !made.includes(field))
       .map(({ name }) => name);
+    table.partlyShown = made.filter(({ blank }) => blank).map(({ name }) => name);
     table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
     table.#results = new Map(made.map(({ path }, k) => [keyOf(path), 1 + given.length + k]));
     const resultNames = made.map(({ name }) => name);
@@ -141,7 +154,9 @@ export class TableRows {
     try {
       const fields = this.#objectFields(result);
       if (this.#calls !== undefined) this.#keep(at, fields);
-      for (const { path, value, isExtra, isUnshown } of fields) {
+      for (const field of fields) {
+        const { path, value, isExtra, isUnshown } = field;
+        if (hasNoCell(field)) survey.note(path, "blank");
         if (isExtra) survey.note(path, "extra");
         if (isUnshown) survey.note(path, "other", "unshown");
         else if (value === undefined || value === null) survey.note(path);
@@ -251,8 +266,9 @@ export class TableRows {
       const ofArrays = await this.#arrayFields(call, result.written);
       const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result);
       const fields = [...ofArrays, ...ofObjects];
+      const shown = fields.filter((field) => !hasNoCell(field));
       // A call that has returned None has no fields.
-      put(fields.length > 0 ? fields : [{ path: ["result_0"], value: null }], this.#results);
+      put(fields.length > 0 ? shown : [{ path: ["result_0"], value: null }], this.#results);
       return ended("done");
     } catch (error) {
       // A file that is not what its line says may have a good copy in the container.
