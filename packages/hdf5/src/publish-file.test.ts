@@ -31,6 +31,25 @@ test("a published file is whole, alone in its folder, and described exactly", as
   expect(await isCompleteFile(path)).toBe(true);
 });
 
+test("a file is written at once, but named only after what has to come first", async () => {
+  const folder = temporaryFolder();
+  const path = join(folder, "f_0.h5");
+  const after = (async () => {
+    await expect.poll(() => readdirSync(folder).filter(isTemporaryName)).toHaveLength(1);
+    await publishFile(join(folder, "first.h5"), tree(0));
+    expect(readdirSync(folder)).not.toContain("f_0.h5");
+  })();
+  expect(await publishFile(path, tree(1), { after })).toMatchObject({ published: true });
+});
+
+test("nothing is published if what has to come first fails", async () => {
+  const folder = temporaryFolder();
+  const error = failing("EIO");
+  const after = Promise.reject(error);
+  await expect(publishFile(join(folder, "f_0.h5"), tree(1), { after })).rejects.toBe(error);
+  expect(readdirSync(folder)).toEqual([]);
+});
+
 test("the first file of a name stays, and is the one described", async () => {
   const path = join(temporaryFolder(), "f_0.h5");
   const first = await publishFile(path, tree(1));

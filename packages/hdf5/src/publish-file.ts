@@ -48,6 +48,11 @@ export interface PublishOptions {
   readonly syncsFile?: boolean;
   /** Default true. False: no checksum is made of what is written, and `crc32` is 0. */
   readonly checksums?: boolean;
+  /**
+   * What must succeed before the file gets its name. The file is written and flushed meanwhile, so that
+   * files with an order wait for the disk together. If this rejects, its error is thrown unchanged.
+   */
+  readonly after?: Promise<unknown> | undefined;
 }
 
 /** What is now at `path`. */
@@ -97,11 +102,13 @@ export async function publishBytes(
   parts: readonly Part[],
   options: PublishOptions = {},
 ): Promise<PublishedFile> {
-  try {
-    return await publishParts(path, parts, options);
-  } catch (error) {
-    throw writeError(path, bytesOf(parts), error);
-  }
+  const [before, own] = await Promise.allSettled([
+    options.after,
+    publishParts(path, parts, options),
+  ]);
+  if (before.status === "rejected") throw before.reason;
+  if (own.status === "rejected") throw writeError(path, bytesOf(parts), own.reason);
+  return own.value;
 }
 
 /**
@@ -128,6 +135,7 @@ async function publishParts(
   const temporary = await openTemporary(path, attempt, calls);
   try {
     const written = await writeAndClose(temporary.handle, parts, options);
+    await options.after;
     const published = await claimName({ temporary: temporary.path, path, replace }, calls);
     if (syncsFolder) await syncFolder(dirname(path), calls);
     return { path, published, ...(published ? written : await describe(path)) };

@@ -102,10 +102,15 @@ interface SessionRecord {
   readonly outcome?: string;
 }
 
-/** Writes `provenance.json` with this session in it; those of others stay. */
+/**
+ * Writes `provenance.json` with this session in it; those of others stay.
+ *
+ * @param after - the file is replaced only once this has succeeded
+ */
 export async function writeProvenance(
   { run, paths }: Pick<KnownRun, "run" | "paths">,
   { where, start, ...session }: SessionRecord,
+  after?: Promise<unknown>,
 ): Promise<void> {
   const { runId, name, count, created, resultShape, resultDtype, fsync, code, inputs } = run;
   const { function: title, output = "files", seed = 0 } = run;
@@ -114,7 +119,7 @@ export async function writeProvenance(
   const now = { ...session, ...start, scheduler: where?.scheduler, cluster: where?.origin };
   const others = (await sessionsIn(paths.provenance)).filter((one) => one.session !== now.session);
   const text = `${JSON.stringify({ ...what, sessions: [...others, now] }, null, 2)}\n`;
-  await publishBytes(paths.provenance, [Buffer.from(text)], { replace: true });
+  await publishBytes(paths.provenance, [Buffer.from(text)], { replace: true, after });
 }
 
 /** What the user said of the run when it was begun, unless it is said anew. */

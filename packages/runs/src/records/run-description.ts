@@ -107,10 +107,18 @@ export async function recordedName(
   return usual;
 }
 
-/** @returns false if there is one already and it is not to be replaced */
-export async function writeRunFile(path: string, run: RunFile, replace: boolean): Promise<boolean> {
+/**
+ * @param after - the file gets its name only once this has succeeded
+ * @returns false if there is one already and it is not to be replaced
+ */
+export async function writeRunFile(
+  path: string,
+  run: RunFile,
+  replace: boolean,
+  after?: Promise<unknown>,
+): Promise<boolean> {
   const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
-  return (await publishBytes(path, [content], { replace })).published;
+  return (await publishBytes(path, [content], { replace, after })).published;
 }
 
 /** Whether results are to be looked for in the container, and not in files of their own. */

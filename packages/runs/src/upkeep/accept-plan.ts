@@ -30,7 +30,7 @@ export async function acceptPlan(records: PlanRecords): Promise<void> {
   const { run, paths, calls } = next;
   const isNew = before.run.code.length === 0;
   const isRevised = run.revision !== before.run.revision;
-  // `run.json` comes last, and flushes the names of the others with its own.
+  // `run.json` is written with the others but named last, and flushes their names with its own.
   const how = { replace: true, syncsFolder: false };
   const writing = [
     writeFrames(codePath(paths, code.hash), code.frames, how),
@@ -43,9 +43,10 @@ export async function acceptPlan(records: PlanRecords): Promise<void> {
   if (isRevised || (isNew && calls.keys !== undefined)) {
     writing.push(encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, how)));
   }
-  await Promise.all(writing);
+  const written = Promise.all(writing);
   const isSame = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
-  if (!isSame && !(await writeRunFile(paths.run, run, !isNew))) {
+  if (isSame) await written;
+  else if (!(await writeRunFile(paths.run, run, !isNew, written))) {
     throw new OutputExistsError(paths.run);
   }
   for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
