@@ -39,6 +39,9 @@ export const storageLimits = Object.freeze({
   /** Numbers and texts of a result that are told with its end, and of all results that are kept so. */
   elementsTold: 64,
   elementsKept: 2 ** 23,
+  /** Bytes of a serialized result that is sent with its report, and of all that wait for earlier calls. */
+  contentBytes: 4_096,
+  contentsWaitingBytes: 2 ** 26,
   /** Characters of an argument in the container, bytes of one for all calls, and calls of lazy inputs. */
   inputChars: 1_000,
   inputsBytes: 2 ** 26,

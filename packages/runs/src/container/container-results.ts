@@ -38,6 +38,7 @@ import { type ArgumentColumn, inputAttributes, inputValues } from "../inputs/giv
 import { storageLimits } from "../limits.js";
 import { forEachFile, type RunPaths } from "../records/run-paths.js";
 import type { UsageColumns } from "../records/usage-columns.js";
+import type { EarlyFields } from "./field-collector.js";
 
 /** The result of each call that is done. */
 export type WrittenResults = readonly (WrittenResult | undefined)[];
@@ -60,6 +61,7 @@ export interface ContainerContent {
   readonly usages?: UsageColumns | undefined;
   /** What was encoded of them while the run went on. */
   readonly early?: EarlyGroups | undefined;
+  readonly earlyFields?: EarlyFields | undefined;
   /** The user has asked for links to the results instead of a copy. */
   readonly isLinked?: boolean | undefined;
 }
@@ -274,7 +276,7 @@ function smallResult({ small, shapes, codeHash }: WrittenResult): FoundResult {
   const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
   const found = arrays.map((one, k) => {
     const shape = shapes?.[k] ?? [];
-    return new KnownArray(`result_${k}`, { ...one, shape }, () => arrayOfSmall(one, shape));
+    return new KnownArray(`result_${k}`, { shape, ...one }, () => arrayOfSmall(one, shape));
   });
   return { host, codeHash, arrays: found };
 }

@@ -36,12 +36,17 @@ import { addFieldGroups } from "./field-groups.js";
 /**
  * Writes the container of a run that begins; links lead nowhere yet.
  *
+ * @param after - the container gets its name only once this has succeeded
  * @throws OutputExistsError if a file has its name already, Hdf5Error for impossible attributes
  */
-export async function beginContainer(content: ContainerContent): Promise<void> {
+export async function beginContainer(
+  content: ContainerContent,
+  after?: Promise<unknown>,
+): Promise<void> {
   const { container } = content.paths;
   const { tree } = await containerTree({ ...content, results: undefined }, "begun");
-  if (!(await publishFile(container, tree)).published) throw new OutputExistsError(container);
+  if (!(await publishFile(container, tree, { after })).published)
+    throw new OutputExistsError(container);
 }
 
 /** Replaces the container of a run that goes on by one that says what is there, and links to it. */
@@ -157,7 +162,10 @@ async function containerTree(
   const fields =
     form === "begun"
       ? undefined
-      : await collectFields(paths.payload, results, { copiesLarge: holds });
+      : await collectFields(paths.payload, results, {
+          copiesLarge: holds,
+          early: content.earlyFields,
+        });
   const dimension = nameDimensions(members, content);
   const dimensions = [dimension];
   const shapes = results.map((result) => result?.shapes?.[0]);

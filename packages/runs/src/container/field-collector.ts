@@ -49,18 +49,22 @@ export interface CollectedFields {
 }
 
 /**
- * @param options - `copiesLarge` false: large arrays are left out
+ * @param options - `copiesLarge` false: large arrays are left out; `early`: what was collected during the run
  * @returns undefined if all results are HDF5 files, and none is a named tuple
  */
 export async function collectFields(
   payload: string,
   results: readonly (WrittenResult | undefined)[],
-  { copiesLarge }: { readonly copiesLarge: boolean },
+  {
+    copiesLarge,
+    early,
+  }: { readonly copiesLarge: boolean; readonly early?: EarlyFields | undefined },
 ): Promise<CollectedFields | undefined> {
-  const collector = new FieldCollector(copiesLarge);
-  let count = 0;
-  for (const [at, result] of results.entries()) {
-    const files = result === undefined ? [] : objectFiles(payload, result);
+  const { collector, next, waiting } = early?.take(copiesLarge) ?? newCollection(copiesLarge);
+  let count = collector.calls;
+  for (let at = next; at < results.length; at++) {
+    const result = results[at];
+    const files = result === undefined ? [] : (waiting.get(at) ?? objectFiles(payload, result));
     if (files.length === 0) continue;
     collector.add(at, files);
     // Files are read in this thread, which has heartbeats to send.
@@ -72,6 +76,74 @@ export async function collectFields(
   }
   return count === 0 ? undefined : collector.collected;
 }
+
+interface Collection {
+  readonly collector: FieldCollector;
+  /** The first position that the collector has not seen. */
+  next: number;
+  /** The files of later positions, with their content. */
+  readonly waiting: Map<number, readonly ObjectFile[]>;
+}
+
+const newCollection = (copiesLarge: boolean): Collection => ({
+  collector: new FieldCollector(copiesLarge),
+  next: 0,
+  waiting: new Map(),
+});
+
+/**
+ * Collects fields while a run goes on, from the content that workers send with small results. It opens no file.
+ *
+ * Results are collected in the order of their positions, so that the order and names of columns do not depend
+ * on timing. Collection therefore stops at the first call without content, such as a failed or resumed one.
+ * {@link collectFields} continues from there, and opens only the files whose content is not waiting here.
+ */
+export class EarlyFields {
+  readonly #payload: string;
+  readonly #copiesLarge: boolean;
+  #collection: Collection | undefined;
+  #waitingBytes = 0;
+
+  constructor(payload: string, { copiesLarge }: { readonly copiesLarge: boolean }) {
+    this.#payload = payload;
+    this.#copiesLarge = copiesLarge;
+    this.#collection = newCollection(copiesLarge);
+  }
+
+  /** @param content - as in {@link WrittenResult} */
+  add(at: number, result: WrittenResult, content: string | undefined): void {
+    const collection = this.#collection;
+    if (collection === undefined) return;
+    const { collector, waiting } = collection;
+    if (at < collection.next || waiting.has(at)) {
+      // A second result of one call makes the collected cells stale.
+      this.#collection = undefined;
+      return;
+    }
+    const isFull = this.#waitingBytes >= storageLimits.contentsWaitingBytes;
+    if (content === undefined || (isFull && at > collection.next)) return;
+    waiting.set(at, objectFiles(this.#payload, result, Buffer.from(content, "base64")));
+    this.#waitingBytes += waitingBytes(result.bytes);
+    // One slow call may have held back very many, and this thread has heartbeats to send.
+    for (let left = resultLimits.callsAtOnce; left > 0; left--) {
+      const files = waiting.get(collection.next);
+      if (files === undefined) return;
+      collector.add(collection.next, files);
+      waiting.delete(collection.next++);
+      this.#waitingBytes -= waitingBytes(files[0]?.content?.length ?? 0);
+    }
+  }
+
+  /** Hands the collection over, once. Returns undefined if it was made for another form of container. */
+  take(copiesLarge: boolean): Collection | undefined {
+    const collection = this.#collection;
+    this.#collection = undefined;
+    return copiesLarge === this.#copiesLarge ? collection : undefined;
+  }
+}
+
+/** Estimates the memory of a waiting file, with its path and the objects that describe it. */
+const waitingBytes = (contentBytes: number): number => contentBytes + 512;
 
 /** A dataset of a call's file, and the field that it is. */
 interface Output {
@@ -94,6 +166,8 @@ function outputsOf({ shapes = [], apart, names }: WrittenResult): Output[] {
 const unstorable = Symbol("unstorable");
 
 class FieldCollector {
+  /** How many calls have been added. */
+  calls = 0;
   readonly #copiesLarge: boolean;
   readonly #columns = new Map<string, FieldColumn>();
   readonly #leftOut = new Set<string>();
@@ -116,6 +190,7 @@ class FieldCollector {
   }
 
   add(at: number, files: readonly ObjectFile[]): void {
+    this.calls += 1;
     let all: StoredFields[];
     try {
       all = files.map((file) => readFields(file));
@@ -220,7 +295,7 @@ class FieldCollector {
       // A view would keep the whole file in memory.
       return { elements: elementsOf({ ...array, data: copyOf(data) }) };
     }
-    return { elements: this.#readAgain(file, index, { shape, dtype }) };
+    return { elements: this.#readAgain({ ...file, content: undefined }, index, { shape, dtype }) };
   }
 
   /** For an array that does not lie in its file as HDF5 has it, and is not kept in memory. */

@@ -23,10 +23,15 @@ export interface ObjectFile extends StoredFile {
   readonly output: string | undefined;
 }
 
-/** Those of one result. */
-export function objectFiles(payload: string, written: WrittenResult): ObjectFile[] {
+/** Those of one result. @param content - of the result's own file, which is then not opened */
+export function objectFiles(
+  payload: string,
+  written: WrittenResult,
+  content?: Buffer,
+): ObjectFile[] {
   const { file, apart } = written;
-  if (!file.endsWith(".h5")) return [{ ...storedFile(payload, written), output: undefined }];
+  if (!file.endsWith(".h5"))
+    return [{ output: undefined, content, ...storedFile(payload, written) }];
   const outputs = Object.entries(outputsApart(apart));
   return outputs.map(([output, name]) => ({ ...storedFile(payload, written, name), output }));
 }

@@ -22,6 +22,7 @@ import {
 import { isAcmeError } from "@acme/protocol";
 import { isGone, removeFile, systemCodeOf } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
+import { totalBytes } from "@acme/runtime/values";
 import { encodeValue } from "@acme/serialize";
 import { ResultValueError } from "../errors.js";
 import { storageLimits } from "../limits.js";
@@ -76,6 +77,8 @@ export interface WrittenResult {
     | undefined;
   /** The arrays themselves, where they are small and have just been written. */
   readonly small?: { readonly host: string; readonly arrays: readonly SmallArray[] } | undefined;
+  /** The bytes of a small `.msgpack` or `.pickle` file that has just been written, in base64. */
+  readonly content?: string | undefined;
 }
 
 /** What every result keeps of the run that made it. */
@@ -100,6 +103,8 @@ interface Unnamed {
 /** What takes the files of results. */
 export interface FileBatch
   extends Pick<PublishBatch, "size" | "bytes" | "publish" | "discard" | "keepName"> {
+  /** How many files may wait. The default is for files that stay open until they are published. */
+  readonly sizeMax?: number;
   /** @param holder - only a {@link PublishBatch} gets one */
   addBytes(path: string, parts: readonly Uint8Array[], holder?: ArrayHolder): Promise<void>;
 }
@@ -181,14 +186,15 @@ export class ResultFiles {
     this.#hasOwn = true;
     if (this.#batch.size === 0) this.#sinceMs = performance.now();
     if (value instanceof PickledResult) {
-      return this.#add({ name: payloadFile(name, index, "pickle") }, [value.bytes]);
+      return this.#addObject(payloadFile(name, index, "pickle"), [value.bytes]);
     }
     const found =
       kind === "serialized"
         ? undefined
         : storedOutputs(value, { index, layout, dtype, texts: true });
     if (found === undefined) {
-      return this.#addValue({ name: payloadFile(name, index, "msgpack") }, index, value);
+      const file = payloadFile(name, index, "msgpack");
+      return serialized(index, value).then((parts) => this.#addObject(file, parts));
     }
     const isRows = layout === null && isListOfRows(value);
     const names = pythonTupleNames(value) ?? [];
@@ -205,7 +211,10 @@ export class ResultFiles {
     const apart: string[] = [];
     for (const [k, other] of others) {
       const part = outputFile(name, index, k);
-      await this.#addValue({ name: part, partOf: payloadFile(name, index) }, index, other);
+      await this.#add(
+        { name: part, partOf: payloadFile(name, index) },
+        await serialized(index, other),
+      );
       apart.push(part);
     }
     return apart;
@@ -233,8 +242,12 @@ export class ResultFiles {
     return this.#add({ name: file, contents }, parts);
   }
 
-  async #addValue(file: Unnamed, index: number, value: unknown): Promise<void> {
-    await this.#add(file, await serialized(index, value));
+  /** A small object is also sent to the client, which then need not open its file for the container. */
+  #addObject(name: string, parts: readonly Uint8Array[]): Promise<void> {
+    const isSmall = this.#held === undefined && totalBytes(parts) <= storageLimits.contentBytes;
+    if (!isSmall || this.#place.kind === "serialized") return this.#add({ name }, parts);
+    const content = Buffer.concat(parts).toString("base64");
+    return this.#add({ name, contents: { content } }, parts);
   }
 
   #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
@@ -246,9 +259,9 @@ export class ResultFiles {
 
   get isDue(): boolean {
     const { filesTogether, bytesTogether, togetherMs } = storageLimits;
-    const { size, bytes } = this.#batch;
+    const { size, bytes, sizeMax = filesTogether } = this.#batch;
     if (size === 0) return false;
-    if (size >= filesTogether || bytes >= bytesTogether) return true;
+    if (size >= sizeMax || bytes >= bytesTogether) return true;
     return performance.now() - this.#sinceMs >= togetherMs;
   }
 

@@ -13,7 +13,7 @@ import {
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
 import { type Wording, worded } from "@acme/runtime/text";
-import { orElse } from "@acme/runtime/values";
+import { isPlainObject, orElse } from "@acme/runtime/values";
 import { ResultShapeError, ResultValueError } from "../errors.js";
 
 const brand = Symbol.for("acme.tuple");
@@ -347,6 +347,8 @@ function isTyped(value: unknown): boolean {
 const unstorable = new Set(["unsupported-value", "mixed-array", "ragged-array"]);
 
 function plainArray(output: unknown, index: number): NDArray | undefined {
+  // Many functions return records or nothing, and an exception for each would cost more than storing it.
+  if (output == null || (isPlainObject(output) && !("shape" in output))) return undefined;
   try {
     const array = asArray(output);
     return hasStorableTexts(array) ? array : undefined;

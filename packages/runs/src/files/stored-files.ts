@@ -16,6 +16,8 @@ export interface StoredFile {
   readonly part?: FilePart | undefined;
   /** Its size and checksum as it was written, where those are known. */
   readonly written?: Pick<WrittenResult, "bytes" | "crc32"> | undefined;
+  /** All its bytes, if they are in memory already. */
+  readonly content?: Buffer | undefined;
 }
 
 /** @param name - one of the files in `apart`; default: the result's own */
@@ -30,8 +32,10 @@ export function storedFile(folder: string, result: WrittenResult, name = result.
 }
 
 /** @throws Error if the file has another size than was written, or is small and has another checksum */
-export function checkedStart({ name, path, part, written }: StoredFile): FileStart {
-  const start = readStart(path, part);
+export function checkedStart({ name, path, part, written, content }: StoredFile): FileStart {
+  const start = content
+    ? { path, size: content.length, origin: part?.at ?? 0, bytes: content }
+    : readStart(path, part);
   const { bytes, size } = start;
   if (written === undefined) return start;
   if (size === written.bytes && (bytes.length < size || crc32(bytes) === written.crc32))

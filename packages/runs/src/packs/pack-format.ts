@@ -35,7 +35,8 @@ export interface PackRecord extends RecordHead {
 }
 
 /** The notes of a result. Its data are the file that the call would have had, followed by those in `apart`. */
-export interface ResultNotes extends Omit<WrittenResult, "packed" | "small" | "isRows"> {
+export interface ResultNotes
+  extends Omit<WrittenResult, "packed" | "small" | "content" | "isRows"> {
   readonly apartBytes?: readonly number[] | undefined;
 }
 

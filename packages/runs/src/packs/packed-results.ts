@@ -25,21 +25,23 @@ export const checksumOf = (pieces: Pieces, before = 0): number =>
  * @param files - the content of its file, and then of each in `apart`
  */
 export function resultRecord(
-  call: { readonly id: number; readonly revision: number },
-  { small: _, isRows: __, packed: ___, ...written }: WrittenResult,
+  { id, revision }: { readonly id: number; readonly revision: number },
+  written: WrittenResult,
   files: readonly Pieces[],
+  codeHash = written.codeHash,
 ): NewRecord & Pick<ResultNotes, "apartBytes"> {
-  const apart = files.slice(1);
-  const apartBytes = apart.length === 0 ? undefined : apart.map(totalBytes);
+  const { file, bytes, crc32, shapes, dtype, apart, names, types } = written;
+  const others = files.slice(1);
+  const apartBytes = others.length === 0 ? undefined : others.map(totalBytes);
   const data = files.flat();
-  const notes = JSON.stringify({ ...written, apartBytes } satisfies ResultNotes);
-  const sum = checksumOf(apart.flat(), written.crc32);
+  const notes = { file, bytes, crc32, shapes, dtype, apart, names, types, codeHash, apartBytes };
   return {
-    ...call,
+    id,
+    revision,
     timeMs: Date.now(),
     bytes: totalBytes(data),
-    crc32: sum,
-    notes,
+    crc32: others.reduce((sum, pieces) => checksumOf(pieces, sum), crc32),
+    notes: JSON.stringify(notes satisfies Record<keyof ResultNotes, unknown>),
     data,
     apartBytes,
   };
@@ -47,6 +49,8 @@ export function resultRecord(
 
 /** Keeps the files of results in memory instead of writing them. */
 class FilesInMemory implements FileBatch {
+  /** No file is open, so only their bytes and their age limit how many results share a sync. */
+  readonly sizeMax = Number.POSITIVE_INFINITY;
   bytes = 0;
   /** The content of those that were published last, by their names. */
   published = new Map<string, Pieces>();
@@ -127,8 +131,7 @@ export class PackedResults {
       const files = [value.file, ...(value.apart ?? [])].map(
         (file) => published.get(file) as Pieces,
       );
-      const written = { ...value, codeHash: origin.codeHash };
-      return resultRecord({ id: ids[k] as number, revision }, written, files);
+      return resultRecord({ id: ids[k] as number, revision }, value, files, origin.codeHash);
     });
     published.clear();
     try {
@@ -137,7 +140,7 @@ export class PackedResults {
       return encoded.map(({ value }, k) => {
         const apartBytes = records[k]?.apartBytes;
         const packed = { ...(places[k] as PackPlace), ...(apartBytes && { apartBytes }) };
-        return { status: "fulfilled", value: { ...value, packed } };
+        return { status: "fulfilled", value: { packed, ...value } };
       });
     } catch (reason) {
       return encoded.map(() => ({ status: "rejected", reason }));

@@ -408,15 +408,18 @@ export class RunCalls {
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
     if (usage && usage !== "found") this.#tellOfDraws(index, usage);
-    const facts = { index, status: "done", attempts, durationMs };
     if (this.#folder !== undefined) {
       const written = value as WrittenResult;
-      const { jobId: job, ...place } = where ?? {};
+      const { worker, host, jobId: job } = where ?? {};
       // Looking a result up is not what its call took.
-      const ran = usage === "found" ? {} : { ...place, job, ms: durationMs, ...usage };
-      if (attempts > 0) this.#folder.finished(index, written, { attempt: attempts, ...ran });
-      return { ...facts, path: this.#folder.path(written) };
+      const ran =
+        usage === "found"
+          ? { attempt: attempts }
+          : { attempt: attempts, worker, host, job, ms: durationMs, ...usage };
+      if (attempts > 0) this.#folder.finished(index, written, ran);
+      return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }
+    const facts = { index, status: "done", attempts, durationMs };
     if (usage && usage !== "found")
       this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
     if (this.#plan.options.output === "none") return facts;

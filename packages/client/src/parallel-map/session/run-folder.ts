@@ -156,6 +156,14 @@ export class RunFolder {
   async accept(): Promise<void> {
     if (this.#accepted !== undefined) return;
     await this.#run.owner.refresh();
+    const { known } = this.#run;
+    const { frames } = await encodeValue(this.#opened.attributes);
+    const after = this.#acceptRun();
+    await writeFrames(known.paths.attributes, frames, { replace: true, after });
+    if (this.#columns) await recordColumns(known, this.#columns);
+  }
+
+  async #acceptRun(): Promise<void> {
     const { known, kept } = this.#run;
     this.#accepted = await acceptRun(this.#run, { ...known, run: this.#stored.run }, this.files);
     this.#watch.add(known.paths.payload);
@@ -164,9 +172,6 @@ export class RunFolder {
       const result = this.#accepted.results.get(taskIdAt(known.calls, at)) as StoredResult;
       this.done.set(at, result.written);
     }
-    const { frames } = await encodeValue(this.#opened.attributes);
-    await writeFrames(known.paths.attributes, frames, { replace: true });
-    if (this.#columns) await recordColumns(known, this.#columns);
   }
 
   /** @throws NoRunError, FunctionShipError unless a coordinator could make the map again from its records */
@@ -284,14 +289,19 @@ export class RunFolder {
     await this.files.save();
     this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
-    await Promise.all([this.#journal.sync(), this.#writeProvenance()]);
-    const both = await Promise.allSettled([views?.checked, this.container.begin()]);
-    for (const one of both) if (one.status === "rejected") throw one.reason;
+    const recorded = Promise.all([this.#journal.sync(), this.#writeProvenance()]);
+    const all = await Promise.allSettled([
+      recorded,
+      views?.checked,
+      this.container.begin(recorded),
+    ]);
+    for (const one of all) if (one.status === "rejected") throw one.reason;
   }
 
   /** A call is done. Unless its file has to be moved, that costs no I/O: the journal is written in batches. */
   finished(index: number, written: WrittenResult, facts: CallFacts = {}): void {
-    const { codeHash: code = this.origin.codeHash, isRows, small, packed, ...result } = written;
+    const { codeHash, isRows, small, content, packed, ...result } = written;
+    const code = codeHash ?? this.origin.codeHash;
     const { ms, ...where } = facts;
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
@@ -449,8 +459,8 @@ export class RunFolder {
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
       }
       journal.add({ state: "ended", t: Date.now(), outcome });
-      await Promise.all([journal.sync(), this.#errors.written(), this.#stored.written()]);
-      await this.#writeProvenance({ ended: new Date().toISOString(), outcome });
+      const synced = Promise.all([journal.sync(), this.#errors.written(), this.#stored.written()]);
+      await this.#writeProvenance({ ended: new Date().toISOString(), outcome }, synced);
       // While the run is still ours: the next update links to these files. Those that stay do no harm.
       if (dropsFiles) await dropCopied(this.#run.known, { withRemoved: false }).catch(() => 0);
     } finally {
@@ -467,10 +477,10 @@ export class RunFolder {
     await discardRun(this.#run, { withContainer: this.container.isBegunHere });
   }
 
-  async #writeProvenance(end: { readonly ended?: string; readonly outcome?: string } = {}) {
+  async #writeProvenance(end: { ended?: string; outcome?: string } = {}, after?: Promise<unknown>) {
     const { session } = this;
     const { client, signal, attributes, inputWarnings, ...options } = this.#opened.map.options;
-    await writeProvenance(this.#run.known, {
+    const record = {
       session,
       start: this.#opened.start,
       where: this.#where,
@@ -479,6 +489,7 @@ export class RunFolder {
       found: this.found,
       calls: this.#journal.summary,
       ...end,
-    });
+    };
+    await writeProvenance(this.#run.known, record, after);
   }
 }

@@ -7,6 +7,7 @@ import {
   type ContainerContent,
   type ContainerFields,
   callsIn,
+  EarlyFields,
   EarlyGroups,
   endContainer,
   fieldsIn,
@@ -71,7 +72,8 @@ export class SessionContainer {
     };
     const hasGroups = kind !== "serialized" && layout === null && count <= mapLimits.componentsHeld;
     const early = inputs && hasGroups && !isLinked ? new EarlyGroups(content) : undefined;
-    this.#content = { ...content, early };
+    const earlyFields = new EarlyFields(paths.payload, { copiesLarge: !isLinked });
+    this.#content = { ...content, early, earlyFields };
     this.#run = run;
     this.#done = contents.done;
     this.#taken = contents.taken;
@@ -92,12 +94,14 @@ export class SessionContainer {
     return Array.from({ length: this.#content.count }, (_, i) => this.#done.get(i));
   }
 
-  async begin(): Promise<void> {
+  /** @param recorded - the records of the session, which must be on disk before the container changes */
+  async begin(recorded: Promise<unknown>): Promise<void> {
     if (this.#content.kind !== "files" || this.#run.isInside) return;
     if (!this.#run.isNew) {
+      await recorded;
       return linkResults(this.#contentOf(this.#content.count || callsIn(this.#done)));
     }
-    await beginContainer(this.#content);
+    await beginContainer(this.#content, recorded);
     this.isBegunHere = true;
   }
 
@@ -111,9 +115,11 @@ export class SessionContainer {
 
   /** @returns the result as it is to be remembered: with its small values only while they are of use and fit */
   add(index: number, written: WrittenResult): WrittenResult {
-    const { small, ...withoutValues } = written;
+    const { small, content, ...withoutValues } = written;
+    this.#content.earlyFields?.add(index, withoutValues, content);
+    if (small === undefined) return withoutValues;
     if (this.#content.early?.add(index, written) === true) return withoutValues;
-    for (const { values } of small?.arrays ?? []) this.#elementsKept += values.length;
+    for (const { values } of small.arrays) this.#elementsKept += values.length;
     return this.#elementsKept <= mapLimits.elementsKept ? written : withoutValues;
   }
 
