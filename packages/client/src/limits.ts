@@ -223,6 +223,8 @@ export const mapCoreLimits = Object.freeze({
    * meanwhile; workers that come later find more after this time at the latest.
    */
   pilotMs: 2_000,
+  /** Calls that are sent after that while none has ended, unless the cluster has slots for more. */
+  unmeasuredTasks: 1_000,
   /** Ends after which the pilot is over, at least and per slot: the first of each slot is slow. */
   pilotEnds: 6,
   pilotEndsPerSlot: 1.5,

@@ -24,17 +24,14 @@ import {
 } from "../../command/declared-files.js";
 import { CallInterruptedError } from "../../errors.js";
 import { pythonProcessLimits } from "../../limits.js";
-import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
-import { type PythonReport, resultToStore } from "./python-result.js";
-
-export type { PythonResult } from "./python-result.js";
-
 import { noteBegun } from "./begun-calls.js";
 import { type Callable, callOnce } from "./call-once.js";
+import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
 import { type CallShare, setCallVariables } from "./call-variables.js";
 import { TaskWatch, type WatchRules } from "./call-watch.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
+import { type PythonReport, resultToStore } from "./python-result.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
 /** What all calls of a run have in common where they run. */

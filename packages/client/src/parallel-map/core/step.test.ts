@@ -362,6 +362,9 @@ test("nobody waits long for a pilot that takes long", () => {
   at(0);
   expect(at(0, arrived(range(0, 1_000))).wakeAtMs).toBe(mapCoreLimits.pilotMs);
   expect(at(mapCoreLimits.pilotMs).send).toHaveLength(1_000 - mapCoreLimits.pilotCalls);
+  // Further calls wait until they can be batched, or there are slots for them.
+  expect(at(3_000, arrived(range(1_000, 5_000))).send).toEqual([]);
+  expect(at(3_001, { type: "slots", count: 500 }).send).toHaveLength(1_000);
 });
 
 test("several calls whose task died are tried alone, and only the guilty one fails", () => {

@@ -406,7 +406,14 @@ function sendable(turn: Turn): number {
   if (isPilot(turn)) {
     return Math.max(pilotCalls - state.ends, 2 * slotsFor(state)) - state.tasks.size;
   }
-  if (state.rules.alone || !isSmall(typicalDuration(state))) return state.waiting.length;
+  const typicalMs = typicalDuration(state);
+  if (!state.rules.alone && typicalMs === null) {
+    // Workers may still wait in a queue or import a large library. Calls that are sent now are not batched.
+    return (
+      Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * slotsFor(state)) - state.tasks.size
+    );
+  }
+  if (state.rules.alone || !isSmall(typicalMs)) return state.waiting.length;
   // The first calls of a function are slow; what is sent by their measure would stay so.
   return Math.max(tasksAtLeast, tasksPerSlot * slotsFor(state)) - state.tasks.size;
 }

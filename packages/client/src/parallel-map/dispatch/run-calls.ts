@@ -8,7 +8,7 @@ import { formatWalltime, sizeText, spellingFor } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { BatchJobs } from "../../target.js";
 import type { SubmittedScripts } from "../calls/edited-scripts.js";
-import type { PythonResult } from "../calls/make-calls.js";
+import type { PythonResult } from "../calls/python-result.js";
 import {
   type CallSize,
   type JobSize,
