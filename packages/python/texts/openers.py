@@ -156,7 +156,7 @@ def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
         original = getattr(module, name)
         opening = functools.partial(observer.opening, rule)
         if not isinstance(original, type):
-            replaced[id(original)] = _Opener(original, opening)
+            replaced[id(original)] = Opener(original, opening)
             setattr(module, name, replaced[id(original)])
         elif isinstance(vars(original).get("__init__"), types.FunctionType):
             _wrap_constructor(original, opening)
@@ -165,7 +165,7 @@ def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
     return replaced
 
 
-class _Opener:
+class Opener:
     """Not a function, which would become a method where a class keeps ``open`` as an attribute."""
 
     __wrapped__: Function

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import os
 import sys
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from typing import Any
+
+from .openers import Opener
+
+_stat = os.stat
 
 
 class Spare:
@@ -17,12 +22,36 @@ class Spare:
         # Installing or removing a package changes its folder on `sys.path`.
         installed = [one for one in sys.path if one.endswith("-packages")]
         self._stamps = {path: _stamp(path) for path in installed}
-        for name in packages:
-            importlib.import_module(name)
+        #: Whether each path existed that an import has asked about.
+        self._existed: dict[str, bool] = {}
+        with self._noting_lookups():
+            for name in packages:
+                importlib.import_module(name)
         modules = [one for one in list(sys.modules.values()) if type(one) is type(sys)]
         files = [vars(one).get("__file__") for one in modules]
         files += [sys.executable, *(path for _, path, _ in observer.events)]
         self._stamps.update({path: _stamp(path) for path in files if isinstance(path, str)})
+
+    @contextlib.contextmanager
+    def _noting_lookups(self) -> Iterator[None]:
+        """A package may look for an optional file, or list a folder, while it is imported."""
+        originals = {name: getattr(os, name) for name in ("stat", "access", "listdir", "scandir")}
+
+        def look(function: Any, args: Any, keywords: Any) -> Any:
+            path = args[0] if args else keywords.get("path", ".")
+            # A package may keep the wrapper for later.
+            if os.stat is not _stat and isinstance(path, (str, os.PathLike)):
+                path = os.path.abspath(path)
+                self._existed[path] = _stamp(path) is not None
+                if function.__name__.endswith("dir"):
+                    self._stamps[path] = _stamp(path)
+            return function(*args, **keywords)
+
+        vars(os).update({name: Opener(one, look) for name, one in originals.items()})
+        try:
+            yield
+        finally:
+            vars(os).update(originals)
 
     def suits(self, project: list[str], users_modules: Iterable[str]) -> bool:
         """Whether a process that started now would be in the same state after these imports."""
@@ -32,12 +61,13 @@ class Spare:
             and all(kind != "module" for kind, _, _ in self._observer.events)
             and sys.modules.keys().isdisjoint(users_modules)
             and all(_stamp(path) == stamp for path, stamp in self._stamps.items())
+            and all(os.path.exists(path) == was for path, was in self._existed.items())
         )
 
 
 def _stamp(path: str) -> tuple[int, int] | None:
     try:
-        status = os.stat(path)
+        status = _stat(path)
     except OSError:
         return None
     return status.st_ctime_ns, status.st_ino

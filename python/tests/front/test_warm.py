@@ -128,8 +128,11 @@ class Warm(InFolder):
         with mock.patch.dict(os.environ, variable):
             self.assertEqual(results(lambda _: library.VERSION), [1])
             spare()
-            (folder / "a_library.py").write_text("VERSION = 20")
+            (folder / "a_library.py").write_text("import os; VERSION = 20 + os.path.exists('more')")
             self.assertEqual(results(lambda _: library.VERSION), [20])
+            spare()
+            Path("more").touch()
+            self.assertEqual(results(lambda _: library.VERSION), [21])
 
     def test_threads_do_not_wait_for_each_other(self):
         def wait(name):
